@@ -21,6 +21,12 @@ export const spliceNamed = (data: ChannelData, txid: Txid): Splice | undefined =
 export const confirmedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ confirmation }) => confirmation !== undefined);
 
+/** Tells whether the splice is pending, and no block has spent the funding yet. */
+export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
+  spliceNamed(data, funding.txid) !== undefined &&
+  confirmedSplice(data) === undefined &&
+  data.fundingSpend === undefined;
+
 /** Returns the splice that both sides have locked (BOLT 2, "The splice_locked Message"). */
 export const lockedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);

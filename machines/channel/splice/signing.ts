@@ -9,7 +9,7 @@ import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import { remoteCommitment } from '../requests.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
-import { confirmedSplice, onSplice, spliceNamed, withSplice } from './fundings.ts';
+import { isUndecided, onSplice, spliceNamed, withSplice } from './fundings.ts';
 import type { Splice } from './splice-data.ts';
 import { inputsOf, signingOf } from './transaction.ts';
 
@@ -47,16 +47,17 @@ export function receiveSignatures({ data }: ChannelContext, message: MessageOf<'
 /** Broadcasts the latest splice that both sides have signed, unless a block has decided. */
 export function broadcastSplice({ data }: ChannelContext): Step {
   const splice = data.splices?.findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
-  const isDecided = confirmedSplice(data) !== undefined || data.fundingSpend !== undefined;
-  return splice === undefined || isDecided
+  return splice === undefined || !isUndecided(data, splice)
     ? {}
     : { effects: [{ type: 'broadcastSplice', signing: signingOf(data, splice) }] };
 }
 
-/** Tells whether the peer signs again what is pending or locked, as it may after a lost connection. */
+/**
+ * Tells whether the peer signs again after a lost connection. The attempt may be pending or locked, or the lock of another
+ * may have ended it since this node asked for the signatures.
+ */
 export const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
-  spliceNamed(data, txid) !== undefined ||
-  (data.formerFundings !== undefined && data.funding !== undefined && equals(data.funding.txid, txid));
+  spliceNamed(data, txid) !== undefined || data.formerFundings !== undefined;
 
 /** Checks the witnesses of the peer's own inputs (BOLT 2, "The tx_signatures Message"). */
 export function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_signatures'>): Fault {

@@ -2,6 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { AnnouncementSignatures } from '../../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../../machines/channel/effects.ts';
+import { isUndecided } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -109,7 +110,11 @@ export class ChannelOutbox {
       }
       case 'broadcastSplice': {
         const transaction = signedSplice(effect.signing, keys);
-        turn.afterCommit(() => world.broadcastSplice(transaction, effect.signing.splice));
+        const { splice } = effect.signing;
+        turn.afterCommit(() => {
+          // A later event of this turn may have brought a rival's block. The wallet would then count the splice for ever.
+          if (isUndecided(channel.data, splice)) world.broadcastSplice(transaction, splice);
+        });
         return;
       }
       case 'spliceFailed':
