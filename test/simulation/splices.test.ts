@@ -9,11 +9,13 @@ import { channelsOf } from '../harness/backup/lossy-mesh.ts';
 const TIMEOUT_MS = 120_000;
 const ignore = (): void => {};
 const channelOf = (node: MeshNode) => channelsOf(node)[0]!;
+const endOf = (mesh: Mesh): string => mesh.story().split('\n').slice(-60).join('\n');
 
-async function setUp() {
+async function setUp(minimumDepth = 1) {
   const mesh = await Mesh.create({
     seed: 'splices',
     nodes: ['alice', 'bob'],
+    policyOf: () => ({ minimumDepth }),
     watchesConduct: true,
     hasBlockNotices: true,
   });
@@ -47,10 +49,23 @@ describe('a splice', { timeout: TIMEOUT_MS }, () => {
       await splicing;
       isKilled = !doomed.isUp;
       await mesh.settle();
-      expect(faultsOf(mesh), `effect ${effect}`).toEqual([]);
+      expect(faultsOf(mesh), `effect ${effect}\n${endOf(mesh)}`).toEqual([]);
     }
     expect(effect).toBeGreaterThan(20);
     expect(channelOf(bob).data.formerFundings!.length).toBeGreaterThan(effect / 2);
+  });
+
+  it.each([1, 3])('is locked at a depth of %d, while the old funding is too young to be announced', async (depth) => {
+    const { mesh, alice, bob } = await setUp(depth);
+    await mesh.outcome(
+      alice.node.splicer.splice(channelOf(alice), { kind: 'in', amountSat: 50_000n, feeratePerKw: 1_000 }),
+    );
+    await mesh.runFor(500);
+    // Bob has Alice's lock when he sees the block.
+    bob.chainLagMs = 200;
+    for (let block = 0; block < depth; block++) await mesh.mine(1);
+    await mesh.runFor(1_000);
+    expect([channelOf(bob)?.data.fundingSatoshis, faultsOf(mesh)]).toEqual([2_050_000n, []]);
   });
 
   it('keeps every invariant if the link breaks at any of its messages', async () => {
@@ -70,7 +85,7 @@ describe('a splice', { timeout: TIMEOUT_MS }, () => {
       mesh.cut(alice, bob);
       await mesh.runFor(100);
       await mesh.settle();
-      expect(faultsOf(mesh), `message ${round}`).toEqual([]);
+      expect(faultsOf(mesh), `message ${round}\n${endOf(mesh)}`).toEqual([]);
     }
     expect([...broken]).toEqual(
       expect.arrayContaining(['stfu', 'tx_complete', 'tx_signatures', 'tx_ack_rbf', 'splice_locked']),

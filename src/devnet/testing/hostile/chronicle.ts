@@ -1,6 +1,7 @@
 /** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
+import type { Sat } from '../../../../protocols/units.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
@@ -54,7 +55,11 @@ export class Chronicle {
       const floor = floorPerKw > 0 ? `, and the mempool ${perVbyte(floorPerKw)}` : '';
       this.#tell(() => `blocks ask ${perVbyte(askedPerKw)}${floor}`);
     }
-    for (const each of mined) this.#tell(() => `the block holds ${each.txid.slice(0, 8)}: ${this.#describe(each)}`);
+    for (const each of mined) {
+      // A reorg may have removed the inputs by the time that the story is read.
+      const feeSat = this.#mesh.chain.feeSat(each.transaction);
+      this.#tell(() => `the block holds ${each.txid.slice(0, 8)}: ${this.#describe(each, feeSat)}`);
+    }
   }
 
   end({ losses, summary }: Verdict): void {
@@ -84,7 +89,7 @@ export class Chronicle {
       .join('\n');
   }
 
-  #describe({ txid, transaction, spends }: Mined): string {
+  #describe({ txid, transaction, spends }: Mined, feeSat: Sat): string {
     for (const { peer, closing } of this.#tactics) {
       const splice = peer.splices.get(txid);
       if (splice !== undefined)
@@ -101,7 +106,7 @@ export class Chronicle {
     });
     const who = this.#victim.broadcasts.has(txid) ? VICTIM : 'a neighbour';
     const what = taken.length > 0 ? taken.slice(0, 4).join(', ') : inputsOf(transaction);
-    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${this.#mesh.chain.feeSat(transaction)} sat`;
+    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${feeSat} sat`;
   }
 
   #tell(line: () => string): void {

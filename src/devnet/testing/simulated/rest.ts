@@ -24,8 +24,14 @@ export function isAtRest({ node }: MeshNode): boolean {
 export const isVoid = ({ isOpener, confirmation }: ChannelData, lifecycle: unknown): boolean =>
   !isOpener && confirmation === undefined && lifecycle === 'failed';
 
-export const waitsForBlocks = ({ lifecycle, data }: LiveChannel): boolean =>
-  lifecycle === 'confirming' || lifecycle === 'closing' || confirmedSplice(data) !== undefined;
+export const waitsForBlocks = (channel: LiveChannel): boolean =>
+  channel.lifecycle === 'confirming' || channel.lifecycle === 'closing' || waitsToLock(channel);
+
+/** A splice that is deep enough, or whose replacement is being signed, waits for the peer instead. */
+function waitsToLock({ value, data }: LiveChannel): boolean {
+  const splice = confirmedSplice(data);
+  return value.funding === 'pending' && splice !== undefined && splice.isLockedLocally !== true;
+}
 
 /** Tells whether the node leaves an output of a closed channel where it is until fees fall. */
 export const waitsForLowFees = ({ node }: MeshNode): boolean =>
