@@ -85,6 +85,7 @@ function writeFields(fields: Format['fields'], values: Readonly<Record<string, u
 }
 
 function writeRecord(fields: Format['fields'], value: unknown): number[] {
+  if (fields.length === 0) return [];
   if (fields.length === 1) return write(fields[0]![0]!, value);
   if (fields[0]![1] === 'encoding_type') return writeEncoded(fields[1]![1]!, value);
   return writeFields(fields, value as Record<string, unknown>);
