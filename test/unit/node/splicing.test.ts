@@ -64,6 +64,25 @@ describe('a node that splices', () => {
     expect(await fromFirst({ ...OUT, output })).toMatchObject({ isBroadcast: true });
   });
 
+  it.each([1, 2])(
+    'keeps a young channel whose splice is locked by block %d, after the peer locked it',
+    async (depth) => {
+      const policyOf = () => ({ minimumDepth: depth });
+      const mesh = await Mesh.create({ seed: 'young channel', nodes: ['alice', 'bob'], policyOf });
+      const [alice, bob] = mesh.nodes as [MeshNode, MeshNode];
+      await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+      for (let block = 0; block < depth; block++) await lock(mesh);
+      const { splice: made } = await mesh.outcome(splice(alice, OUT));
+      for (let block = 1; block < depth; block++) await lock(mesh);
+      bob.isChainAway = true;
+      await lock(mesh);
+      bob.isChainAway = false;
+      await mesh.everybodySees();
+      await mesh.runFor(1_000);
+      expect(channelsOf(bob)).toMatchObject([{ lifecycle: 'normal', data: { funding: made.funding } }]);
+    },
+  );
+
   it('reads the transaction of a coin from its block if an earlier version did not keep it', async () => {
     const { mesh, carol } = await setUp();
     carol.database.run('DELETE FROM wallet_parents');
