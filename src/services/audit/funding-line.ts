@@ -35,7 +35,8 @@ export function fundingLineOf(data: ChannelData): ListedFunding[] {
       localFeeSat: spent?.localFeeSat,
     };
   });
-  const pending = splicesOf(data).map((splice): ListedFunding => ({
+  // The row keeps its splices after another transaction has spent the funding, for the case of a reorg.
+  const pending = (data.fundingSpend === undefined ? splicesOf(data) : []).map((splice): ListedFunding => ({
     funding: splice.funding,
     shortChannelId: shortChannelIdOf(splice),
     status: statusOf(splice),

@@ -1,5 +1,6 @@
 import { commitmentSpec } from '../../../machines/channel/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import type { HtlcRows } from '../../../machines/htlc/htlc-table.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
@@ -149,7 +150,7 @@ function stateOf({ snapshot, data, htlcs }: ChannelReplay): AuditReport['state']
     lifecycle: lifecycleOf(snapshot.value),
     localMsat: localMsat.toString(),
     remoteMsat: remoteMsat.toString(),
-    inHtlcsMsat: (toMsat(data.fundingSatoshis) - localMsat - remoteMsat).toString(),
+    inHtlcsMsat: (toMsat(onSpentFunding(data).fundingSatoshis) - localMsat - remoteMsat).toString(),
     pendingHtlcs: pending.length,
   };
 }

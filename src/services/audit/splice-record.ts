@@ -1,5 +1,6 @@
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
 import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
@@ -63,8 +64,8 @@ export class SpliceRecord {
   /** Returns what the splices have changed of the header's facts, or undefined if none has. */
   get present(): Pick<AuditHeader, 'funding' | 'fundingSatoshis' | 'remote'> | undefined {
     const data = this.#data;
-    if (data?.formerFundings === undefined) return undefined;
-    const { funding, fundingSatoshis, remote } = data;
+    if (data === undefined || (data.formerFundings ?? data.foundSplices) === undefined) return undefined;
+    const { funding, fundingSatoshis, remote } = onSpentFunding(data);
     return funding && remote && { funding, fundingSatoshis, remote };
   }
 
@@ -98,6 +99,8 @@ export class SpliceRecord {
         (txid) =>
           `that the peer signed the splice ${txid}: the file lacks its tx_signatures. Unless the chain holds that transaction, whoever made the file could have invented it, with the peer's new funding key and all that this key signs`,
       ),
+      this.#data?.foundSplices !== undefined &&
+        "who contributed what to the splices that the node found on chain after it had lost state, and that a new funding key in them is the peer's",
       this.#wasUndone && 'the balances after a reorg removed a locked splice: the peer has not signed them',
     ].filter((fact) => fact !== false);
   }

@@ -15,6 +15,7 @@ const TONES: Readonly<Record<AuditedFunding['status'], Tone>> = {
 
 const HEAD: readonly ColumnTitle[] = [
   'Made by',
+  'Entry',
   'Output',
   'Short channel id',
   { number: 'We added' },
@@ -40,19 +41,14 @@ export function Fundings(props: {
         <Table label="Table of fundings" head={HEAD}>
           {fundings.map(({ outpoint, sequence, ...funding }, place) => (
             <tr key={place}>
-              <th scope="row">
-                {sequence === undefined ? (
-                  place === 0 ? (
-                    'the opening'
-                  ) : (
-                    'an earlier splice'
-                  )
-                ) : (
+              <th scope="row">{place === 0 ? 'the opening' : 'a splice'}</th>
+              <td>
+                {sequence !== undefined && (
                   <button type="button" class="quiet" onClick={() => onEntry(sequence)}>
-                    the splice in entry {sequence}
+                    {sequence}
                   </button>
                 )}
-              </th>
+              </td>
               <td>
                 <Id of={outpoint} what="funding output" />
               </td>

@@ -25,6 +25,16 @@ import { channelOf, isClosed, mine, mineUntil, quiet, tell } from '../../../harn
 const compare = (one: readonly string[], other: readonly string[]): CompareReport =>
   compareAudits([(options) => verifyTexts(one, options), (options) => verifyTexts(other, options)]);
 
+/** Returns the lines that `runnel audit export` writes. */
+async function exportOf({ node }: MeshNode): Promise<string[]> {
+  const api = nodeApi(node);
+  const channel = (await api.channels({})).channels[0]!.channelId;
+  const readPage = (from: number, limit: number) => api.journal({ channel, from, limit });
+  let text = '';
+  await writeAuditFile(await api.audit({ channel }), readPage, (more) => (text += more));
+  return text.trimEnd().split('\n');
+}
+
 interface Place {
   readonly sequence: number;
   readonly snapshot: ChannelSnapshot;
@@ -55,12 +65,7 @@ describe('a channel with three splices', () => {
   afterAll(() => channel.mesh.end());
 
   it('has an export that verifies, with its gossip and the line of its fundings', async () => {
-    const api = nodeApi(alice.node);
-    const { channelId, ...header } = await api.audit({ channel: (await api.channels({})).channels[0]!.channelId });
-    let text = '';
-    const readPage = (from: number, limit: number) => api.journal({ channel: channelId, from, limit });
-    await writeAuditFile(header, readPage, (more) => (text += more));
-    const report = verifyTexts(text.trimEnd().split('\n'));
+    const report = verifyTexts(await exportOf(alice));
     expect(report.failure).toBeUndefined();
     const { data } = channelOf(alice, bob);
     const [inFee, , outFee] = data.formerFundings!.map(({ localFeeSat }) => localFeeSat) as [bigint, bigint, bigint];
@@ -311,6 +316,47 @@ describe('the file of a channel', () => {
       expect(reportOf(channel, alice).notChecked.join()).not.toContain('tx_signatures');
     }));
 
+  it('verifies if it ends before a lock, since a later entry has a preimage that the peer lacks', () =>
+    played(async (channel) => {
+      const { mesh, alice, bob } = channel;
+      await channel.splice(alice, IN);
+      await mesh.outcome(mesh.pay(alice, bob, 1_000_000n));
+      let isCut = false;
+      bob.loses = (type) => (isCut ||= type === 'update_fulfill_htlc') && !/locked|announcement/.test(type);
+      await mesh.runFor(1_000);
+      await mesh.mine(6);
+      await mesh.runFor(1_000);
+      expect(channelOf(bob, alice)).toMatchObject({
+        data: { fundingSatoshis: 1_500_000n },
+        value: { announcement: 'announced' },
+      });
+      const report = verifyTexts(await exportOf(bob));
+      expect(report).toMatchObject({ holds: true, fundings: [{ status: 'current' }, { status: 'pending' }] });
+      expect(report.notChecked.join()).toContain('they hold a preimage');
+    }));
+
+  it('verifies after an aborted attempt, and a force close that wins against a splice', () =>
+    played(async (channel) => {
+      const { mesh, alice, bob } = channel;
+      // Alice signs a commitment on this one before Bob sees that it pays no fee.
+      const contribution = { amountSat: 0n, inputs: [], outputs: [] };
+      const request = { contribution, previousTransactions: [], feeratePerKw: 1_000, locktime: 0 };
+      await tell(mesh, alice, bob, { type: 'splice', ...request });
+      await mesh.runFor(1_000);
+      expect(channelOf(alice, bob).data.abortedSplices).toHaveLength(1);
+      bob.loses = (type) => type === 'tx_signatures';
+      await channel.splice(alice, IN);
+      await tell(mesh, bob, alice, { type: 'forceClose' });
+      await mineUntil(mesh, 'both have closed it', () => isClosed(alice, bob) && isClosed(bob, alice));
+      const report = reportOf(channel, bob);
+      expect(report.fundings).toBeUndefined();
+      expect(report).toMatchObject({
+        channel: { capacitySat: '1000000' },
+        state: { lifecycle: 'closed', localMsat: '300000000' },
+      });
+      expect(journalFaults(mesh)).toEqual([]);
+    }));
+
   it('verifies after a force close on a splice that was never locked', () =>
     played(async (channel) => {
       const { mesh, alice, bob } = channel;
@@ -323,6 +369,26 @@ describe('the file of a channel', () => {
         fundings: [{ status: 'former' }, { status: 'current' }],
       });
       expect(journalFaults(mesh)).toEqual([]);
+    }));
+
+  it('has the capacity of a splice that its node found after a restore', () =>
+    played(async (channel) => {
+      const { mesh, alice, bob } = channel;
+      const backup = bob.backup ?? '';
+      await channel.splice(alice, IN);
+      await channel.lock();
+      bob.crash();
+      bob.loseData();
+      bob.recovery = { backup };
+      bob.start();
+      await mesh.runFor(60_000);
+      await mineUntil(mesh, 'both have closed it', () => isClosed(alice, bob) && isClosed(bob, alice));
+      const report = reportOf(channel, bob);
+      expect(report).toMatchObject({
+        channel: { capacitySat: '1500000' },
+        state: { localMsat: '300000000', remoteMsat: '1200000000', inHtlcsMsat: '0' },
+      });
+      expect(report.notChecked.join()).toContain('found on chain after it had lost state');
     }));
 
   it('verifies after a reorg has put a revoked commitment in the place of a locked splice', () =>
