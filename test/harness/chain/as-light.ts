@@ -81,7 +81,7 @@ function asLight(full: Chain, mesh: Mesh, light: Light): Chain {
     unspentOutput: () => cannot('look up an output'),
     mempoolSpends: async (outputs, likely = []) => {
       // Only a spend whose txid is known is sure to be found.
-      const real = (await full.mempoolSpends(outputs)).filter((spend) => likely.includes(spend.getId()));
+      const real = (await full.mempoolSpends(outputs, likely)).filter((spend) => likely.includes(spend.getId()));
       return [...light.madeUp, ...real];
     },
     feeratePerKw: (targetBlocks) => full.feeratePerKw(targetBlocks),

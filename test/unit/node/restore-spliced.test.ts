@@ -189,11 +189,11 @@ describe('a node that has lost what it knew of splices', { timeout: 120_000 }, (
     const [first, second, commitment] = withNewKeys(scene) as [Transaction, Transaction, Transaction];
     // Her node did not make these transactions. It stays only to return the copy.
     alice.isChainAway = true;
+    mesh.allowsHardship = true;
     bob.crash();
     const all = [first, spendOfOpenOutput(first), second, commitment, spendOfOpenOutput(second)];
     for (const block of blocks === 'one block' ? [all] : all.map((each) => [each])) mesh.chain.mineOnly(block);
     await comeBack(from);
-    mesh.allowsHardship = true;
     await expectToGet(500_000n);
   });
 
