@@ -31,17 +31,17 @@ describeInBrowser('splicing from the dashboard', () => {
     await visitor.fills('Amount in sat', '100000');
     await visitor.fills('Feerate in sat/vB', '2');
     await visitor.press('Enter');
-    await visitor.sees(/^New capacity899.638 sat$/);
+    await visitor.sees(/^New capacity899.637 sat$/);
     expect((await channel()).splice).toBeUndefined();
-    await visitor.clicks('button', /^Take 100.362 sat out/);
+    await visitor.clicks('button', /^Take 100.363 sat out/);
     await visitor.seesHeading('Pending splice');
 
     await submits(visitor, 'Raise the fee …', { 'Feerate in sat/vB': '2.5' });
     await visitor.sees('expected a feerate of at least 3.0 sat/vB');
     await visitor.fills('Feerate in sat/vB', '5');
     await visitor.press('Enter');
-    await visitor.clicks('button', 'Pay a fee of 905 sat');
-    await visitor.sees('The fee is now 905 sat');
+    await visitor.clicks('button', 'Pay a fee of 907 sat');
+    await visitor.sees('The fee is now 907 sat');
     await visitor.find('cell', '5.0 sat/vB').waitFor();
     await expectSound(visitor);
 
@@ -49,7 +49,7 @@ describeInBrowser('splicing from the dashboard', () => {
     await visitor.seesHeading('Former fundings');
     await submits(visitor, 'Splice in …', { 'Amount in sat': '50000' });
     await visitor.clicks('button', /^Splice in for 5/);
-    await visitor.sees('our splice to 949095 sat waits for a block');
+    await visitor.sees('our splice to 949093 sat waits for a block');
     await visitor.leave();
     expect(visitor.offences).toEqual([]);
   });

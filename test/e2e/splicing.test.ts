@@ -40,7 +40,7 @@ it(
     const [{ shortChannelId: firstId = '' } = {}] = (await customer.client.channels()).channels;
 
     const first = txidIn(await runnel(customer, 'splice', 'in', firstId, '500000', '--feerate', '2sat/vB'));
-    await pay('600000');
+    await pay('300000');
     await shows(shop, 'channels', 'normal (splice +500000, 0/3)');
     expect(await metricsOf(shop)).toContain('runnel_splices_pending{state="unconfirmed"} 1');
     const second = txidIn(await runnel(customer, 'bumpfee', first.slice(0, 8), '--feerate', '5sat/vB'));
@@ -52,12 +52,12 @@ it(
     await shows(shop, 'pending', 'waits for the peer to lock it too; the peer is offline');
     await customer.restart();
     await shows(customer, 'channels', /normal +online +1500000/);
-    // This is more than the channel's first capacity would have left.
-    await pay('700000');
+    // The customer has this much only by the splice.
+    await pay('600000');
     expect(await runnel(shop, 'channel', firstId)).toMatch(new RegExp(`former fundings.*\n.*\n +${firstId} +1000000`));
 
-    await shows(shop, 'channels', /normal +online +1500000 +1300000 /);
-    expect(await runnel(shop, 'splice', 'out', firstId, '1300000')).toMatch(/at most 128\d{4} sat can be taken out/);
+    await shows(shop, 'channels', /normal +online +1500000 +1400000 /);
+    expect(await runnel(shop, 'splice', 'out', firstId, '1400000')).toMatch(/at most 138\d{4} sat can be taken out/);
     const waiting = runnel(shop, 'splice', 'out', firstId, '1000000', ADDRESS, '--wait');
     await shows(customer, 'channels', /normal \(splice -1000\d{3}, 0\/3\)/);
     await pay('1000');

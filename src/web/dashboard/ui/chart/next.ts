@@ -21,6 +21,7 @@ const mayBeUnconfirmed: Condition = { not: { any: ['announcement.exchanging', 'a
  */
 const occasions: Readonly<Record<string, Condition>> = {
   recover: 'lifecycle.opening.idle',
+  start_batch: { all: [online, { not: 'funding.single' }] },
   reestablished: catchingUp,
   channel_ready: linked,
   onDone: { any: [linked, 'lifecycle.confirming.theirs.received'] },
