@@ -37,7 +37,7 @@ describeInBrowser('splicing from the dashboard', () => {
     await visitor.seesHeading('Pending splice');
 
     await submits(visitor, 'Raise the fee …', { 'Feerate in sat/vB': '2.5' });
-    await visitor.sees('expected a feerate of at least 3.0 sat/vB');
+    await visitor.sees('expected a feerate of at least 3.1 sat/vB');
     await visitor.fills('Feerate in sat/vB', '5');
     await visitor.press('Enter');
     await visitor.clicks('button', 'Pay a fee of 907 sat');
