@@ -100,9 +100,9 @@ export class Invariants {
     );
   }
 
-  /** What leaves: signatures and secrets. */
-  leaving(party: Party, other: Party, effect: ChannelEffect): void {
-    if (effect.type === 'sendSigned') this.#signed(party, other, effect.commitment);
+  /** What leaves: signatures and secrets. `before` is the party's data from before the event. */
+  leaving(party: Party, other: Party, effect: ChannelEffect, before: ChannelData): void {
+    if (effect.type === 'sendSigned') this.#signed(party, other, effect.commitment, before);
     if (effect.type === 'sendRevocation') {
       assert.ok(
         effect.revokedCommitmentNumber < party.data.localCommitmentNumber,
@@ -154,10 +154,12 @@ export class Invariants {
   }
 
   /** A signature leaves for the commitment of `other`. */
-  #signed(party: Party, other: Party, request: CommitmentRequest): void {
+  #signed(party: Party, other: Party, request: CommitmentRequest, before: ChannelData): void {
     const built = buildOf(request);
     const paid = built.outputs.reduce((sum, { amountSat }) => sum + amountSat, built.feeSatoshis);
-    const channel = onFunding(party, request.parameters.fundingTxid);
+    // One channel_reestablish can make a side repeat its batch, and then complete the splice by its own lock.
+    const { fundingTxid } = request.parameters;
+    const channel = onFunding(party, fundingTxid) ?? onFunding({ data: before }, fundingTxid);
     assert.ok(channel, `${party.name} signs for a funding that it does not have`);
     assert.equal(paid, channel.fundingSatoshis, 'outputs and fee are the capacity');
     assert.equal(text(request.spec), text(latestSpec(party, 'remote', channel)));

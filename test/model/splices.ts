@@ -16,7 +16,7 @@ const locksOf = ({ data }: Party): number => data.formerFundings?.length ?? 0;
 const heightAfter = (locks: number): number => 101 + 100 * locks;
 
 /** Returns the party's channel on the funding with this txid, if it signs for that. */
-export const onFunding = ({ data }: Party, txid: Uint8Array): NegotiatedChannel | undefined =>
+export const onFunding = ({ data }: Pick<Party, 'data'>, txid: Uint8Array): NegotiatedChannel | undefined =>
   onEachFunding(negotiated(data)).find(({ funding }) => equals(funding!.txid, txid));
 
 /** Returns both views of each funding that the two parties have. They must have one. */

@@ -404,7 +404,7 @@ export class World {
     const other = this.pair[otherOf(party.name)];
     for (const effect of party.effects.slice(from)) {
       const mayAbandon = wasOpening && (event === 'disconnected' || event === 'restored');
-      this.#perform(party, other, effect, mayAbandon);
+      this.#perform(party, other, effect, mayAbandon, before);
     }
     this.#invariants.check(party, other, before);
     if (this.#linkUp && /initiator|responder/.test(party.state('quiescence'))) this.#expectQuiescent(party, other);
@@ -425,7 +425,7 @@ export class World {
     this.#invariants.quiescent(party, other);
   }
 
-  #perform(party: Party, other: Party, effect: ChannelEffect, mayAbandon: boolean): void {
+  #perform(party: Party, other: Party, effect: ChannelEffect, mayAbandon: boolean, before: ChannelData): void {
     switch (effect.type) {
       case 'disconnect':
         // An stfu may cross a shutdown.
@@ -444,7 +444,7 @@ export class World {
         throw new Error(`${party.name} goes on chain`);
       case 'sendSigned':
       case 'sendRevocation':
-        this.#invariants.leaving(party, other, effect);
+        this.#invariants.leaving(party, other, effect, before);
         return;
       case 'htlcOffered':
       case 'htlcRefused':
