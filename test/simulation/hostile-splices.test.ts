@@ -107,4 +107,35 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
   ] as const)('has a peer who holds an HTLC behind a cheap splice that %s', async (_name, deeds) => {
     expect(await storyOf(planOf([...deeds, [0, HELD]], false))).toContain("bob's commitment with alice");
   });
+
+  it.each([
+    [
+      'pinned splice',
+      [
+        [0, { ...HERS, percent: 20 }],
+        [0, { kind: 'pin', peer, pin: 'many' }],
+        [0, HELD],
+      ],
+    ],
+    [
+      'coins in a splice',
+      [
+        [0, HELD],
+        [0, { kind: 'join', peer, input: 'madeUp' }],
+        [0, { ...HIS, sat: 850_000 }],
+      ],
+    ],
+    [
+      'deep reorg',
+      [
+        [0, HERS],
+        [4, { ...SALE, sat: 900_000 }],
+        [4, { kind: 'reorg', peer, depth: 4, which: 0 }],
+      ],
+    ],
+  ] as const)('takes no more from the node than the bound "%s" allows', async (bound, deeds) => {
+    const { faults, tolerated, story } = await playLife(planOf(deeds, false), { tellsStory: true });
+    expect(faults, story).toEqual([]);
+    expect(tolerated).toContain(bound);
+  });
 });
