@@ -76,9 +76,9 @@ class SpliceDice {
     const own = { kind: 'splice', peer, way: random.pick(spliceWays), sat: Math.ceil(sat / 4) } as const;
     const theirs = { kind: 'peerSplice', peer, sat: random.chance(60) ? sat : -sat, input, decoy } as const;
     this.#add(block, { ...(isOwners ? own : theirs), ...this.#attempt() });
-    // Each payment revokes a commitment on every funding, before the lock and after it.
+    // Each payment revokes a commitment on every funding, before the lock and after it. A life goes on until the second.
     for (const after of [0, 4])
-      if (random.chance(60))
+      if (after > 0 || random.chance(60))
         this.#add(block + after, {
           kind: 'receive',
           from: peer,
@@ -147,7 +147,7 @@ class SpliceDice {
   #attempt(): Attempt {
     const random = this.#random;
     return {
-      percent: random.pick([20, 60, 150, 150, 300]),
+      percent: random.pick([20, 60, 150, 200, 300, 300]),
       killAt: random.chance(25) ? random.between(1, EFFECTS) : undefined,
     };
   }

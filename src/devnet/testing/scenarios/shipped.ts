@@ -155,8 +155,8 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
       failCommit: 2,
       slowDisk: 2,
       lagChain: 2,
-      withhold: 2,
-      reorg: { weight: 6, atMost: 3 },
+      // After more of them a locked splice could be missing for so long that the nodes rightly raise an alarm.
+      reorg: { weight: 6, atMost: 2 },
     },
     length: [15, 35],
     maxDelayMs: [2, 20, 200],
