@@ -53,9 +53,9 @@ export function SpliceIn({ client, channel, peerName }: Props) {
     const { totalSat, input, costs, warnings } = await estimated(client, 'spliceIn', terms);
     const facts = {
       Peer: peerName,
+      'New capacity': sats(BigInt(channel.capacitySat) + BigInt(input.amountSat)),
       ...costs,
       'From the wallet': sats(totalSat),
-      'New capacity': sats(BigInt(channel.capacitySat) + BigInt(input.amountSat)),
     };
     return { method: 'spliceIn', input, facts, warnings, confirm: `Splice in for ${sats(totalSat)}` };
   };
@@ -90,9 +90,9 @@ export function SpliceOut({ client, channel, peerName }: Props) {
       facts: {
         Peer: peerName,
         To: address === undefined ? "this node's wallet" : addressIn(address),
+        'New capacity': sats(BigInt(channel.capacitySat) - totalSat),
         ...costs,
         'From our balance': sats(totalSat),
-        'New capacity': sats(BigInt(channel.capacitySat) - totalSat),
       },
       warnings: [...warnings, leaseWarning],
       confirm: `Take ${sats(totalSat)} out`,

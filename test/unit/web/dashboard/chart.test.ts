@@ -77,16 +77,8 @@ it('what applies everywhere can come next, unless the state takes the event itse
 });
 
 it.each([
-  [
-    'normal',
-    'online',
-    ['shutdown', 'revoke_and_ack', 'revocationSent', 'start_batch', 'hasUpdatesToReceive', 'quiesce', 'stfu'],
-  ],
-  [
-    'shuttingDown.sent',
-    'online',
-    ['shutdown', 'revoke_and_ack', 'revocationSent', 'start_batch', 'hasUpdatesToReceive'],
-  ],
+  ['normal', 'online', ['shutdown', 'revoke_and_ack', 'revocationSent', 'hasUpdatesToReceive', 'quiesce', 'stfu']],
+  ['shuttingDown.sent', 'online', ['shutdown', 'revoke_and_ack', 'revocationSent', 'hasUpdatesToReceive']],
   ['normal', 'offline', []],
   ['failed', 'refusing', []],
 ])('the other regions decide what can come next while a channel is %s and %s', async (life, link, expected) => {

@@ -79,7 +79,10 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   }, [views.value]);
 
   const shown = views.value.filter(({ region }) => regions?.some((name) => region.endsWith(`.${name}`)) ?? true);
-  const arranged = arrange(shown, regions ? Math.floor(room.value / TIGHTEST) : Math.max(room.value, chart.width));
+  const arranged = arrange(
+    shown,
+    regions && compact ? Math.floor(room.value / TIGHTEST) : Math.max(room.value, chart.width),
+  );
   const tightness = room.value / arranged.width >= TIGHTEST ? Math.min(1, room.value / arranged.width) : 1;
   const placed = tokens.map((token) => ({ label: token.label, states: activeStates(nodes, token.value) }));
   const tokensIn = (id: string): string[] => placed.filter(({ states }) => states.has(id)).map((token) => token.label);
@@ -122,8 +125,9 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   const origins =
     active.size === 0 && chosen.value ? [chosen.value] : nodes.filter((node) => isLeaf(node) && active.has(node.id));
   const next = nextTransitions(chart, origins);
+  const hasRoutes = !compact && shown.some(({ region }) => region === 'channel.lifecycle');
   const lit: Marks =
-    route.value && !compact
+    route.value && hasRoutes
       ? { route: idsOn(chart, route.value) }
       : {
           taken: new Set([
@@ -142,7 +146,7 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
     <div class="chart">
       {!compact && (
         <div class="chart-tools">
-          {chart.name === 'channel' && (
+          {hasRoutes && (
             <div class="chart-routes" role="group" aria-label="Light a path">
               <span class="muted">Light a path</span>
               {channelRoutes.map((each) => (

@@ -18,7 +18,7 @@ import { Why } from './why.tsx';
 import './channel.css';
 import './stage.css';
 
-const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', ends: 'Both ends' };
+const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', splice: 'Splice', ends: 'Both ends' };
 
 interface Props extends TimelineProps {
   readonly shown: Shown | undefined;
@@ -54,7 +54,7 @@ export function History({ shown, ends, children, ...timeline }: Props) {
       ) : view.value === 'ends' ? (
         bothEnds
       ) : (
-        <Story {...{ shown, moment, isLive }} withHtlcs={view.value === 'htlcs'} />
+        <Story {...{ shown, moment, isLive }} view={view.value} />
       )}
     </>
   );

@@ -8,8 +8,13 @@ import { stepOf } from './step.ts';
 
 /** A longer sentence gets smaller letters, since its box does not grow. */
 const LONG = 250;
-/** These regions decide what HTLCs may do, and leave room on the screen for their chart. */
-const BESIDE_HTLCS = ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'];
+/** A laptop's screen has no room for all regions at once. */
+const REGIONS = {
+  channel: ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence', 'connection', 'announcement'],
+  // These decide what HTLCs may do, and leave room for their chart.
+  htlcs: ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'],
+  splice: ['quiescence', 'announcement', 'funding'],
+};
 
 export function Sentence({ text, isAnnounced }: { readonly text: string; readonly isAnnounced?: boolean }) {
   return (
@@ -25,9 +30,10 @@ export function Story(props: {
   /** For a live channel this is its latest entry, which is loaded a little after `shown`. */
   readonly moment: Moment | undefined;
   readonly isLive: boolean;
-  readonly withHtlcs: boolean;
+  readonly view: keyof typeof REGIONS;
 }) {
-  const { shown, moment, isLive, withHtlcs } = props;
+  const { shown, moment, isLive, view } = props;
+  const withHtlcs = view === 'htlcs';
   const step = useMemo(() => moment && stepOf(moment), [moment]);
   const isCurrent = JSON.stringify(moment?.stateValue) === JSON.stringify(shown.stateValue);
   const when = isLive
@@ -44,7 +50,8 @@ export function Story(props: {
         value={shown.stateValue}
         step={isCurrent ? step : undefined}
         label="Statechart of the channel"
-        {...(withHtlcs && { compact: true, regions: BESIDE_HTLCS })}
+        regions={REGIONS[view]}
+        compact={withHtlcs}
       />
       {withHtlcs && <h3>HTLCs in flight: {shown.htlcs.length}</h3>}
       {withHtlcs && <HtlcChart htlcs={shown.htlcs} />}
