@@ -184,7 +184,6 @@ export const phrases: ByChart = {
     resumed: 'splice signed or aborted',
     fundingChanged: 'new funding',
     hasLatestCommitment: '',
-    spliceFound: 'unknown splice',
     'in funding.locked': 'splice locked',
     'takesUpdates and not in funding.signing and not in funding.aborting and startsBatch': '',
     'not (in connection.online and takesUpdates)': 'link ends',
