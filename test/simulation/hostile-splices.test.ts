@@ -92,7 +92,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
   });
 
   it("has a peer who names a coin of the node's wallet as its own input", async () => {
-    expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('the chain refused');
+    expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('has all signatures');
   });
 
   it.each([

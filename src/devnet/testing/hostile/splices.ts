@@ -58,6 +58,7 @@ export class Splices {
     this.#arena = arena;
     peer.onSigned = (transaction) => {
       this.#signed.set(transaction.getId(), transaction);
+      this.#tell(`has all signatures for the splice ${transaction.getId()}`);
       if (!peer.withholds) arena.blocks.offer(transaction);
     };
   }
