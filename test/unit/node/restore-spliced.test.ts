@@ -10,6 +10,7 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { decodeBackup } from '../../../src/lightning/backup/backup-codec.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { expectSigned } from '../../../src/services/audit/spend.ts';
 import {
   anchorOf,
   channelsOf,
@@ -65,8 +66,10 @@ async function setUp(chain: 'full' | 'light' = 'full') {
     const place = commitment.outs.findIndex(({ value }) => value === amountSat);
     const sweep = spenderOf(mesh, commitment.getHash(), place)!.transaction;
     expect(bob.node.wallet.listUnspent().map(({ txid }) => txid)).toContain(sweep.getId());
-    const [shown] = (await nodeApi(bob.node).channels({ closed: true })).channels;
+    const api = nodeApi(bob.node);
+    const [shown] = (await api.channels({ closed: true })).channels;
     expect(shown?.localMsat).toBe(amountSat * 1_000n);
+    expect(await api.channel({ channel: shown!.channelId })).toMatchObject({ closingTxid: commitment.getId() });
     expect([lossy.problems(), journalFaults({ nodes: [bob] })]).toEqual([[], []]);
   }
 
@@ -195,6 +198,15 @@ describe('a node that has lost what it knew of splices', { timeout: 120_000 }, (
     for (const block of blocks === 'one block' ? [all] : all.map((each) => [each])) mesh.chain.mineOnly(block);
     await comeBack(from);
     await expectToGet(500_000n);
+
+    // An auditor takes neither a splice without signatures, nor a breach that only a new key has signed.
+    const data = bob.node.channels.known()[0]!;
+    const unsigned = first.clone();
+    unsigned.setWitness(0, []);
+    const foundSplices = data.foundSplices!.with(0, { ...data.foundSplices![0]!, transaction: unsigned.toBuffer() });
+    expect(() => expectSigned({ ...data, foundSplices })).toThrow('its witness is not that of the funding output');
+    const ending = { ...data.ending!, perCommitmentSecret: new Uint8Array(32).fill(1) };
+    expect(() => expectSigned({ ...data, ending })).toThrow("a signature of the peer's");
   });
 
   it('goes back to the first funding when a reorg removes the splice', async () => {
