@@ -76,8 +76,8 @@ export const channelMachine = channelSetup.createMachine({
         ],
         // This node has no commitment on the output of a splice that it does not know, so only the peer can close.
         spliceFound: [
-          { guard: 'isFoundSpliceRemoved', actions: 'forgetFoundSplice' },
-          { target: '.fallenBehind', actions: ['noteFoundSplice', 'tellSplicedUnseen'] },
+          { guard: 'isFoundInBlock', target: '.fallenBehind', actions: ['noteFoundSplice', 'tellSplicedUnseen'] },
+          { actions: 'forgetFoundSplice' },
         ],
         outputRuledOut: [
           { guard: 'rulesOutSplice', actions: ['tellFoundEnding', 'forgetFoundSplice'] },

@@ -179,7 +179,7 @@ export const channelSetup = setup({
     isFutureCommitment: ({ context, event }) => kindOfSpend(context, event) === 'ahead',
     isRevokedCommitment: ({ context, event }) => kindOfSpend(context, event) === 'revoked',
     isUnspent: ({ event }) => isUnspent(event),
-    isFoundSpliceRemoved: ({ event }) => event.type === 'spliceFound' && event.depth === 0,
+    isFoundInBlock: ({ event }) => event.type === 'spliceFound' && event.depth > 0,
     rulesOutSplice: ({ context, event }) => event.type === 'outputRuledOut' && rulesOutSplice(context.data, event),
     isPastDeadline: ({ context, event }) => deadlineIn(context, event) !== undefined,
     concernsOutputs: ({ context, event }) => isBlock(event) && resolving.concernsOutputs(context, event),

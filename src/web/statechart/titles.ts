@@ -131,6 +131,7 @@ export const phrases: ByChart = {
     reestablished: 'caught up',
     fallBehind: 'state is old',
     spliceFound: 'funding spent',
+    isFoundInBlock: 'lost splice',
     turnEnded: 'we sign',
     revocationSent: 'we revoke',
     blockConnected: 'block',
