@@ -17,6 +17,8 @@ const ended = [
   { target: 'givingUp', actions: ['noteFailure', 'giveUpOthers'] },
 ] as const;
 
+const cancelled = { target: 'cancelled', actions: 'closeAll' } as const;
+
 /**
  * A batch is the channels that one transaction funds. A single channel is a batch of one. No channel of a batch is on
  * disk before all peers have signed, so after a crash there are all of them or none.
@@ -28,6 +30,7 @@ export const batchMachine = setup({
     input: {} as ActorContext<BatchData, BatchEffect>,
   },
   guards: {
+    isOutside: ({ context: { data } }) => data.isOutside,
     isLastToAccept: ({ context: { data }, event }) =>
       event.type === 'accepted' && isLast(data, data.requests, event.channelIndex),
     isLastToSign: ({ context: { data }, event }) =>
@@ -39,7 +42,11 @@ export const batchMachine = setup({
     noteRequest: step('accepted', ({ requests }, { channelIndex, request }) => ({
       data: { requests: new Map(requests).set(channelIndex, request) },
     })),
-    fund: always(({ requests }) => ({ effects: [{ type: 'fund', requests }] })),
+    // The peers may have accepted in any order, and the outputs are in that of the channels.
+    fund: always(({ channels, requests }) => {
+      const ordered = [...requests].sort(([a], [b]) => channels.indexOf(a) - channels.indexOf(b));
+      return { effects: [{ type: 'fund', requests: new Map(ordered) }] };
+    }),
     noteSignature: step('signed', ({ signatures }, { channelIndex, signed }) => ({
       data: { signatures: new Map(signatures).set(channelIndex, signed) },
     })),
@@ -54,13 +61,15 @@ export const batchMachine = setup({
       data: { failures: new Map(failures).set(channelIndex, failure) },
     })),
     giveUpOthers: always((data) => ({ effects: [{ type: 'giveUp', channels: missingIn(data, data.failures) }] })),
+    closeAll: always(({ channels }) => ({ effects: [{ type: 'close', channels }] })),
+    abandonAll: always(({ channels }) => ({ effects: [{ type: 'abandon', channels }] })),
     reportUnexpected,
   },
 }).createMachine({
   id: 'batch',
   description:
-    'Channels that one transaction funds: all of them are opened, or none. Nothing of a batch is on disk before its ' +
-    'last step.',
+    'Channels that one transaction funds: all of them are opened, or none. No channel of a batch is on disk before ' +
+    'all peers have signed.',
   context: ({ input }) => input,
   initial: 'accepting',
   on: { '*': { actions: 'reportUnexpected' } },
@@ -94,9 +103,33 @@ export const batchMachine = setup({
     },
     completing: {
       description:
-        'All peers have signed. One turn writes all channels to disk, and then the transaction is broadcast. ' +
-        '(BOLT 2, "The funding_signed Message")',
-      on: { opened: 'opened', timedOut: {}, ended },
+        'All peers have signed. One turn writes all channels to disk. Then the transaction is broadcast, or given to ' +
+        'the outside wallet that pays. (BOLT 2, "The funding_signed Message")',
+      on: { opened: [{ guard: 'isOutside', target: 'awaitingOwner' }, { target: 'opened' }], timedOut: {}, ended },
+    },
+    awaitingOwner: {
+      description:
+        'The owner has the PSBT to sign. The signatures of all peers are on disk, so it may be broadcast at any ' +
+        'time, and this state outlasts restarts and lost connections. (BOLT 2, "The funding_signed Message")',
+      on: { published: 'published', cancel: cancelled, replaced: cancelled },
+    },
+    published: {
+      description:
+        'The transaction of the outside wallet is broadcast. That wallet could still spend its coins otherwise. ' +
+        '(BOLT 2, "The channel_ready Message")',
+      on: { fundingBuried: 'opened', replaced: cancelled, published: {}, cancel: {} },
+    },
+    cancelled: {
+      description:
+        'The channels are force closed, but not forgotten: the owner may have signed, and if the transaction ' +
+        'confirms, only their commitments bring the money back. (BOLT 5, "Failing a Channel")',
+      on: {
+        fundingBuried: 'confirmedLate',
+        replacementBuried: { target: 'failed', actions: 'abandonAll' },
+        published: {},
+        cancel: {},
+        replaced: {},
+      },
     },
     givingUp: {
       description:
@@ -113,9 +146,15 @@ export const batchMachine = setup({
       description: 'All channels wait for their funding to confirm. (BOLT 2, "The channel_ready Message")',
       type: 'final',
     },
+    confirmedLate: {
+      description:
+        'The transaction confirmed after the batch was cancelled. Each channel ends on chain by its own chart. ' +
+        '(BOLT 5, "Failing a Channel")',
+      type: 'final',
+    },
     failed: {
       description:
-        'No channel was opened. The transaction was never broadcast, and its coins are free again. ' +
+        'No channel was opened. The transaction was never broadcast, or another one has spent its coins. ' +
         '(BOLT 2, "Channel Establishment v1")',
       type: 'final',
     },

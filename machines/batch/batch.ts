@@ -12,13 +12,32 @@ export interface SignedFunding {
   readonly bytes: Uint8Array;
 }
 
+/**
+ * The owner has a week to broadcast a funding of an outside wallet. That leaves another week for a block, before the
+ * peers may forget the channels (BOLT 2, "The channel_ready Message").
+ */
+export const SIGNING_BLOCKS = 1_008;
+
+/** A batch that an outside wallet pays for is on disk in these states. */
+export type OutsideState = 'completing' | 'awaitingOwner' | 'published' | 'cancelled';
+
 /** The keys of all maps are the channels' indexes. */
 export interface BatchData {
   readonly channels: readonly number[];
+  /** An outside wallet pays, and its owner signs the transaction. */
+  readonly isOutside: boolean;
   readonly requests: ReadonlyMap<number, FundRequest>;
   readonly signatures: ReadonlyMap<number, SignedFunding>;
   readonly failures: ReadonlyMap<number, ChannelFailure>;
 }
+
+export const newBatch = (channels: readonly number[], isOutside: boolean): BatchData => ({
+  channels,
+  isOutside,
+  requests: new Map(),
+  signatures: new Map(),
+  failures: new Map(),
+});
 
 export type BatchEvent =
   /** The peer accepted the channel, which now asks for its funding output. */
@@ -29,7 +48,15 @@ export type BatchEvent =
   | { readonly type: 'opened' }
   /** The opening of one channel ended without a channel. */
   | { readonly type: 'ended'; readonly channelIndex: number; readonly failure: ChannelFailure }
-  | { readonly type: 'timedOut' };
+  | { readonly type: 'timedOut' }
+  /** The owner has returned the signed transaction, or the mempool or a block holds it. */
+  | { readonly type: 'published' }
+  /** The owner gives up or is too late, or one of the channels has ended. */
+  | { readonly type: 'cancel'; readonly reason: string }
+  /** A block holds another transaction that spends one of the coins. */
+  | { readonly type: 'replaced'; readonly reason: string }
+  /** No reorg can remove the funding transaction any more, or the one that took its place. */
+  | { readonly type: 'fundingBuried' | 'replacementBuried' };
 
 export type BatchEffect =
   /** One transaction is to pay for all channels. Nobody broadcasts it yet. */
@@ -40,4 +67,8 @@ export type BatchEffect =
   | { readonly type: 'timeOut'; readonly channels: readonly number[] }
   /** These channels are to end, since another one did. */
   | { readonly type: 'giveUp'; readonly channels: readonly number[] }
+  /** These channels are to be force closed. Each keeps its commitment, in case the funding confirms. */
+  | { readonly type: 'close'; readonly channels: readonly number[] }
+  /** The funding of these channels will never confirm. */
+  | { readonly type: 'abandon'; readonly channels: readonly number[] }
   | Unexpected;

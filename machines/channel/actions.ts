@@ -179,6 +179,9 @@ export const channelActions = {
           : (event.scriptpubkey ?? context.data.localShutdownScript),
     },
   })),
+  noteCloseTo: step('closeTo', ({ data }, { script }) =>
+    data.local.upfrontShutdownScript.length > 0 ? {} : { data: { localShutdownScript: script } },
+  ),
   noteClosingFeerate: step(['close', 'closingFeerate'], negotiating.noteClosingFeerate),
   noteRefusedFee: always(negotiating.noteRefusedFee),
   sendShutdown: always(ending.sendShutdown),

@@ -35,6 +35,7 @@ export const normal = channelSetup.createStateConfig({
     disconnected: { guard: online, actions: 'tellUnusable' },
     dropConnection: { guard: online, actions: 'tellUnusable' },
     close: { target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer', 'tellUnusable'] },
+    closeTo: { actions: 'noteCloseTo' },
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: ['receiveShutdown', 'tellUnusable'] }],
   },
 });

@@ -72,6 +72,8 @@ export type ExternalChannelEvent =
   | SpliceCommand
   | SpliceDepth
   | CloseCommand
+  /** A mutual close that the peer begins is to pay us to this script. */
+  | { readonly type: 'closeTo'; readonly script: Uint8Array }
   /** This is today's estimate for the mutual close of a channel that we opened. */
   | { readonly type: 'closingFeerate'; readonly feeratePerKw: number }
   /** The user closes the channel without the peer. */

@@ -8,6 +8,7 @@ import { auditMethods } from './contract/audit.ts';
 import { backupMethods } from './contract/backup.ts';
 import { booksMethods } from './contract/books.ts';
 import { channelsMethods } from './contract/channels.ts';
+import { coldMethods } from './contract/cold.ts';
 import { decodeMethods } from './contract/decode.ts';
 import { doctorMethods } from './contract/doctor.ts';
 import { failoverMethods } from './contract/failover.ts';
@@ -68,6 +69,7 @@ export const contract = {
   ...peersMethods,
   ...channelsMethods,
   ...openingsMethods,
+  ...coldMethods,
   ...splicesMethods,
   ...liquidityMethods,
   ...quiescenceMethods,

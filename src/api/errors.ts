@@ -320,6 +320,9 @@ const known: readonly {
   { code: /^message_peer_busy$/, kind: 'unavailable', hint: 'try again in a moment' },
   { code: /^(message_too_large|message_bad_path)$/, kind: 'invalid' },
   { code: /^backup_of_another_network$/, hint: 'choose the network of the backup with --network' },
+  { code: /^psbt_unknown$/, kind: 'notFound', hint: '`runnel psbt list` shows the openings' },
+  { code: /^psbt_cancelled$/, kind: 'conflict', hint: 'begin again with `runnel psbt open`' },
+  { code: /^psbt_published$/, kind: 'conflict' },
   { code: /^invalid_policy$/, kind: 'invalid', hint: 'name both --min-ppm and --max-ppm, and the lower fee first' },
   { code: /^invalid_/, kind: 'invalid' },
 ];

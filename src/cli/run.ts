@@ -21,6 +21,8 @@ import {
 } from './follow.ts';
 import { checkDelivery, followInbox, NOT_HIDDEN } from './mail.ts';
 import type { Surroundings } from './main.ts';
+import { withPsbt } from './psbt.ts';
+import { signingAdvice } from './render/cold.ts';
 import { jitNote } from './render/liquidity.ts';
 import { renderEvidence } from './render/payments.ts';
 import { render } from './render/render.ts';
@@ -134,7 +136,8 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
   } else {
     const spec: VerbSpec = contract[call.name];
     const method = client[call.name] as (input: unknown) => Promise<unknown>;
-    const output = await method(withFile(spec, call.input)).catch((error: unknown) => {
+    const input = 'psbt' in spec.input.shape ? await withPsbt(call.input) : withFile(spec, call.input);
+    const output = await method(input).catch((error: unknown) => {
       throw (call.input as { why?: boolean }).why === true ? withEvidence(error) : error;
     });
     const { writesFile } = spec.cli;
@@ -143,6 +146,7 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       writeNamedFile(call.out, String(text));
       if (settings.json) settings.surroundings.out(`${json({ ...rest, out: call.out })}\n`);
       else settings.surroundings.err(`written to ${harmless(call.out)}\n`);
+      warned(output);
     } else print(call.name, output);
     await printQr(output);
     const { inboundWarning, jit } = Object(output) as Partial<Output<'invoice'>>;
@@ -155,6 +159,9 @@ export async function runVerb(call: VerbCall, settings: Settings): Promise<void>
       settings.surroundings.err(NOT_HIDDEN);
     if (call.name === 'newaddress' && !settings.json && (output as Output<'newaddress'>).reused === true)
       settings.surroundings.err('This address was given out before: a restore would not find a new one.\n');
+    const isRead = !settings.json && (call.out !== undefined || settings.surroundings.terminal !== undefined);
+    if ((call.name === 'psbtOpen' || call.name === 'psbtShow') && isRead)
+      settings.surroundings.err(signingAdvice(output as Output<'psbtShow'>));
     if (call.name === 'checktowers') checkTowers(output as Output<'checktowers'>);
     if (call.name === 'towerinvite' && !settings.json && settings.surroundings.terminal !== undefined)
       settings.surroundings.err(invitationAdvice(output as Output<'towerinvite'>));

@@ -23,6 +23,7 @@ Configuration:
   Secrets have no flag. The passphrase of the seed comes from RUNNEL_PASSPHRASE or --passphrase-file. The password of
   bitcoind's RPC comes from RUNNEL_CHAIN_RPC_PASSWORD or from rpc_password in the file.
   That of Tor's control port comes from RUNNEL_TOR_PASSWORD or from password under [tor].
+  The descriptor of cold storage comes from RUNNEL_COLD_DESCRIPTOR or from descriptor under [cold].
 
 After the loss of a data folder, restore the wallet and the money in the channels from the seed and the last backup:
   $ runneld --restore-seed words.txt --restore-backup channel.backup

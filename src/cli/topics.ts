@@ -9,6 +9,7 @@ export const topics: readonly (readonly [topic: string, verbs: readonly string[]
   ['Peers', ['connect', 'disconnect', 'peers']],
   ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'quiesce', 'close', 'pending']],
   ['Resizing a channel', ['splice in', 'splice out']],
+  ['Cold funds', ['psbt open', 'psbt send', 'psbt list', 'psbt show', 'psbt cancel', 'cold']],
   ['Inbound liquidity', ['liquidity quotes', 'liquidity buy', 'liquidity list', 'liquidity sales']],
   ['Being paid', ['invoice', 'invoices', 'order', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund']],
   ['Prices in other currencies', ['rate', 'acceptrate']],

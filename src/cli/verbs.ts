@@ -66,6 +66,7 @@ const groupSummaries: Readonly<Record<string, string>> = {
   nwc: 'Connect wallet apps by Nostr Wallet Connect, each with its own budget',
   paywall: "Move a paywall's credit to PostgreSQL",
   splice: 'Resize a channel while it stays open',
+  psbt: 'Open channels with the coins of an outside wallet, which signs a PSBT',
   stream: 'Open and close stream channels, through which a payment is one signature',
   token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus',
   tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)',
@@ -259,11 +260,13 @@ const arrangers: Partial<Record<VerbName, (given: Record<string, unknown>) => Re
     given.all === true
       ? given
       : { ...given, amountSat: given.amountSat ?? amountIn(String(given.address))?.toString() },
-  openmany: (given) => ({
-    ...given,
-    channels: readChannels(given.channels as string[], (text) => fromText(fieldOf(sat), '', text)),
-  }),
+  openmany: withChannels,
+  psbtOpen: withChannels,
 };
+
+function withChannels(given: Record<string, unknown>): Record<string, unknown> {
+  return { ...given, channels: readChannels(given.channels as string[], (text) => fromText(fieldOf(sat), '', text)) };
+}
 
 /** The words of a splice are read together, since either of them may be the amount. */
 const isSplice = (name: VerbName): boolean => name === 'spliceIn' || name === 'spliceOut';

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { NodeOptions } from '../node/node-options.ts';
+import { coldOf } from './config/cold-settings.ts';
 import type { configSchema } from './config/schema.ts';
 
 type Config = z.output<typeof configSchema>;
@@ -19,6 +20,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
     buying: config.liquidity,
     ...(config.provider.capitalSat > 0n && { selling: config.provider }),
+    cold: coldOf(config.cold),
     legacyClose: config.legacyClose,
     forwardingPolicy: {
       feeBaseMsat: Number(config.policy.feeBaseMsat),

@@ -21,6 +21,7 @@ import { streamEvent } from './api/trade/stream-views.ts';
 import type { BlockHandlers } from './chain/chain-follower.ts';
 import { lacksAlias, newAlias } from './channels/aliases.ts';
 import { SpliceAllowance } from './channels/splice-allowance.ts';
+import { closeToCold } from './cold/payouts.ts';
 import { PeerRouter } from './network/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -84,6 +85,7 @@ function channelChanged(
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
   parts.spliceAlarms.changed(channel);
+  parts.outsideFundings.changed(channel);
   backups.changed(channel);
   parts.peerStorage.channelChanged(channel, before);
   parts.towers.changed(channel);
@@ -194,6 +196,8 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
         .catch((error: unknown) =>
           logger.warn({ err: error }, 'the fundings of zero-conf channels were not looked at'),
         );
+      void parts.outsideFundings.look();
+      parts.coldMover.look();
       streamAlarms.update(feed.height);
       peerStreams.blockConnected();
       streamFunder
@@ -234,6 +238,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     onLsps: (nodeId, payload) => parts.lsps.receive(nodeId, payload),
     storage: parts.peerStorage,
     onReestablish: (channel, message, turn) => parts.doubts.heard(channel, message, turn),
+    onShutdown: (channel, turn) => closeToCold(parts, channel, turn),
     onPeer(nodeId, isUp) {
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });

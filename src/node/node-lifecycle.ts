@@ -39,6 +39,7 @@ export class NodeLifecycle {
     liquidityStore.attach(liquidity);
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
+    await this.#parts.outsideFundings.load();
     // This must come before the channels repeat their notices: the payments must know by then what they last asked of
     // each channel.
     await payments.start();
@@ -88,6 +89,8 @@ export class NodeLifecycle {
     this.#cancelDeadlines();
     parts.endings.stop();
     parts.provider.stop();
+    parts.coldMover.stop();
+    parts.outsideFundings.stop();
     parts.opener.abortAll('the node is stopping');
     parts.accepter.stop();
     parts.splicer.stop();

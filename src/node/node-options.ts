@@ -24,6 +24,7 @@ import type { Weights } from '../lightning/routing/weights.ts';
 import type { WebhookSender } from '../services/feed/webhook-sender.ts';
 import type { StreamMargins } from '../services/stream-channels/margins.ts';
 import type { Recovery } from './channels/backups.ts';
+import type { ColdSettings } from './cold/settings.ts';
 import type { BuyingSettings } from './liquidity/buying/settings.ts';
 import type { SellingSettings } from './liquidity/selling/settings.ts';
 import type { NostrTransport } from './nwc/transport.ts';
@@ -81,6 +82,8 @@ export interface NodeOptions {
   readonly buying?: BuyingSettings;
   /** The node sells channels on these terms (default: it sells none). */
   readonly selling?: SellingSettings;
+  /** Names cold storage (default: all money stays with the node). */
+  readonly cold?: ColdSettings | undefined;
   /** The node does not offer `option_simple_close`, so the opener pays for each mutual close. */
   readonly legacyClose?: boolean;
   /** These rules for stream channels replace the chain's usual ones (`marginsOf`). */

@@ -18,6 +18,8 @@ import type { ChainParts } from './chain/create-chain.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
 import type { Doubts } from './channels/doubts.ts';
 import type { Splicer } from './channels/splicer.ts';
+import type { ColdMover } from './cold/cold-mover.ts';
+import type { OutsideFundings } from './cold/outside-fundings.ts';
 import type { Buyer } from './liquidity/buying/buyer.ts';
 import type { Provider } from './liquidity/selling/provider.ts';
 import type { NetworkParts } from './network/create-network.ts';
@@ -33,6 +35,8 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly gate: Gate;
   readonly doubts: Doubts;
   readonly splicer: Splicer;
+  readonly outsideFundings: OutsideFundings;
+  readonly coldMover: ColdMover;
   readonly messenger: Messenger;
   readonly lsps: LspsLink;
   readonly buyer: Buyer;

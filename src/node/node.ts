@@ -13,6 +13,8 @@ import { createTowers } from './chain/create-towers.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { Doubts } from './channels/doubts.ts';
 import { Splicer } from './channels/splicer.ts';
+import { ColdMover } from './cold/cold-mover.ts';
+import { OutsideFundings } from './cold/outside-fundings.ts';
 import { createWebhooks } from './feed/create-webhooks.ts';
 import { gatedOptions } from './gate/gated-options.ts';
 import { channelWorld, peerHandlers, releasePeer, streamListener, turnHandlers } from './handlers.ts';
@@ -71,13 +73,23 @@ export function createNode(given: NodeOptions): Node {
   const streams = createStreams(options, { dispatcher, payments, ...rows, ...channels, ...chain });
   const peerStreams = createPeerStreams(options, { dispatcher, ...streams, ...channels, ...chain, ...network });
   const rates = new Rates(options, chain.alarms, stopping.signal);
+  const splicer = new Splicer({
+    ...channels,
+    ...chain,
+    dispatcher,
+    chain: options.chain,
+    policy: options.channelPolicy,
+  });
+  const leaseOf: Provider['leaseWarning'] = (channel) => parts.provider.leaseWarning(channel);
   const parts: NodeParts = {
     options,
     nodeId,
     dispatcher,
     gate,
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
-    splicer: new Splicer({ ...channels, ...chain, dispatcher, chain: options.chain, policy: options.channelPolicy }),
+    splicer,
+    outsideFundings: new OutsideFundings({ options, dispatcher, ...channels, ...chain, ...network }),
+    coldMover: new ColdMover({ options, splicer, leaseOf, ...channels, ...chain, chain: options.chain }),
     ...channels,
     ...chain,
     ...network,

@@ -8,8 +8,8 @@ export interface ChannelClaim {
   readonly channelIndex: number;
   readonly claim: Claim;
   /**
-   * The claim is paid to this script instead of the wallet's usual one. Only penalties have one, which share no
-   * transaction with the claims of other channels.
+   * The claim is paid to this script instead of the wallet's usual one. Penalties have one, and claims that go to
+   * cold storage. A transaction of several claims pays to the script of its first.
    */
   readonly payoutScript?: Uint8Array;
   /** True if the claim must share no transaction, since a stranger could spend its output at a time of its choice. */

@@ -101,11 +101,20 @@ export class WalletHistory {
 
   /**
    * Says how the wallet came to know a transaction: the node recorded it before it was broadcast, or only a block showed
-   * it. Returns undefined if the transaction has nothing to do with the wallet.
+   * it. Returns undefined if the transaction has nothing to do with the wallet or with cold storage.
    */
   sourceOf(txid: DisplayTxid): 'node' | 'block' | undefined {
     if (this.#database.get('SELECT 1 FROM wallet_recorded WHERE txid = ?', txid) !== undefined) return 'node';
-    return this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) && 'block';
+    const sql =
+      'SELECT 1 FROM wallet_transactions WHERE txid = ? UNION SELECT 1 FROM wallet_cold_outputs WHERE txid = ?';
+    return this.#database.get(sql, txid, txid) && 'block';
+  }
+
+  /** Returns what each transaction in a block has paid to cold storage. The wallet need not have had a part in it. */
+  paidToCold(): Map<DisplayTxid, Sat> {
+    const sql = 'SELECT txid, SUM(amount_sat) AS paid_sat FROM wallet_cold_outputs GROUP BY txid';
+    const rows = this.#database.all<{ txid: DisplayTxid; paid_sat: Sat }>(sql);
+    return new Map(rows.map((row) => [row.txid, row.paid_sat]));
   }
 
   /** Returns the wallet's transaction in a block that spends an output, which need not be the wallet's. */

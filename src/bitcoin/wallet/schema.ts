@@ -204,4 +204,26 @@ export const walletMigrations: readonly Migration[] = [
       ) STRICT;
     `,
   },
+  {
+    name: 'cold storage',
+    sql: `
+      -- The watched addresses of each descriptor that has named cold storage. Its first script, in hex, stands for it.
+      CREATE TABLE wallet_cold_addresses (
+        script BLOB PRIMARY KEY,
+        descriptor TEXT NOT NULL,
+        address_index INTEGER NOT NULL,
+        is_given INTEGER NOT NULL DEFAULT 0
+      ) STRICT;
+      CREATE TABLE wallet_cold_purposes (purpose TEXT PRIMARY KEY, script BLOB NOT NULL) STRICT;
+      -- What blocks have paid to these addresses.
+      CREATE TABLE wallet_cold_outputs (
+        txid TEXT NOT NULL,
+        output_index INTEGER NOT NULL,
+        script BLOB NOT NULL,
+        amount_sat INTEGER NOT NULL,
+        block_height INTEGER NOT NULL,
+        PRIMARY KEY (txid, output_index)
+      ) STRICT;
+    `,
+  },
 ];

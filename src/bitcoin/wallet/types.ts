@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
+import type { ColdWallet } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { Payment } from './coin-selection.ts';
 import type { Movement } from './history.ts';
@@ -118,6 +119,7 @@ export interface WalletOptions {
    * The mutual closes of channels that wait for a block. They may pay this wallet, which cannot know their fees itself.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
+  readonly cold?: ColdWallet | undefined;
 }
 
 /** A transaction of the wallet in a block, with its outputs that pay the wallet. */

@@ -3,6 +3,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import { atomically, rehearse, type Database } from '../../common/storage/database.ts';
 import type { BlockRef, ChainEvent } from '../chain/chain.ts';
+import { ColdAddresses } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { FundedInputs, FundsRequest, SplitRequest, SweepWallet } from '../sweep/sweep-wallet.ts';
 import { AddressBook, type WalletAddress } from './address-book.ts';
@@ -10,6 +11,7 @@ import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
 import { Coins } from './coins.ts';
+import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { worthForFees } from './fee-reserve.ts';
 import { withFunds } from './funds.ts';
@@ -74,6 +76,7 @@ export class Wallet implements SweepWallet {
   readonly history: WalletHistory;
   readonly parents: Parents;
   readonly spendingKeys: SpendingKeys;
+  readonly cold: ColdAddresses;
 
   constructor({
     database,
@@ -83,6 +86,7 @@ export class Wallet implements SweepWallet {
     reserveSat = () => 0n,
     reserveFeeratePerKw = () => 0,
     waitingCloses = () => [],
+    cold,
   }: WalletOptions) {
     this.#database = database;
     this.#store = new WalletStore(database);
@@ -110,6 +114,9 @@ export class Wallet implements SweepWallet {
     atomically(database, () => {
       for (const chain of [0, 1] as const) this.#addresses.watchGap(chain);
     });
+    if (cold !== undefined && this.owns(cold.descriptor.scriptAt(0)))
+      throw new WalletError('invalid_address', "cold.descriptor: expected another wallet, got this node's own");
+    this.cold = new ColdAddresses(database, cold);
   }
 
   /** Returns an address to receive at. It was never given out before, unless it says so. */
@@ -133,12 +140,15 @@ export class Wallet implements SweepWallet {
 
   /** Takes the chain's events, one after the other. Throws `WalletError` `block_out_of_order`. */
   handleChainEvent(event: ChainEvent): void {
-    this.#write(() => this.#ledger.handle(event));
+    this.#write(() => {
+      this.#ledger.handle(event);
+      this.cold.handle(event);
+    });
   }
 
   /** Returns undefined while a stranger's payment may be double-spent: the scripts of its inputs are unknown. */
   watchedScripts(): Uint8Array[] | undefined {
-    return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched();
+    return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched().concat(this.cold.watched());
   }
 
   /** Returns the height of the lowest block that holds a transaction of the wallet, if there is one. */

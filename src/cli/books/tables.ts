@@ -35,6 +35,7 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   liquidityIncome: ['Price of a sold channel', 'Fees earned'],
   deposit: ['Deposit', 'Received'],
   withdrawal: ['Withdrawal', 'Paid'],
+  coldStorage: ['Move to cold storage', 'Other'],
   push: ['Push at an opening', 'Other'],
   penalty: ['Penalty', 'Other'],
   htlcOnChain: ['HTLC won or lost on chain', 'Other'],

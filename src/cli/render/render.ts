@@ -16,6 +16,7 @@ import {
   renderQuiescent,
 } from './channels.ts';
 import { renderCode } from './codes.ts';
+import { renderCold, renderOpening, renderOpenings } from './cold.ts';
 import { failoverFacts, renderConfirmation, renderHandover } from './failover.ts';
 import { renderFeed, renderNewWebhook, renderReplay, renderWebhooks } from './feed.ts';
 import { renderLiquiditySales } from './liquidity-sales.ts';
@@ -161,6 +162,12 @@ const renderers: Renderers = {
       channels.map(({ nodeId, channelId, fundingOutpoint }) => [nodeId, channelId, fundingOutpoint]),
       'No channels.',
     ),
+  psbtOpen: ({ psbt }) => psbt,
+  psbtShow: ({ psbt }) => psbt,
+  psbtSend: renderOpening,
+  psbtCancel: renderOpening,
+  psbtList: renderOpenings,
+  cold: renderCold,
   channels: renderChannels,
   channel: renderChannel,
   journal: renderJournal,

@@ -66,6 +66,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     '`runnel liquidity list` shows the purchase; ask the provider for the channel or a refund, and buy from another one meanwhile: the node avoids this one by itself',
   inbound_low:
     '`runnel liquidity quotes <sat>` shows the prices; raise liquidity.max_price_sat or liquidity.monthly_budget_sat, or order with `runnel liquidity buy <sat>`, which another wallet can pay',
+  cold_waiting:
+    'see in `runnel cold` what the rule waits for; raise cold.max_feerate or cold.keep_hot_sat, or close a channel that cannot be spliced',
   rate_refused:
     'ask again with `runnel rate <currency>`, which says what to do; the alarm ends with the next good rate',
   tor_away:

@@ -34,6 +34,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `channel_jammed`: forwards from one peer stay in a channel and take that peer's share of it;
  * - `provider_cheated`: a provider has not delivered a channel that was paid for, or closed it within the lease;
  * - `inbound_low`: the node can receive less than its owner wants, and cannot buy a channel;
+ * - `cold_waiting`: more than the owner wants has been hot for days;
  * - `rate_refused`: sales in a currency are refused, since its exchange rate is missing or implausible;
  * - `webhook_failing`: the receiver of a webhook has not acknowledged an event for ten minutes;
  * - `tor_away`: Tor does not answer, has no circuit, or does not offer an onion service of this daemon;
@@ -72,6 +73,7 @@ export type AlarmCode =
   | 'channel_jammed'
   | 'provider_cheated'
   | 'inbound_low'
+  | 'cold_waiting'
   | 'rate_refused'
   | 'webhook_failing'
   | 'tor_away'

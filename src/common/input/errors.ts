@@ -6,6 +6,7 @@ export type InputErrorCode =
   | 'invalid_amount'
   | 'invalid_answer'
   | 'invalid_link'
+  | 'invalid_psbt'
   | 'invalid_tower_address'
   | 'file_unreadable'
   | 'file_too_large'

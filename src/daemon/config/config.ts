@@ -11,6 +11,7 @@ import { readTextFile } from '../../adapters/files/read-file.ts';
 import { thousandsProblem } from '../../common/input/amounts.ts';
 import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
+import { coldContradictions } from './cold-settings.ts';
 import { configKeys, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
 import { publicContradictions } from './public-settings.ts';
@@ -104,6 +105,7 @@ export function loadConfig(sources: {
   const config = withTorDefaults(result.data, isSet);
   problems.push(...contradictions(config), ...torContradictions(config, isSet));
   problems.push(...publicContradictions(config.public, config.tower.only));
+  problems.push(...coldContradictions(config.cold, config.network));
   const warnings = unknownVariables(environment);
   if (sources.passphrase !== undefined && options.passphraseFile !== undefined)
     problems.push('passphrase and passphraseFile: expected one of these options, got both');

@@ -12,6 +12,7 @@ import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { coldSettings } from './cold-settings.ts';
 import { liquiditySettings } from './liquidity-settings.ts';
 import { nwcSettings } from './nwc-settings.ts';
 import { postgresSettings } from './postgres-settings.ts';
@@ -281,6 +282,7 @@ export const configSchema = z.strictObject({
     })
     .describe('Terms of stream channels'),
   rates: rateSettings,
+  cold: coldSettings,
   liquidity: liquiditySettings,
   provider: providerSettings,
   nwc: nwcSettings,

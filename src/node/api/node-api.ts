@@ -11,6 +11,7 @@ import { openApi } from './channels/open-api.ts';
 import { quiescenceApi } from './channels/quiescence-api.ts';
 import { spliceApi } from './channels/splice-api.ts';
 import { pendingApi } from './closing/pending-api.ts';
+import { coldApi } from './cold-api.ts';
 import { failoverApi } from './failover-api.ts';
 import { feeEstimatesApi } from './fee-estimates-api.ts';
 import { feedApi } from './feed-api.ts';
@@ -65,6 +66,7 @@ export function nodeApi(node: Node): NodeApi {
       ...spliceApi(node),
       ...liquidityApi(node),
     }),
+    ...coldApi(node),
     ...transactionsApi(node),
     ...peersApi(node),
     ...channelsApi(node),

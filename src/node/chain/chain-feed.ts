@@ -12,6 +12,7 @@ import type { ChannelManager } from '../../lightning/channels/channel-manager.ts
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
+import type { OutsideStore } from '../cold/outside-store.ts';
 import { walletEntry } from '../feed/feed-events.ts';
 import { BlockWatch } from './block-watch.ts';
 import { foundSplicesRemoved, isOwnSplice, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
@@ -35,6 +36,7 @@ export const chainMigrations: readonly Migration[] = [
 export class ChainFeed {
   readonly #database: Database;
   readonly #wallet: Wallet;
+  readonly #outsideStore: Pick<OutsideStore, 'handleChainEvent'>;
   readonly #moneyFeed: Pick<MoneyFeed, 'add'>;
   readonly #channels: ChannelManager;
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
@@ -51,12 +53,14 @@ export class ChainFeed {
   constructor(options: {
     database: Database;
     wallet: Wallet;
+    outsideStore: Pick<OutsideStore, 'handleChainEvent'>;
     moneyFeed: Pick<MoneyFeed, 'add'>;
     channels: ChannelManager;
     streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   }) {
     this.#database = options.database;
     this.#wallet = options.wallet;
+    this.#outsideStore = options.outsideStore;
     this.#moneyFeed = options.moneyFeed;
     this.#channels = options.channels;
     this.#streams = options.streams;
@@ -174,7 +178,10 @@ export class ChainFeed {
   persist(): void {
     if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
     if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
-    for (const event of this.#pending) this.#tellWallet(event);
+    for (const event of this.#pending) {
+      this.#tellWallet(event);
+      this.#outsideStore.handleChainEvent(event);
+    }
     if (this.#tip === undefined || this.#tip === this.#savedTip) return;
     this.#database.run(
       'INSERT OR REPLACE INTO chain_tip (id, height, hash) VALUES (0, ?, ?)',

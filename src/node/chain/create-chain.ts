@@ -1,6 +1,7 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { persistentChain } from '../../bitcoin/chain/backend.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
 import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -12,6 +13,8 @@ import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { alarmEvent } from '../channels/channel-events.ts';
 import { SpareScript } from '../channels/spare-script.ts';
+import { OutsideStore } from '../cold/outside-store.ts';
+import { coldPayout } from '../cold/payouts.ts';
 import { FeeEstimate } from '../fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../fees/fee-reserve.ts';
 import { FeeUpdater } from '../fees/fee-updater.ts';
@@ -40,6 +43,7 @@ export interface ChainParts {
   readonly feed: ChainFeed;
   readonly follower: ChainFollower;
   readonly funding: Funding;
+  readonly outsideStore: OutsideStore;
   readonly trustedFundings: TrustedFundings;
   readonly spliceAlarms: SpliceAlarms;
   readonly sweeper: Sweeper;
@@ -63,6 +67,7 @@ export function createChain(
     | 'schedule'
     | 'channelPolicy'
     | 'maxUnbackedSat'
+    | 'cold'
   >,
   {
     channels,
@@ -77,7 +82,7 @@ export function createChain(
   },
   stopping: AbortSignal,
 ): ChainParts {
-  const { database, signer, chain, chainName, clock, logger, events, schedule } = options;
+  const { database, signer, chain, chainName, clock, logger, events, schedule, cold } = options;
   const startChain = persistentChain(chain, { clock, signal: stopping });
   const alarms = new Alarms({
     logger,
@@ -97,15 +102,17 @@ export function createChain(
     reserveSat: () => reserve.neededSat(),
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
+    cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },
   });
-  const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed });
+  const outsideStore = new OutsideStore(database);
+  const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed, outsideStore });
   const follower = new ChainFollower({
     chain,
     startChain,
     clock,
     dispatcher,
     feed,
-    watchedScripts: watchedScripts({ wallet, channels, streams }),
+    watchedScripts: watchedScripts({ wallet, channels, streams, outsideStore }),
   });
   const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
   const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
@@ -121,6 +128,7 @@ export function createChain(
     feed,
     follower,
     funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
+    outsideStore,
     trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     spliceAlarms: new SpliceAlarms({ channels, alarms, clock, blockHeight: () => feed.height }),
     sweeper,
@@ -131,6 +139,7 @@ export function createChain(
       channels,
       streamClaims: () => streams.claims(),
       penaltyScript: (channel) => penaltyScript(wallet, channel),
+      sweepScript: (channel) => coldPayout({ wallet, channels }, channel),
       sweeper,
       alarms,
       logger,

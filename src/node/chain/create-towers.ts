@@ -37,8 +37,8 @@ export function createTowers(
     alarms,
     channels,
     dispatcher,
-    wallet,
-    penaltyScript: (channel) => penaltyScript(wallet, channel),
+    wallet: { owns: (script) => wallet.owns(script) || wallet.cold.wasGiven(script) },
+    penaltyScript: (channel, presignedSat) => penaltyScript(wallet, channel, presignedSat),
     minGainSat: towerMinGainSat,
     blockHeight: () => feed.height,
   });

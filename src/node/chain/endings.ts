@@ -41,6 +41,8 @@ export interface EndingsOptions {
   readonly streamClaims: () => readonly ChannelClaim[];
   /** Returns the script to which a channel's penalties pay. */
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
+  /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
+  readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
   readonly sweeper: Pick<Sweeper, 'update' | 'isFull'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
@@ -229,8 +231,9 @@ export class Endings {
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
-    const payout = isPenalty(claim) && { payoutScript: this.#options.penaltyScript(channel) };
-    return { channelIndex: channel.index, claim, ...payout };
+    const { penaltyScript, sweepScript } = this.#options;
+    const payoutScript = isPenalty(claim) ? penaltyScript(channel) : sweepScript(channel);
+    return { channelIndex: channel.index, claim, ...(payoutScript && { payoutScript }) };
   }
 
   #warn(channel: LiveChannel): void {

@@ -120,10 +120,11 @@ export class Funding {
 
   /**
    * Records our funding transaction in the wallet, whose coins it spends, and broadcasts it. Each block offers it to
-   * the chain again.
+   * the chain again. One without witnesses is for an outside wallet to sign: see `OutsideFundings`.
    */
   broadcastFunding(raw: Uint8Array): void {
     const transaction = Transaction.fromBuffer(raw);
+    if (!transaction.hasWitnesses()) return;
     const { wallet, chain, logger } = this.#options;
     wallet.recordTransaction(transaction);
     const announced = (): void => void this.#unrelayed?.check(transaction.getId(), true);

@@ -7,11 +7,13 @@ import type { StreamTerms } from '../../../machines/stream/terms.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
+import type { OutsideStore } from '../cold/outside-store.ts';
 
 export interface WatchedScriptsOptions {
   readonly wallet: Pick<Wallet, 'watchedScripts'>;
   readonly channels: Pick<ChannelManager, 'all'>;
   readonly streams: Pick<Streams, 'all'>;
+  readonly outsideStore: Pick<OutsideStore, 'watchedScripts'>;
 }
 
 /**
@@ -21,13 +23,19 @@ export interface WatchedScriptsOptions {
  *
  * The list follows from the present state alone, and spent outputs stay in it. So it is right after a reorg as well.
  */
-export function watchedScripts({ wallet, channels, streams }: WatchedScriptsOptions): () => Uint8Array[] | undefined {
+export function watchedScripts({
+  wallet,
+  channels,
+  streams,
+  outsideStore,
+}: WatchedScriptsOptions): () => Uint8Array[] | undefined {
   const ofChannel = remembered(scriptsOfChannel);
   const ofStream = remembered(scriptsOfStream);
   return () =>
     wallet.watchedScripts()?.concat(
       [...channels.all()].flatMap(({ data }) => ofChannel(data)),
       streams.all().flatMap(({ terms }) => ofStream(terms)),
+      outsideStore.watchedScripts(),
     );
 }
 

@@ -1,6 +1,6 @@
 import { createActor, type ActorRefFrom } from 'xstate';
 import { batchMachine } from '../../../machines/batch/batch.machine.ts';
-import type { BatchEffect, BatchEvent, FundRequest } from '../../../machines/batch/batch.ts';
+import { newBatch, type BatchEffect, type BatchEvent, type FundRequest } from '../../../machines/batch/batch.ts';
 import type { ChannelData, ChannelFailure } from '../../../machines/channel/data.ts';
 import { OPENING_TIMEOUT_MS } from '../../../machines/channel/deadlines.ts';
 import { highestProposal, withEstimate } from '../../../machines/channel/fee-exposure.ts';
@@ -67,6 +67,8 @@ export interface Asker {
   readonly patienceMs?: number;
   /** Called when all peers have accepted. The asker must call `fund` or end a channel. The peers' time then begins anew. */
   readonly approve?: (outputs: readonly FundRequest[], fund: () => void) => void;
+  /** An outside wallet pays. This is called in place of the option `fund`, and nothing is broadcast. */
+  readonly fundOutside?: ChannelOpenerOptions['fund'] | undefined;
 }
 
 /** Channels that are opened together, and the user who waits for them. */
@@ -89,12 +91,14 @@ export class ChannelOpener {
   }
 
   /**
-   * Resolves when the funding transaction is broadcast, with the channels in the order of the requests. Throws
-   * `OpenError` with each peer's reason if the opening fails.
+   * Resolves when the funding transaction is broadcast, or may be signed by an outside wallet, with the channels in the
+   * order of the requests. Throws `OpenError` with each peer's reason if the opening fails.
    */
-  open(requests: readonly OpenRequest[]): Promise<readonly LiveChannel[]> {
+  open(requests: readonly OpenRequest[], fundOutside?: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
     return new Promise((resolve, reject) => {
-      this.#options.dispatcher.inTurn((turn) => this.begin(requests, turn, { resolve, reject })).catch(reject);
+      this.#options.dispatcher
+        .inTurn((turn) => this.begin(requests, turn, { resolve, reject, fundOutside }))
+        .catch(reject);
     });
   }
 
@@ -183,12 +187,8 @@ export class ChannelOpener {
 
   #begin(channels: readonly LiveChannel[], asker: Asker): void {
     const effects: Batch['effects'] = [];
-    const data = {
-      channels: channels.map(({ index }) => index),
-      requests: new Map(),
-      signatures: new Map(),
-      failures: new Map(),
-    };
+    const indexes = channels.map(({ index }) => index);
+    const data = newBatch(indexes, asker.fundOutside !== undefined);
     const actor = createActor(batchMachine, { input: { data, emit: (effect) => void effects.push(effect) } });
     const batch: Batch = { channels, actor, effects, cancelTimer: () => {}, ...asker };
     this.#awaitPeers(batch);
@@ -212,14 +212,16 @@ export class ChannelOpener {
     batch.actor.send(event);
     for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
-    if (value !== 'opened' && value !== 'failed') return;
+    // `OutsideFundings` takes a batch on from `awaitingOwner`.
+    if (value !== 'opened' && value !== 'awaitingOwner' && value !== 'failed') return;
     this.#forget(batch);
-    if (value === 'opened') batch.resolve(batch.channels);
+    if (value !== 'failed') batch.resolve(batch.channels);
     else batch.reject(failedError(batch.channels, context.data.failures));
   }
 
   #perform(batch: Batch, effect: BatchEffect, turn: Turn | undefined): void {
-    const { dispatcher, fund, logger } = this.#options;
+    const { dispatcher, logger } = this.#options;
+    const { fundOutside: fund = this.#options.fund } = batch;
     switch (effect.type) {
       case 'fund':
         if (batch.approve === undefined) return fund(effect.requests);

@@ -7,6 +7,7 @@ import { encodeMessage, type Message, type MessageOf, type StreamMessage } from 
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Backlog } from '../../lightning/peers/backlog.ts';
 import type { PeerLog } from '../../lightning/peers/peer-log.ts';
 import type { PeerHandlers } from '../../lightning/peers/peer.ts';
@@ -35,6 +36,8 @@ export interface PeerRouterOptions {
   readonly storage: Pick<PeerStorage, 'message' | 'mayBeLost'>;
   /** Called within the turn, before the channel gets the message. */
   readonly onReestablish?: Doubts['heard'];
+  /** Called just before a channel gets the peer's `shutdown`. */
+  readonly onShutdown?: (channel: LiveChannel, turn: Turn) => void;
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
@@ -145,6 +148,7 @@ export class PeerRouter implements PeerHandlers {
         opener.signed(channel, message, bytes, turn);
       } else if (channel !== undefined) {
         if (message.type === 'channel_reestablish') this.#options.onReestablish?.(channel, message, turn);
+        if (message.type === 'shutdown') this.#options.onShutdown?.(channel, turn);
         turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'message', message }, bytes });
       } else if (message.type !== 'error' && message.type !== 'warning') {
         this.#refuseUnknown(nodeId, channelId, turn);

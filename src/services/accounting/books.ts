@@ -1,5 +1,5 @@
 /** Reads a node's books as they stand at one time and one block. Nothing is stored for them. */
-import type { Msat, NodeId } from '../../../protocols/units.ts';
+import type { DisplayTxid, Msat, NodeId, Sat } from '../../../protocols/units.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database } from '../../common/storage/database.ts';
@@ -7,6 +7,7 @@ import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { StreamStore } from '../stream-channels/stream-store.ts';
 import type { Stream } from '../stream-channels/stream.ts';
 import { bookedChannel, fundingEntries, type BookedChannel } from './booked-channel.ts';
+import { withColdEntries } from './cold-entries.ts';
 import { Ending } from './ending.ts';
 import { isBy, type BookEntry, type ChainEntry } from './entry.ts';
 import { HtlcBookings } from './htlc-bookings.ts';
@@ -52,6 +53,7 @@ export class Books {
   readonly endings = new Map<number, Ending>();
   readonly streams: readonly Stream[];
   readonly transactions: WalletTransactions;
+  readonly #paidToCold: ReadonlyMap<DisplayTxid, Sat>;
   readonly #bookings: HtlcBookings;
   readonly #lightning: LightningEntries;
   /** The on-chain entries are in the order of their blocks. One without an amount only marks its block for `heightBefore`. */
@@ -62,6 +64,7 @@ export class Books {
     this.cutoff = cutoff;
     this.transactions = transactions;
     this.streams = [...sources.streamStore.ended(Number.MAX_SAFE_INTEGER).reverse(), ...sources.streamStore.live()];
+    this.#paidToCold = sources.wallet.history.paidToCold();
     this.#bookings = new HtlcBookings(sources.database);
     this.#lightning = new LightningEntries({ channels: this.channels, ...sources });
   }
@@ -74,7 +77,7 @@ export class Books {
       entries.push(...books.#addChannel(index));
       await letOthersWork();
     }
-    await books.#date(await withWalletEntries(entries, books.transactions));
+    await books.#date(withColdEntries(await withWalletEntries(entries, books.transactions), books.#paidToCold));
     return books;
   }
 
@@ -130,6 +133,7 @@ export class Books {
     if (channel === undefined) return [];
     const ending = Ending.of(channel, {
       wallet: this.transactions,
+      paysCold: (txid) => this.#paidToCold.has(txid),
       owns: (script) => wallet.owns(script),
       isBooked: (htlc) =>
         this.#bookings

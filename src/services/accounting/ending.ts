@@ -6,7 +6,16 @@ import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc, OutputRow } from '../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { maxOf, minOf, sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import {
+  maxOf,
+  minOf,
+  sumOf,
+  toMsat,
+  toSatFloor,
+  type DisplayTxid,
+  type Msat,
+  type Sat,
+} from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
 import { splicedMsat } from '../../lightning/channels/own-splices.ts';
@@ -17,6 +26,7 @@ import type { WalletTransactions } from './wallet-entries.ts';
 
 export interface EndingFacts {
   readonly wallet: WalletTransactions;
+  readonly paysCold: (txid: DisplayTxid) => boolean;
   readonly owns: (script: Uint8Array) => boolean;
   /** Whether a payment, receipt or forward has booked the HTLC's amount. */
   readonly isBooked: (htlc: HtlcRow) => boolean;
@@ -113,7 +123,8 @@ export class Ending {
     const at = { reference: displayTxid(spend.txid), blockHeight: spend.blockHeight };
     const isRevoked = kind.startsWith('revoked');
     // Anybody may take an old anchor, and a stranger with the revocation key makes a penalty that looks like ours.
-    const isTaken = kind === 'anchor' || isRevoked ? this.#facts.wallet.has(at.reference) : spend.by === 'us';
+    const paysUs = this.#facts.wallet.has(at.reference) || (isRevoked && this.#facts.paysCold(at.reference));
+    const isTaken = kind === 'anchor' || isRevoked ? paysUs : spend.by === 'us';
     const childMsat = toMsat(child?.amountSat ?? 0n);
     const gainMsat = (isTaken ? toMsat(amountSat) : childMsat) - this.#valueMsat(row);
     const isRounding = toSatFloor(gainMsat) === 0n;

@@ -15,6 +15,7 @@ export const entryKinds = [
   'liquidityIncome',
   'deposit',
   'withdrawal',
+  'coldStorage',
   'push',
   'penalty',
   'htlcOnChain',

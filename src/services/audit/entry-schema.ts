@@ -33,6 +33,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   fundingMissing: event('fundingMissing', {}),
   fundingSeen: event('fundingSeen', {}),
   fundingDoubleSpent: event('fundingDoubleSpent', {}),
+  closeTo: event('closeTo', { script }),
   giveAlias: event('giveAlias', { alias: amount }),
   placeNeeded: event('placeNeeded', {}),
   preimageSeen: event('preimageSeen', { paymentPreimage: bytes(32) }),

@@ -101,7 +101,7 @@ export const stateTitles: ByChart = {
     RCVD_REMOVE_ACK_COMMIT: 'Out of both',
     SENT_REMOVE_ACK_REVOCATION: 'Gone',
   },
-  batch: { accepting: 'Peers must accept', signing: 'Peers must sign' },
+  batch: { accepting: 'Peers must accept', signing: 'Peers must sign', awaitingOwner: 'Owner must sign' },
   'client-session': { unneeded: 'Not needed', away: 'Not reached' },
   'htlc-output': { claimBuried: 'Claim is deep', takeBuried: "Peer's claim is deep" },
   'light-chain': { awaitingFirst: 'Awaiting first peer', awaitingOthers: 'Awaiting other peers' },

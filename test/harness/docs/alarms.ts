@@ -37,6 +37,11 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
       'The wallet has fewer confirmed coins than it needs for the fees of force closes. The node refuses HTLCs that its coins could not claim on chain.',
     see: feeReserve,
   },
+  cold_waiting: {
+    topic: 'Fees and transactions',
+    meaning: 'More than `cold.keep_hot_sat` has been hot for three days.',
+    see: '[the rule for cold storage](../operating/cold-funds.md#move-earnings-by-a-rule)',
+  },
   no_fee_coins: {
     topic: 'Fees and transactions',
     meaning:

@@ -91,6 +91,7 @@ export class Bench {
     this.wallet = new Wallet({ database, signer: signer.onchain, network: 'regtest', gapLimit: 2 });
     const streams = { all: () => [], blockConnected: () => {}, revertTo: () => {} };
     this.feed = new ChainFeed({
+      outsideStore: { handleChainEvent: () => {} },
       database,
       wallet: this.wallet,
       channels: this.channels,

@@ -26,12 +26,16 @@ describe('every verb', () => {
     await start();
     const backupFile = join(dataDir, 'channel.backup');
     writeFileSync(backupFile, contract.verifybackup.example.input.backup);
+    const psbtFile = join(dataDir, 'any.psbt');
+    writeFileSync(psbtFile, contract.psbtSend.example.input.psbt);
     // What it writes is made of many calls: see cli-audit.test.ts.
     const names = verbNames.filter((name) => name !== 'audit');
     const results = await Promise.all(
       names.map(async (name) => {
         const [, ...words] = contract[name].cli.example.split(' ');
-        const example = words.map((word) => (word === 'channel.backup' ? backupFile : word));
+        const example = words.map((word) =>
+          word === 'channel.backup' ? backupFile : word.endsWith('.psbt') ? psbtFile : word,
+        );
         return {
           name,
           help: await runnel(...verbOf(name), '--help'),

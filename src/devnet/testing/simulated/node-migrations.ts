@@ -18,6 +18,7 @@ import { peerMigrations } from '../../../lightning/peers/peer-store.ts';
 import { rateMigrations } from '../../../lightning/rates/rate-store.ts';
 import { liquidityMigrations } from '../../../lightning/routing/liquidity/liquidity-store.ts';
 import { chainMigrations } from '../../../node/chain/chain-feed.ts';
+import { outsideMigrations } from '../../../node/cold/outside-store.ts';
 import { buyingMigrations } from '../../../node/liquidity/buying/schema.ts';
 import { saleMigrations } from '../../../node/liquidity/selling/sale-store.ts';
 import { updateMigrations } from '../../../node/network/channel-updates.ts';
@@ -40,6 +41,7 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   forwarding_policies: policyMigrations,
   streams: streamMigrations,
   wallet: walletMigrations,
+  'outside fundings': outsideMigrations,
   chain: chainMigrations,
   sweep: sweepMigrations,
   peers: peerMigrations,

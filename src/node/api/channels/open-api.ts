@@ -9,7 +9,7 @@ import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
-import type { ChannelOpener } from '../../channels/channel-opener.ts';
+import type { ChannelOpener, OpenRequest } from '../../channels/channel-opener.ts';
 import { commitmentFeerate } from '../../fees/feerates.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 
@@ -28,38 +28,8 @@ export interface OpenApiParts extends KnownNodes {
 
 /** The API's methods that open channels. */
 export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> {
-  const {
-    opener,
-    options: { chain },
-  } = node;
-
-  const openmany = async ({ channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>) => {
-    const wanted = channels.map((channel) => ({ ...channel, nodeId: findPayee(node, channel.nodeId) }));
-    const peers = wanted.map(({ nodeId }) => nodeId);
-    const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
-    if (twice !== undefined)
-      throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
-    await checkRelayed(chain, feeratePerKw);
-    // The opener names the peers that could not be reached.
-    await Promise.allSettled(
-      peers.filter((nodeId) => !isKeptApart(node, nodeId)).map((nodeId) => node.peers.connect(nodeId)),
-    );
-    const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
-    const feerates = {
-      fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
-      feeratePerKw: await commitmentFeerate(chain, feeratePerKw),
-    };
-    const opened = await opener.open(
-      wanted.map(({ nodeId, amountSat, pushMsat = common.pushMsat, private: isPrivate = common.private }) => ({
-        nodeId,
-        amountSat,
-        pushMsat: pushMsat ?? 0n,
-        announce: isPrivate !== true,
-        isZeroConf: zeroConf === true,
-        ...promise,
-        ...feerates,
-      })),
-    );
+  const openmany = async (input: Input<'openmany'>) => {
+    const opened = await node.opener.open(await openRequests(node, input));
     const [fundingTxid = ''] = opened.flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : []));
     return {
       fundingTxid,
@@ -79,6 +49,38 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
       return { channelId, fundingTxid, fundingOutpoint };
     },
   };
+}
+
+/** Checks what the owner asks for, connects to the peers, and returns a request for each channel, in their order. */
+export async function openRequests(
+  node: OpenApiParts,
+  { channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>,
+): Promise<OpenRequest[]> {
+  const { chain } = node.options;
+  const wanted = channels.map((channel) => ({ ...channel, nodeId: findPayee(node, channel.nodeId) }));
+  const peers = wanted.map(({ nodeId }) => nodeId);
+  const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
+  if (twice !== undefined)
+    throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
+  await checkRelayed(chain, feeratePerKw);
+  // The opener names the peers that could not be reached.
+  await Promise.allSettled(
+    peers.filter((nodeId) => !isKeptApart(node, nodeId)).map((nodeId) => node.peers.connect(nodeId)),
+  );
+  const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
+  const feerates = {
+    fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
+    feeratePerKw: await commitmentFeerate(chain, feeratePerKw),
+  };
+  return wanted.map(({ nodeId, amountSat, pushMsat = common.pushMsat, private: isPrivate = common.private }) => ({
+    nodeId,
+    amountSat,
+    pushMsat: pushMsat ?? 0n,
+    announce: isPrivate !== true,
+    isZeroConf: zeroConf === true,
+    ...promise,
+    ...feerates,
+  }));
 }
 
 const isKeptApart = ({ peers }: OpenApiParts, nodeId: NodeId): boolean =>

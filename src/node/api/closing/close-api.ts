@@ -13,6 +13,7 @@ import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Towers } from '../../../services/watchtower/client/towers.ts';
 import type { Doubts } from '../../channels/doubts.ts';
+import { coldClosingScript, type ClosingParts } from '../../cold/payouts.ts';
 import { closingFeerate } from '../../fees/feerates.ts';
 import type { Provider } from '../../liquidity/selling/provider.ts';
 import type { NodeOptions } from '../../node-options.ts';
@@ -27,7 +28,8 @@ type CloseOptions = Omit<Parameters<NodeApi['close']>[0], 'channel'>;
 
 /** The parts of a node that are needed to close a channel. */
 export interface CloseParts extends RaiseFeeParts {
-  readonly wallet: RaiseFeeParts['wallet'] & ReserveParts['wallet'];
+  readonly wallet: RaiseFeeParts['wallet'] & ReserveParts['wallet'] & ClosingParts['wallet'];
+  readonly peers: ClosingParts['peers'];
   readonly reserve: ReserveParts['reserve'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
   readonly doubts: Pick<Doubts, 'has'>;
@@ -109,7 +111,8 @@ async function closeTogether(
   const isBegun = lifecycle === 'shuttingDown' || lifecycle === 'negotiatingClose' || lifecycle === 'signingClose';
   if (isBegun && feeratePerKw !== undefined && address === undefined) return changeFee(node, channel, feeratePerKw);
   if (lifecycle !== 'normal' && lifecycle !== 'confirming') throw refusal(node, channel, false);
-  const scriptpubkey = address === undefined ? undefined : addressToScript(address, bitcoinNetwork(chainName));
+  const scriptpubkey =
+    address === undefined ? coldClosingScript(node, channel) : addressToScript(address, bitcoinNetwork(chainName));
   const feerate = feeratePerKw ?? (await closingFeerate(chain, channel.data));
   await askToClose(node, channel, { scriptpubkey, feeratePerKw: feerate, isChosen: feeratePerKw !== undefined });
   const own = channel.value.connection === 'offline' ? ownCommitment(channel) : undefined;

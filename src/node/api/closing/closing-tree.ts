@@ -205,10 +205,11 @@ function spender(scene: Scene, row: OutputRow, { transaction, spendingTxid, kind
   const feeSat = here.feeOf(spendingTxid);
   const punisher = here.punisherOf(row);
   const isOfOthers = punisher === 'tower' || punisher === 'stranger';
+  const what = isOfOthers ? othersPenalty[punisher] : whatSpends(by, kind, made.length > 0);
   return [
     {
       kind: 'transaction',
-      what: isOfOthers ? othersPenalty[punisher] : whatSpends(by, kind, made.length > 0),
+      what: here.paysCold?.(spendingTxid) === true ? what.replace('to the wallet', 'to cold storage') : what,
       txid: spendingTxid,
       ...(punisher === 'tower' && { byTower: true, amountSat: here.gainOf(spendingTxid) }),
       ...(feeSat !== undefined && { feeSat }),

@@ -44,6 +44,8 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
   readonly shareOf?: (txid: DisplayTxid, feeSat: Sat, outpoints: ReadonlySet<string | undefined>) => Sat;
   /** The wallet's transaction that pays for a mutual close. The close is in the block at that height, or in none. */
   readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => PayingChild | undefined;
+  /** Whether a block holds the transaction, and it pays to cold storage. */
+  readonly paysCold?: (txid: DisplayTxid) => boolean;
   readonly isWalletScript: (script: Uint8Array) => boolean;
 }
 

@@ -122,7 +122,8 @@ export const pendingOf = (node: EndingParts, shown: ShownChannel, here: Here = h
  * The node's state as all views of one answer use it. Costly values are computed once, and only if a view needs them.
  */
 export function hereOf(node: EndingParts): Here {
-  const nets = once(() => walletNets(node));
+  const colds = once(() => node.wallet.history.paidToCold());
+  const nets = once(() => walletNets(node, colds()));
   const rows = once(() => allOutputs(node));
   const fees = once(() => sweepFees(rows(), nets()));
   const shares = once(() => feeShares(rows()));
@@ -136,14 +137,15 @@ export function hereOf(node: EndingParts): Here {
     feeOf: (txid) => fees().get(txid),
     shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
     childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
+    paysCold: (txid) => colds().has(txid),
     isWalletScript: (script) => node.wallet.owns(script),
   };
 }
 
-/** The net amount that each transaction brought to the wallet. */
-function walletNets({ wallet }: Pick<EndingParts, 'wallet'>): Map<string, bigint> {
+/** The net amount that each transaction brought to the wallet and to cold storage. */
+function walletNets({ wallet }: Pick<EndingParts, 'wallet'>, colds: ReadonlyMap<string, bigint>): Map<string, bigint> {
   const standing = wallet.listTransactions(ALL_TRANSACTIONS).filter(({ conflicted }) => !conflicted);
-  return new Map(standing.map(({ txid, netSat }) => [txid, netSat]));
+  return new Map([...colds, ...standing.map(({ txid, netSat }) => [txid, netSat + (colds.get(txid) ?? 0n)] as const)]);
 }
 
 const allOutputs = (node: OwnChannels): OutputRow[] => [

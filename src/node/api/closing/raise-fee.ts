@@ -1,3 +1,4 @@
+import { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
@@ -7,6 +8,7 @@ import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { type FeeBump, type Wallet, WalletError } from '../../../bitcoin/wallet/wallet.ts';
+import { RAISE_FEE_ADVICE } from '../../cold/outside-fundings.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { shownLive } from '../channels/shown-channel.ts';
 import type { EndingParts } from '../reads.ts';
@@ -95,7 +97,7 @@ function checkBumpable(node: RaiseFeeParts, txid: DisplayTxid): void {
   for (const channel of node.channels.all()) {
     const {
       isConfirmed,
-      data: { funding, isOpener },
+      data: { funding, isOpener, fundingTransaction },
     } = channel;
     if (funding === undefined) continue;
     const fundingTxid = displayTxid(funding.txid);
@@ -106,6 +108,13 @@ function checkBumpable(node: RaiseFeeParts, txid: DisplayTxid): void {
         'wait, or ask the peer to raise its fee',
       );
     }
+    if (
+      fundingTxid === txid &&
+      !isConfirmed &&
+      fundingTransaction &&
+      !Transaction.fromBuffer(fundingTransaction).hasWitnesses()
+    )
+      throw notBumpable(txid, 'is the funding of a channel that an outside wallet pays for', RAISE_FEE_ADVICE);
     const { closing } = pendingOf(node, shownLive(node, channel), here).view;
     if (closing?.txid !== txid || closing.confirmations > 0) continue;
     if (!isConfirmed) {

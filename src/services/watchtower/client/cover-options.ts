@@ -27,9 +27,10 @@ export interface CoverOptions {
   /** Between two turns the channels are as they are on disk. */
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'known'>;
   readonly dispatcher: Pick<Dispatcher, 'submit'>;
+  /** Here the wallet also owns the addresses of cold storage. */
   readonly wallet: Pick<Wallet, 'owns'>;
-  /** Returns the script of the wallet to which the node and all its towers pay the penalties of a channel. */
-  readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
+  /** Returns the script to which a channel's penalties pay. `presignedSat` is the amount of one that is signed ahead. */
+  readonly penaltyScript: (channel: LiveChannel, presignedSat?: Sat) => Uint8Array;
   /**
    * A tower of somebody else gets a revoked state once it would give the peer this much more than the peer has. With 0
    * it gets every state at once.

@@ -101,6 +101,7 @@ describe('the configuration', () => {
     expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual([
       'tor.password',
       'chain.rpc_password',
+      'cold.descriptor',
       'postgres.url',
     ]);
     expect(configKeys.every((key) => key.help.length > 0)).toBe(true);

@@ -54,6 +54,8 @@ export function causeOf(scene: Scene): string | undefined {
       return 'the time for the opening ran out';
     case 'placeNeeded':
       return `${peer} asked for more unfunded channels than this node allows`;
+    case 'closeTo':
+      return 'we chose an address of cold storage for the cooperative close';
     case 'giveAlias':
       return 'this node chose an alias for the channel';
     case 'fundingReady':

@@ -208,7 +208,7 @@ export class SessionRunner {
 
   #update(channel: LiveChannel, state: QueuedState, { applied }: Session, position: number): LndMessage {
     const { penaltyScript, randomBytes } = this.#options;
-    const kit = signedKit(channel.data, state, penaltyScript(channel), (sighash, secret) =>
+    const kit = signedKit(channel.data, state, penaltyScript(channel, state.amountSat), (sighash, secret) =>
       channel.keys.channel.signRevokedOutput(sighash, secret),
     );
     return {

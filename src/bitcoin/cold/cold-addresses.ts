@@ -1,0 +1,139 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Sat } from '../../../protocols/units.ts';
+import { atomically, type Database } from '../../common/storage/database.ts';
+import type { ChainEvent } from '../chain/chain.ts';
+import type { Descriptor } from './descriptor.ts';
+
+export interface ColdWallet {
+  readonly descriptor: Descriptor;
+  /** The wallet that watches the descriptor looks this many addresses beyond the last one that was paid. */
+  readonly gapLimit: number;
+  /** The addresses below this index were in use before the node knew the descriptor. */
+  readonly firstIndex: number;
+}
+
+/**
+ * Gives out the addresses of cold storage, and notes what blocks pay to them. It never gives one beyond the watcher's gap
+ * limit. The addresses of earlier descriptors stay known, for the books and since a tower may still pay to them.
+ */
+export class ColdAddresses {
+  readonly #database: Database;
+  readonly #wallet: ColdWallet | undefined;
+  /** The first script stands for the descriptor, however that is spelled. */
+  readonly #id: string;
+  readonly #hasAddresses: boolean;
+
+  constructor(database: Database, wallet: ColdWallet | undefined) {
+    this.#database = database;
+    this.#wallet = wallet;
+    this.#id = wallet === undefined ? '' : hexOf(wallet.descriptor.scriptAt(0));
+    if (wallet !== undefined) atomically(database, () => this.#watchGap());
+    this.#hasAddresses = database.get('SELECT 1 FROM wallet_cold_addresses') !== undefined;
+  }
+
+  get isSet(): boolean {
+    return this.#wallet !== undefined;
+  }
+
+  /**
+   * Returns the script for a purpose, or undefined without cold storage. It stays the same until a block pays to it, so
+   * attempts and replacements use up no addresses. Purposes share the last address while the gap is full.
+   */
+  scriptFor(purpose: string): Uint8Array | undefined {
+    const database = this.#database;
+    const kept = database.get<{ script: Uint8Array }>(
+      `SELECT script FROM wallet_cold_purposes JOIN wallet_cold_addresses USING (script)
+       WHERE purpose = ? AND descriptor = ? AND script NOT IN (SELECT script FROM wallet_cold_outputs)`,
+      purpose,
+      this.#id,
+    );
+    if (kept !== undefined) return kept.script;
+    const { script } = this.next() ?? {};
+    if (script === undefined) return undefined;
+    atomically(database, () => {
+      database.run('UPDATE wallet_cold_addresses SET is_given = 1 WHERE script = ?', script);
+      database.run('INSERT OR REPLACE INTO wallet_cold_purposes (purpose, script) VALUES (?, ?)', purpose, script);
+    });
+    return script;
+  }
+
+  /** Returns the address that a new purpose would get. */
+  next(): { readonly index: number; readonly script: Uint8Array } | undefined {
+    if (this.#wallet === undefined) return undefined;
+    const lastPaid = this.#lastPaid();
+    const index = Math.min(Math.max(lastPaid, this.#last('is_given = 1')) + 1, lastPaid + this.#wallet.gapLimit);
+    const sql = 'SELECT script FROM wallet_cold_addresses WHERE descriptor = ? AND address_index = ?';
+    const row = this.#database.get<{ script: Uint8Array }>(sql, this.#id, index);
+    return row && { index, script: row.script };
+  }
+
+  wasGiven(script: Uint8Array): boolean {
+    const sql = 'SELECT 1 FROM wallet_cold_addresses WHERE script = ? AND is_given = 1';
+    return this.#database.get(sql, script) !== undefined;
+  }
+
+  /** Adds up what blocks have paid to the addresses that this node gave out. */
+  receivedSat(): Sat {
+    const sql = `SELECT SUM(amount_sat) AS received_sat FROM wallet_cold_outputs JOIN wallet_cold_addresses USING (script)
+      WHERE is_given = 1`;
+    return this.#database.get<{ received_sat: Sat | null }>(sql)?.received_sat ?? 0n;
+  }
+
+  watched(): Uint8Array[] {
+    if (!this.#hasAddresses) return [];
+    const rows = this.#database.all<{ script: Uint8Array }>('SELECT script FROM wallet_cold_addresses');
+    return rows.map(({ script }) => script);
+  }
+
+  /** Runs within the caller's database transaction. A block may be handled twice. */
+  handle(event: ChainEvent): void {
+    if (!this.#hasAddresses) return;
+    if (event.type === 'blockDisconnected') {
+      this.#database.run('DELETE FROM wallet_cold_outputs WHERE block_height >= ?', event.block.height);
+      return;
+    }
+    const { transactions, height } = event.block;
+    // A payment brings further addresses within the gap, and the same block may pay to those.
+    do {
+      const watched = new Set(this.watched().map(hexOf));
+      for (const transaction of transactions) {
+        for (const [index, { script, value }] of transaction.outs.entries()) {
+          if (!watched.has(hexOf(script))) continue;
+          const sql = `INSERT OR REPLACE INTO wallet_cold_outputs (txid, output_index, script, amount_sat, block_height)
+            VALUES (?, ?, ?, ?, ?)`;
+          this.#database.run(sql, transaction.getId(), index, script, value, height);
+        }
+      }
+    } while (this.#watchGap());
+  }
+
+  /** Returns whether more addresses are watched than before. */
+  #watchGap(): boolean {
+    if (this.#wallet === undefined) return false;
+    const { descriptor, gapLimit, firstIndex } = this.#wallet;
+    const rows = this.#database.all<{ address_index: number }>(
+      'SELECT address_index FROM wallet_cold_addresses WHERE descriptor = ?',
+      this.#id,
+    );
+    const known = new Set(rows.map((row) => row.address_index));
+    const before = known.size;
+    for (let index = firstIndex, last = this.#lastPaid() + gapLimit; index <= last; index++) {
+      if (known.has(index)) continue;
+      const sql = 'INSERT INTO wallet_cold_addresses (script, descriptor, address_index) VALUES (?, ?, ?)';
+      this.#database.run(sql, descriptor.scriptAt(index), this.#id, index);
+      known.add(index);
+    }
+    return known.size > before;
+  }
+
+  #lastPaid(): number {
+    const firstIndex = this.#wallet?.firstIndex ?? 0;
+    return Math.max(this.#last('script IN (SELECT script FROM wallet_cold_outputs)'), firstIndex - 1);
+  }
+
+  /** Returns the highest index of the descriptor's addresses that meet a condition in SQL, or -1. */
+  #last(condition: string): number {
+    const sql = `SELECT MAX(address_index) AS last FROM wallet_cold_addresses WHERE descriptor = ? AND ${condition}`;
+    return this.#database.get<{ last: number | null }>(sql, this.#id)?.last ?? -1;
+  }
+}

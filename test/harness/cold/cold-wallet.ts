@@ -1,0 +1,71 @@
+/** An outside wallet for simulated nodes: it has a descriptor, makes PSBTs and signs them. */
+import { HDKey } from '@scure/bip32';
+import { networks, Psbt, type Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import { p2wpkh } from '../../../machines/commitment/scripts.ts';
+import { parseDescriptor } from '../../../src/bitcoin/cold/descriptor.ts';
+import type { Payment } from '../../../src/bitcoin/wallet/coin-selection.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { ColdRule, ColdSettings } from '../../../src/node/cold/settings.ts';
+
+export const account = HDKey.fromMasterSeed(new Uint8Array(32).fill(7), networks.regtest.bip32).derive("m/84'/1'/0'");
+const key = account.deriveChild(1).deriveChild(0);
+/** The wallet has its coins and its change here. */
+export const OUTSIDE_SCRIPT = p2wpkh(key.publicKey!);
+export const OUTSIDE_COIN_SAT = 5_000_000n;
+
+export const descriptorOf = (type: 'wpkh' | 'tr'): string => `${type}(${account.publicExtendedKey}/<0;1>/*)`;
+
+export const RULE: ColdRule = {
+  keepHotSat: 500_000n,
+  keepWalletSat: 100_000n,
+  minMoveSat: 100_000n,
+  maxFeeratePerKw: 1_250,
+};
+
+/** Restarts the node with cold storage. */
+export async function nameCold(mesh: Mesh, node: MeshNode, more: Partial<ColdSettings> = {}): Promise<void> {
+  node.crash();
+  node.options = { cold: { descriptor: descriptorOf('wpkh'), gapLimit: 20, firstIndex: 0, ...more } };
+  node.start();
+  await mesh.everybodySees();
+  await mesh.runFor(20_000);
+}
+
+/** Returns what blocks have paid to the first addresses of cold storage, as index and amount. */
+export function coldPayments({ chain }: Mesh, type: 'wpkh' | 'tr' = 'wpkh'): [index: number, amountSat: bigint][] {
+  const descriptor = parseDescriptor(descriptorOf(type), 'regtest');
+  const scripts = Array.from({ length: 8 }, (_, index) => descriptor.scriptAt(index));
+  return chain.transactions
+    .flatMap(({ transaction }) => transaction.outs)
+    .map(({ script, value }): [number, bigint] => [scripts.findIndex((each) => equals(each, script)), value])
+    .filter(([index]) => index !== -1);
+}
+
+/** Gives the outside wallet a coin in its first output, and returns the transaction. */
+export async function outsideCoin(mesh: Mesh): Promise<Transaction> {
+  mesh.chain.fund([{ script: OUTSIDE_SCRIPT, amountSat: OUTSIDE_COIN_SAT }]);
+  await mesh.everybodySees();
+  return mesh.chain.confirmed.at(-1)!.transaction;
+}
+
+/** Returns an unsigned PSBT that spends the first output of a transaction. */
+export function draftOf(coin: Transaction, payments: readonly Payment[], feeSat = 1_000n): Psbt {
+  const [witnessUtxo] = coin.outs;
+  const psbt = new Psbt().addInput({
+    hash: coin.getHash(),
+    index: 0,
+    sequence: 0xffff_fffd,
+    witnessUtxo: witnessUtxo!,
+  });
+  const changeSat = payments.reduce((left, { amountSat }) => left - amountSat, witnessUtxo!.value - feeSat);
+  psbt.addOutput({ script: OUTSIDE_SCRIPT, value: changeSat });
+  return psbt.addOutputs(payments.map(({ script, amountSat }) => ({ script, value: amountSat })));
+}
+
+/** Signs without finalizing, as hardware wallets do. */
+export const signed = (psbt: string): Psbt =>
+  Psbt.fromBase64(psbt).signAllInputs({ publicKey: key.publicKey!, sign: (hash) => key.sign(hash) });
+
+export const finished = (psbt: string): Transaction => signed(psbt).finalizeAllInputs().extractTransaction();
