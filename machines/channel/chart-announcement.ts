@@ -1,4 +1,4 @@
-import { and, not, stateIn } from 'xstate';
+import { and, not, or, stateIn } from 'xstate';
 import { online, reestablishing, refuse } from './chart-parts.ts';
 import { channelSetup } from './implementations.ts';
 
@@ -16,6 +16,12 @@ const otherFunding = { guard: 'announcesOtherFunding', actions: 'deferAnnounceme
 
 /** Each splice has a short channel id and an announcement of its own (BOLT 7, "The announcement_signatures Message"). */
 const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as const;
+
+/**
+ * Our signatures wait during a splice. Core Lightning fails the channel for any other message while the transaction is
+ * built, and LDK for the signatures of a funding that it has replaced, as it may at any time after our lock.
+ */
+const meetsSplice = or([and(['isPaused', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
 
 /** The peer may see the confirmations before this node does (BOLT 7, "The announcement_signatures Message"). */
 const earlySignatures = { announcement_signatures: [otherFunding, { actions: 'keepAnnouncement' }] } as const;
@@ -36,7 +42,7 @@ export const announcement = channelSetup.createStateConfig({
       always: [
         { guard: and(['isZeroConf', 'isUnconfirmed']), target: 'trusted' },
         {
-          guard: and(['isAnnounced', 'mayAnnounce', 'isNormal', online, not(spliced.guard)]),
+          guard: and(['isAnnounced', 'mayAnnounce', 'isNormal', online, not(meetsSplice)]),
           target: 'exchanging',
           actions: ['forgetBadAnnouncement', 'sendAnnouncement'],
         },

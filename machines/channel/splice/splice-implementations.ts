@@ -5,7 +5,7 @@ import type { ChannelEvent } from '../events.ts';
 import { always, step, tell } from '../stepping.ts';
 import { waitingRemovals } from '../updates.ts';
 import { collectCommitment, isBatchIncomplete, startsBatch } from './batches.ts';
-import { confirmedSplice, lockedSplice } from './fundings.ts';
+import { confirmedSplice, knowsSplicing, lockedSplice, splicesOf } from './fundings.ts';
 import * as locking from './locking.ts';
 import * as negotiating from './negotiating.ts';
 import { constructionFault, proposalFault, requestFault } from './negotiation-rules.ts';
@@ -36,6 +36,8 @@ export const spliceGuards = {
   isSpliceConfirmed: ({ context }: Arguments) => confirmedSplice(context.data) !== undefined,
   isLastSpliceConfirmed: ({ context }: Arguments) => signing.lastSplice(context.data).confirmation !== undefined,
   isSpliceDeep: ({ context }: Arguments) => locking.spliceToLock(context) !== undefined,
+  knowsSplicing: ({ context }: Arguments) => knowsSplicing(context.data),
+  hasLockedSplice: ({ context }: Arguments) => splicesOf(context.data).some(({ isLockedLocally }) => isLockedLocally),
   isLockedByBoth: ({ context }: Arguments) => lockedSplice(context.data) !== undefined,
   isSpliceRemoved: ({ event }: Arguments) => event.type === 'spliceDepth' && event.depth === 0,
   isUnlockedSpliceRemoved: ({ context, event }: Arguments) =>
