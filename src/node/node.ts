@@ -76,6 +76,7 @@ export function createNode(given: NodeOptions): Node {
   const splicer = new Splicer({
     ...channels,
     ...chain,
+    ...network,
     dispatcher,
     chain: options.chain,
     policy: options.channelPolicy,

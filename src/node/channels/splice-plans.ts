@@ -1,3 +1,5 @@
+import { equals } from 'uint8arrays/equals';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { feeOf } from '../../../machines/channel/splice/fundings.ts';
 import { leastReplacementFeerate } from '../../../machines/channel/splice/negotiation-rules.ts';
 /** These functions work out our part of a splice: what it adds to the channel, and how it pays its fee. */
@@ -6,6 +8,7 @@ import type { Output } from '../../../machines/interactive/construction.ts';
 import { COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import type { Sat } from '../../../protocols/units.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
 import { feeFor, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
 
 const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
@@ -39,6 +42,15 @@ export const spliceIn = (
 /** A replacement must satisfy the peer (BOLT 2, "The tx_init_rbf Message") and the mempools (BIP 125, rule 4). */
 export const leastFeerateAfter = ({ feeratePerKw }: Splice): number =>
   Math.max(leastReplacementFeerate(feeratePerKw), feeratePerKw + INCREMENTAL_FEERATE_PER_KW);
+
+/**
+ * Tells whether the peer looks like LDK 0.2, which answers `tx_init_rbf` with an `error` that fails the channel. No
+ * feature bit says so. But it takes a new funding key, unlike Core Lightning, and lacks dual funding, unlike eclair.
+ */
+export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
+  data.remote !== undefined &&
+  !equals(pending.remoteFundingPubkey, data.remote.fundingPubkey) &&
+  !hasFeature(peerFeatures, 'option_dual_fund');
 
 /**
  * Returns the same contribution at a higher feerate. The change of a splice in pays the difference. Without enough

@@ -20,7 +20,8 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { leastFeerateAfter, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import { leastFeerateAfter, mayLackReplacements, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
 
 /** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
 export type SpliceOrder = { readonly feeratePerKw: number } & (
@@ -48,6 +49,7 @@ export class SpliceError extends RunnelError {
 export interface SplicerOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly peers: Pick<PeerManager, 'features'>;
   readonly wallet: Wallet;
   readonly chain: Chain;
   readonly policy: ChannelPolicy;
@@ -155,7 +157,7 @@ export class Splicer {
         ? this.#fromWallet(channel, order.amountSat, feeratePerKw)
         : order.kind === 'out'
           ? outOfChannel(channel, order.output, feeratePerKw)
-          : replacing(channel, pending, feeratePerKw);
+          : replacing(channel, pending, feeratePerKw, this.#options.peers.features(channel.nodeId));
     this.#check(channel, contribution, feeratePerKw);
     return contribution;
   }
@@ -222,10 +224,19 @@ function outOfChannel(channel: LiveChannel, output: Output, feeratePerKw: number
   return spliceOut(output, feeratePerKw);
 }
 
-function replacing(channel: LiveChannel, pending: Splice | undefined, feeratePerKw: number): Contribution {
+function replacing(
+  channel: LiveChannel,
+  pending: Splice | undefined,
+  feeratePerKw: number,
+  peerFeatures: Uint8Array,
+): Contribution {
   if (pending === undefined) throw refused('no splice of this channel is pending');
   if (!pending.isInitiator)
     throw refused('the peer began this splice and pays its fee, so only the peer can replace it');
+  if (mayLackReplacements(channel.data, pending, peerFeatures))
+    throw refused(
+      'the peer seems to run LDK, whose version 0.2 answers a replacement with an error that closes the channel',
+    );
   const leastFeeratePerKw = leastFeerateAfter(pending);
   if (feeratePerKw >= leastFeeratePerKw) return replacementOf(pending.contribution, feeratePerKw, dustLimitOf(channel));
   const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
-import { replacementOf, spliceOut } from '../../../../src/node/channels/splice-plans.ts';
-import { ELSEWHERE } from '../../../harness/channel/splices.ts';
+import { encodeFeatures } from '../../../../protocols/wire/features.ts';
+import { mayLackReplacements, replacementOf, spliceOut } from '../../../../src/node/channels/splice-plans.ts';
+import { askToSplice, ELSEWHERE, splicingPair } from '../../../harness/channel/splices.ts';
 
 it.each([1_000, 7_500, 100_000])('pays what Core Lightning demands for a splice out at %i sat/kw', (feeratePerKw) => {
   // These are its weights for the common fields, the shared input, the funding output and a P2WPKH output.
@@ -9,4 +10,17 @@ it.each([1_000, 7_500, 100_000])('pays what Core Lightning demands for a splice 
   const output = { script: ELSEWHERE, amountSat: 50_000n };
   expect(feeOf(spliceOut(output, feeratePerKw))).toBeGreaterThanOrEqual(leastSat);
   expect(feeOf(replacementOf(spliceOut(output, 253), feeratePerKw, 354n))).toBeGreaterThanOrEqual(leastSat);
+});
+
+it.each([
+  { peer: 'Core Lightning', hasNewKey: false, features: {}, lacks: false },
+  { peer: 'eclair', hasNewKey: true, features: { option_dual_fund: 'optional' }, lacks: false },
+  { peer: 'LDK', hasNewKey: true, features: {}, lacks: true },
+] as const)('tells whether $peer may lack replacements', ({ hasNewKey, features, lacks }) => {
+  const pair = splicingPair();
+  askToSplice(pair.alice, 100_000n);
+  pair.settle();
+  const { data } = pair.alice;
+  const pending = { ...data.splices![0]!, ...(hasNewKey && { remoteFundingPubkey: new Uint8Array(33).fill(2) }) };
+  expect(mayLackReplacements(data, pending, encodeFeatures(features))).toBe(lacks);
 });
