@@ -45,7 +45,11 @@ export const quiescence = channelSetup.createStateConfig({
           description:
             'This node wants quiescence. Its own updates have to be irrevocable before it may send stfu. ' +
             '(BOLT 2, "Channel Quiescence")',
-          always: { guard: and([online, 'isNormal', 'hasNoPendingUpdate']), target: 'sent', actions: 'sendStfu' },
+          always: {
+            guard: and([online, 'isNormal', 'hasNoPendingUpdate', not('awaitsGap')]),
+            target: 'sent',
+            actions: 'sendStfu',
+          },
           on: { stfu: [refuse, { guard: 'asksForQuiescence', target: 'replying' }] },
         },
         sent: {

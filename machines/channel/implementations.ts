@@ -132,6 +132,7 @@ export const channelSetup = setup({
     isPaused: stateIn({ quiescence: 'paused' }),
     mayQuiesce: ({ context }) => hasNegotiated(context.data, 'option_quiesce'),
     asksForQuiescence: ({ event }) => event.type === 'stfu' && event.initiator === 1,
+    awaitsGap: ({ context }) => quiescence.awaitsGap(context),
     hasNoPendingUpdate: ({ context }) => quiescence.pendingUpdates(context, 'local') === 0,
     isUpdateAfterStfu: and([
       or([

@@ -32,6 +32,18 @@ export function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof ty
   return pendingStates[sender].reduce((sum, state) => sum + htlcs.inState(state).length, feerates);
 }
 
+/** Core Lightning offers at most so many HTLCs at a time on mainnet, by default. */
+const MAX_HELD_FOR_GAP = 30;
+
+/**
+ * Tells whether our stfu for a splice waits for the peer's updates too. Core Lightning hangs up if one of its own is
+ * pending (`handle_stfu` in channeld/channeld.c). The wait ends anyway once a steady stream has left many HTLCs held.
+ */
+export const awaitsGap = (context: ChannelContext): boolean =>
+  context.data.spliceRequest !== undefined &&
+  pendingUpdates(context, 'remote') > 0 &&
+  (context.data.heldRemovals?.length ?? 0) < MAX_HELD_FOR_GAP;
+
 /** Checks the peer's stfu (BOLT 2, "Channel Quiescence"). A breach costs the connection, which ends the quiescence. */
 export function stfuViolation(context: ChannelContext, { initiator }: MessageOf<'stfu'>): Verdict {
   const pending = pendingUpdates(context, 'remote');
