@@ -11,7 +11,7 @@ import { z } from 'zod';
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import type { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
-import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
+import type { ManagedProcess, ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 
 const PATIENCE_MS = 60_000;
@@ -42,6 +42,8 @@ export interface LdkRole {
   readonly buysFrom?: Contact;
   /** Lists that peer in `trusted_peers_no_reserve`. Otherwise the node needs 25,000 sat on chain for each channel. */
   readonly waivesReserve?: boolean;
+  /** The node takes its name as its alias, without which it announces no channel. */
+  readonly isPublic?: boolean;
 }
 
 /** The network is regtest, and all ports are on 127.0.0.1. */
@@ -72,6 +74,16 @@ interface Requests {
   /** Orders an unannounced channel by LSPS1. */
   order: [{ amountSat: Sat; leaseBlocks: number }];
   orderStatus: [{ orderId: string }];
+  /** Waits until the node's own payment has ended, and answers with `succeeded` or `failed`. */
+  outcome: [{ paymentHash: string }];
+  /** Begins to open an announced channel. */
+  open: [Contact & { amountSat: Sat; pushMsat: Msat }];
+  /** These three begin something in the node's only channel. A splice out pays the node's own wallet. */
+  spliceIn: [{ amountSat: Sat }];
+  spliceOut: [{ amountSat: Sat }];
+  close: [];
+  /** Counts the directions of a channel that the node's graph has as enabled. */
+  policies: [{ shortChannelId: bigint }];
 }
 
 const amount = z.int().transform(BigInt);
@@ -96,6 +108,12 @@ const results = {
   receipt: amount,
   order,
   orderStatus: order,
+  outcome: z.enum(['succeeded', 'failed']),
+  open: z.null(),
+  spliceIn: z.null(),
+  spliceOut: z.null(),
+  close: z.null(),
+  policies: z.int(),
 } satisfies Record<keyof Requests, z.ZodType>;
 const answer = z.object({ result: z.unknown().optional(), error: z.string().optional() });
 
@@ -104,11 +122,13 @@ type Result<M extends keyof Requests> = z.output<(typeof results)[M]>;
 export interface LdkNodeProcess {
   readonly contact: Contact;
   call<M extends keyof Requests>(method: M, ...fields: Requests[M]): Promise<Result<M>>;
+  /** Kills the program, and starts it again. */
+  restart(): Promise<void>;
 }
 
 export async function startLdkNode(
   group: ProcessGroup,
-  { url, cookieFile }: ChainProcess,
+  { url, cookieFile }: Pick<ChainProcess, 'url' | 'cookieFile'>,
   own: LdkRole & Pick<LdkSettings, 'name' | 'dataDir'>,
 ): Promise<LdkNodeProcess> {
   if (ldkNodeProgram === undefined) throw new Error('RUNNEL_LDK_NODE names no program');
@@ -116,7 +136,6 @@ export async function startLdkNode(
   const [port = 0, controlPort = 0] = await freePorts(2);
   const settings: LdkSettings = { port, controlPort, rpcPort: Number(new URL(url).port), cookieFile, ...own };
   const args = [ldkNodeProgram, jsonOf(settings)];
-  const child = group.start({ name, program: 'guard', args, logPath: `${dataDir}.log` });
 
   async function call<M extends keyof Requests>(method: M, ...fields: Requests[M]): Promise<Result<M>> {
     const socket = connect({ host: '127.0.0.1', port: controlPort, noDelay: true });
@@ -127,11 +146,21 @@ export async function startLdkNode(
     return results[method].parse(result) as Result<M>;
   }
 
-  await waitUntil(`${name} has read the chain`, PATIENCE_MS, () => {
-    child.assertRunning();
-    return call('sync').then(() => undefined, String);
-  });
-  return { contact: { nodeId: (await call('info')).nodeId, address: `127.0.0.1:${port}` }, call };
+  async function run(): Promise<ManagedProcess> {
+    const started = group.start({ name, program: 'guard', args, logPath: `${dataDir}.log` });
+    await waitUntil(`${name} has read the chain`, PATIENCE_MS, () => {
+      started.assertRunning();
+      return call('sync').then(() => undefined, String);
+    });
+    return started;
+  }
+
+  let child = await run();
+  const restart = async (): Promise<void> => {
+    await child.kill();
+    child = await run();
+  };
+  return { contact: { nodeId: (await call('info')).nodeId, address: `127.0.0.1:${port}` }, call, restart };
 }
 
 const jsonOf = (fields: object): string =>

@@ -14,7 +14,7 @@ import { canSlowSyncs } from './slow-sync.ts';
 import { FULL, QUICK, type Pace } from './turns.ts';
 
 /** This file runs from `dist`. */
-const OWN_CHECKOUT = fileURLToPath(new URL('../../../../', import.meta.url));
+export const OWN_CHECKOUT = fileURLToPath(new URL('../../../../', import.meta.url));
 const BESIDE = [...implementations, 'ldk', 'none'];
 
 export interface Options {

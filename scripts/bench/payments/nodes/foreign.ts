@@ -50,6 +50,7 @@ export async function startForeign(seat: Seat, { command, hurry, driver, till }:
     name: seat.name,
     id,
     version,
+    dataDir: seat.dataDir,
     port: seat.port,
     till,
     get process() {

@@ -37,7 +37,7 @@ export interface StartedLine extends LinePlan {
 export function withLines<Result>(
   plans: readonly LinePlan[],
   { width = 1, forwarderHtlcs = MAX_HTLCS, syncDelayMs }: Conditions,
-  use: (lines: readonly StartedLine[]) => Promise<Result>,
+  use: (lines: readonly StartedLine[], chain: ChainProcess) => Promise<Result>,
 ): Promise<Result> {
   return withProcesses(async (group, state) => {
     const isShared = plans.some(({ contenders }) => contenders.some(({ isRunnel }) => !isRunnel));
@@ -67,7 +67,7 @@ export function withLines<Result>(
       lines.map(({ members }) => members),
       width,
     );
-    return use(await Promise.all(lines.map(async (each) => ({ ...each, line: await lineOf(each.members) }))));
+    return use(await Promise.all(lines.map(async (each) => ({ ...each, line: await lineOf(each.members) }))), chain);
   });
 }
 

@@ -21,6 +21,7 @@ export interface Seat {
 
 export interface Member extends LineNode, Pick<Driver, 'newAddress' | 'onchain' | 'connect' | 'open' | 'graph'> {
   readonly version: string;
+  readonly dataDir: string;
   readonly port: number;
   /** Only Runnel has an address in the mesh. Two nodes that have one connect by it. */
   readonly meshAddress?: string;

@@ -60,6 +60,7 @@ async function start(program: string, { createClient, findApi }: typeof ClientMo
     name,
     id,
     version,
+    dataDir,
     port,
     meshAddress,
     client,
