@@ -16,7 +16,8 @@ const FEERATES_TIMEOUT_MS = 20_000;
 /** bitcoind tells satoshis for 1,000 bytes. */
 const ROUNDING_SAT = 10;
 /** These are its defaults on mainnet. On regtest it takes any feerate, and makes up its own. */
-const AS_ON_MAINNET = ['--ignore-fee-limits=false', '--dev-no-fake-fees=true', ...CLN_MAINNET_DELAYS];
+export const FEES_AS_ON_MAINNET = ['--ignore-fee-limits=false', '--dev-no-fake-fees=true'];
+const AS_ON_MAINNET = [...FEES_AS_ON_MAINNET, ...CLN_MAINNET_DELAYS];
 
 export class CoreLightning extends ForeignNode {
   /** In 26.06 the process that watches the chain for such a channel ends: it cannot tell what the peer's anchor is. */

@@ -355,7 +355,7 @@ function replaceFolder(from: string, to: string): void {
   cpSync(from, to, { recursive: true });
 }
 
-async function startRunnel(
+export async function startRunnel(
   group: ProcessGroup,
   folder: string,
   chain: ChainProcess,

@@ -1,0 +1,130 @@
+/** Every node that splices goes through these flows with Runnel, in one channel after the other. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { bitcoind } from '../chain/bitcoind.ts';
+import type { Side } from './foreign-world.ts';
+import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
+import { eventually, SpliceWorld } from './splice-world.ts';
+import type { SplicingProgram } from './splicing-peers.ts';
+
+export const IN_SAT = 300_000n;
+export const OUT_SAT = 100_000n;
+export const HIGHER_FEERATE_PER_KW = 3_000;
+
+/** Runs tests on one channel, each from where the last one ended. */
+export function inChannel(
+  program: SplicingProgram,
+  title: string,
+  opener: Side,
+  tests: (world: SpliceWorld) => void,
+): void {
+  describe.skipIf(!program.isInstalled || bitcoind === undefined)(title, { timeout: TIMEOUT_MS }, () => {
+    const world = new SpliceWorld();
+    beforeAll(() => world.start(program, opener), TIMEOUT_MS);
+    afterAll(() => world.stop(), TIMEOUT_MS);
+    tests(world);
+  });
+}
+
+export function spliceFlows(program: SplicingProgram): void {
+  for (const opener of ['runnel', 'foreign'] as const) {
+    const title = `in a channel that ${opener === 'runnel' ? 'Runnel' : program.name} has opened`;
+    inChannel(program, title, opener, (world) => {
+      ownSplices(world, program);
+      peersSplices(world, program);
+      interruptions(world);
+      closing(world, opener);
+    });
+  }
+}
+
+function ownSplices(world: SpliceWorld, { hasReplacements }: SplicingProgram): void {
+  it('Runnel splices in', async () => {
+    const splice = await world.negotiate(() => world.runnel.client.spliceIn({ ...world.ref, amountSat: IN_SAT }));
+    await world.lock(splice, 'runnel', IN_SAT);
+  });
+
+  it(`Runnel splices out, and ${hasReplacements ? 'replaces' : 'refuses to replace'} that`, async () => {
+    const { client } = world.runnel;
+    const address = await world.peer.newAddress();
+    let last = await world.negotiate(() => client.spliceOut({ ...world.ref, amountSat: OUT_SAT, address }));
+    const bump = () => client.bumpfee({ txid: last.txid, feeratePerKw: HIGHER_FEERATE_PER_KW });
+    if (hasReplacements) last = await world.negotiate(bump, last);
+    else await expect(bump()).rejects.toThrow('seems to run LDK');
+    const paid = { value: Number(OUT_SAT) / 1e8, scriptPubKey: expect.objectContaining({ address }) };
+    expect(await world.chain.rpc.call('getrawtransaction', [last.txid, true])).toMatchObject({
+      vout: expect.arrayContaining([expect.objectContaining(paid)]),
+    });
+    await world.lock(last, 'runnel', -OUT_SAT - last.feeSat);
+  });
+}
+
+function peersSplices(world: SpliceWorld, { name, hasReplacements }: SplicingProgram): void {
+  it(`${name} splices in`, async () => {
+    await world.lock(await world.negotiate(() => world.peer.spliceIn(IN_SAT)), 'foreign', IN_SAT);
+  });
+
+  it(`${name} splices out${hasReplacements ? ', and replaces that' : ''}`, async () => {
+    const { peer } = world;
+    let last = await world.negotiate(() => peer.spliceOut(OUT_SAT));
+    if (hasReplacements) last = await world.negotiate(() => peer.replace!(OUT_SAT, HIGHER_FEERATE_PER_KW), last);
+    await world.lock(last, 'foreign', -OUT_SAT - last.feeSat);
+  });
+}
+
+function interruptions(world: SpliceWorld): void {
+  it('a pending splice outlasts a lost connection and a crash of either side', async () => {
+    const { runnel, peer } = world;
+    await runnel.client.spliceIn({ ...world.ref, amountSat: IN_SAT });
+    const splice = await world.broadcast();
+    for (const interrupt of [
+      () => runnel.client.disconnect({ nodeId: peer.contact.nodeId, force: true }),
+      () => runnel.kill().then(() => runnel.restart()),
+      () => peer.restart(),
+    ]) {
+      await world.payBothWays();
+      await interrupt();
+      await world.linked();
+    }
+    await world.lock(splice, 'runnel', IN_SAT);
+  });
+
+  it('a splice that gets deep while Runnel is down is locked and announced on the next connection', async () => {
+    const { runnel, peer, chain } = world;
+    await peer.spliceIn(IN_SAT);
+    const splice = await world.broadcast();
+    await world.payBothWays();
+    await runnel.kill();
+    await chain.mine(8);
+    await peer.reach(await chain.height());
+    await runnel.restart();
+    await world.mine(1);
+    await world.linked();
+    await world.lock(splice, 'foreign', IN_SAT);
+  });
+}
+
+function closing(world: SpliceWorld, closer: Side): void {
+  const title = closer === 'runnel' ? "Runnel's close waits for a pending splice" : 'the peer closes the channel';
+  it(`${title}, and the books balance`, async () => {
+    const { client } = world.runnel;
+    if (closer === 'runnel') {
+      await client.spliceOut({ ...world.ref, amountSat: OUT_SAT });
+      const { txid } = await world.broadcast();
+      await client.close(world.ref);
+      await world.mine(1);
+      expect(await world.chain.mempool()).toEqual([]);
+      await world.mine(7);
+      await eventually(async () => expect((await world.channel()).fundingOutpoint).toContain(txid));
+    } else await world.peer.close();
+    await world.broadcast();
+    await world.mine(8);
+    await eventually(async () => {
+      expect(await world.channel()).toMatchObject({
+        state: expect.stringMatching(/^clos/),
+        closing: { kind: 'mutual' },
+      });
+      expect(await world.peer.channel()).toBeUndefined();
+    });
+    await balancedBooks(client);
+  });
+}

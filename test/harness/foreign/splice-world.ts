@@ -1,0 +1,189 @@
+/** Runnel has one announced channel with a node of another implementation, and counts what its balance must be. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, vi } from 'vitest';
+import { z } from 'zod';
+import { DEPTH } from '../../../scripts/bench/splice/splices.ts';
+import { Traffic, type Payer } from '../../../scripts/bench/splice/traffic.ts';
+import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
+import { giveCoins } from '../../../src/devnet/cluster/funding.ts';
+import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
+import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
+import { compilePrograms } from '../cluster/programs.ts';
+import { startSharedBitcoind, type SharedBitcoind } from './foreign-bitcoind.ts';
+import { startRunnel, type RunnelChannel, type Side } from './foreign-world.ts';
+import type { SplicingPeer, SplicingProgram } from './splicing-peers.ts';
+
+const CAPACITY_SAT = 2_000_000n;
+/** The first amount is dust, and the second needs a signature on each funding. Both have fractions of a satoshi. */
+const AMOUNTS_MSAT = [5_001n, 2_000_123n];
+
+/** Does what `expect.poll` does, which hooks cannot use. */
+export const eventually = <T>(check: () => Promise<T>): Promise<T> =>
+  vi.waitFor(check, { timeout: 90_000, interval: 200 });
+
+/** A splice waits in the mempool. */
+export interface Broadcast {
+  readonly txid: string;
+  readonly feeSat: bigint;
+}
+
+export class SpliceWorld {
+  folder!: string;
+  runnel!: NodeProcess;
+  peer!: SplicingPeer;
+  #bitcoind: SharedBitcoind | undefined;
+  readonly #group = new ProcessGroup(() => {});
+  #channelId = '';
+  #pausesUnderTraffic = false;
+  #capacitySat = CAPACITY_SAT;
+  #localMsat = (CAPACITY_SAT * 1_000n) / 2n;
+
+  async start(program: SplicingProgram, opener: Side): Promise<void> {
+    compilePrograms();
+    this.#pausesUnderTraffic = program.pausesUnderTraffic;
+    const folder = (this.folder = mkdtempSync(join(tmpdir(), 'runnel-splice-')));
+    const bitcoind = (this.#bitcoind = await startSharedBitcoind(this.#group, folder));
+    await this.chain.mine(FIRST_USABLE_HEIGHT);
+    const peer = (this.peer = await program.start({ group: this.#group, folder, bitcoind }));
+    const { client, id } = (this.runnel = await startRunnel(this.#group, folder, bitcoind.ofRunnel.chain));
+    const addresses: string[] = [];
+    for (let coin = 0; coin < 3; coin++) addresses.push((await client.newaddress()).address, await peer.newAddress());
+    await giveCoins(this.chain, addresses, true);
+    await this.mine(1);
+    await client.connect(peer.contact);
+    const [amountSat, pushMsat] = [CAPACITY_SAT, this.#localMsat];
+    if (opener === 'runnel') await client.open({ nodeId: peer.contact.nodeId, amountSat, pushMsat });
+    else
+      await peer.open({ nodeId: id, address: `127.0.0.1:${this.runnel.options.lightningPort}` }, amountSat, pushMsat);
+    const { txid } = await this.broadcast();
+    await this.mine(DEPTH);
+    this.#channelId = (await client.channels()).channels[0]!.channelId;
+    await this.#expectFunding(txid);
+  }
+
+  /** Ends all; with RUNNEL_KEEP_LOGS the folder with everybody's log and data stays. */
+  async stop(): Promise<void> {
+    await this.#group.stop();
+    this.#bitcoind?.stop();
+    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`logs are in ${this.folder}\n`);
+    else rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  get chain(): SharedBitcoind['chain'] {
+    return this.#bitcoind!.chain;
+  }
+
+  /** Names the channel in a call of Runnel's API. */
+  get ref(): { channel: string } {
+    return { channel: this.#channelId };
+  }
+
+  channel(): Promise<RunnelChannel> {
+    return this.runnel.client.channel(this.ref);
+  }
+
+  /** Resolves when both have read the new blocks. */
+  async mine(blocks: number): Promise<void> {
+    await this.chain.mine(blocks);
+    const blockHeight = await this.chain.height();
+    await this.peer.reach(blockHeight);
+    await eventually(async () => expect(await this.runnel.client.getinfo()).toMatchObject({ blockHeight }));
+  }
+
+  /** Resolves with the only transaction in the mempool, once that is not the one which it replaces. */
+  broadcast(replaced?: Broadcast): Promise<Broadcast> {
+    return eventually(async () => {
+      const txids = (await this.chain.mempool()).filter((txid) => txid !== replaced?.txid);
+      expect(txids).toHaveLength(1);
+      const entry = await this.chain.rpc.call('getmempoolentry', txids);
+      const { fees } = z.object({ fees: z.object({ base: z.number() }) }).parse(entry);
+      return { txid: txids[0]!, feeSat: BigInt(Math.round(fees.base * 1e8)) };
+    });
+  }
+
+  /** Resolves when both can use the channel. Runnel dials at once, instead of after its growing wait. */
+  linked(): Promise<void> {
+    return eventually(async () => {
+      await this.runnel.client.connect(this.peer.contact);
+      expect(await this.channel()).toMatchObject({ state: 'normal', connection: 'online' });
+      expect(await this.peer.channel()).toMatchObject({ isUsable: true });
+    });
+  }
+
+  /** Both sides pay each other while `act` runs, and before and after it. No payment may fail. */
+  async underTraffic<T>(act: () => Promise<T>): Promise<T> {
+    const traffic = new Traffic(this.payers());
+    let result: T;
+    try {
+      await traffic.pass(4);
+      result = await act();
+      await traffic.pass(8);
+    } finally {
+      await traffic.stop();
+    }
+    expect(traffic.failures).toEqual([]);
+    return result;
+  }
+
+  /** Begins a splice or a replacement, under traffic if the peer bears that. */
+  negotiate(begin: () => Promise<unknown>, replaced?: Broadcast): Promise<Broadcast> {
+    const act = (): Promise<Broadcast> => begin().then(() => this.broadcast(replaced));
+    return this.#pausesUnderTraffic ? this.underTraffic(act) : this.payBothWays().then(act);
+  }
+
+  async reconnect(): Promise<void> {
+    await this.runnel.client.disconnect({ nodeId: this.peer.contact.nodeId, force: true });
+    await this.linked();
+  }
+
+  async payBothWays(): Promise<void> {
+    expect((await Promise.all(this.payers().map((pay) => pay()))).filter(Boolean)).toEqual([]);
+    await eventually(async () => expect(await this.channel()).toMatchObject({ numHtlcs: 0 }));
+  }
+
+  /** Confirms a splice under traffic. Both sides must lock and announce it, and `side` must have the whole change. */
+  async lock({ txid }: Broadcast, side: Side, changeSat: bigint): Promise<void> {
+    this.#capacitySat += changeSat;
+    if (side === 'runnel') this.#localMsat += changeSat * 1_000n;
+    await this.underTraffic(async () => {
+      for (let block = 0; block < DEPTH; block++) await this.mine(1);
+      await this.#expectFunding(txid);
+    });
+    await eventually(async () =>
+      expect(await this.channel()).toMatchObject({ numHtlcs: 0, localMsat: this.#localMsat }),
+    );
+  }
+
+  #expectFunding(txid: string): Promise<void> {
+    const funding = { fundingOutpoint: expect.stringContaining(txid), capacitySat: this.#capacitySat };
+    return eventually(async () => {
+      const { shortChannelId, ...ours } = await this.channel();
+      expect(ours).toMatchObject({ ...funding, state: 'normal', connection: 'online' });
+      expect(await this.peer.channel()).toMatchObject({ ...funding, isUsable: true });
+      const edge = (await this.runnel.client.graph()).channels.find((each) => each.shortChannelId === shortChannelId);
+      const enabled = { disabled: false };
+      expect(edge).toMatchObject({ capacitySat: this.#capacitySat, policy1: enabled, policy2: enabled });
+      expect(await this.peer.policiesOf(shortChannelId!)).toBe(2);
+    });
+  }
+
+  /** Returns payers in both directions, whose payments count in the balance that Runnel must have. */
+  payers(): Payer[] {
+    const { peer, runnel } = this;
+    return AMOUNTS_MSAT.flatMap((amountMsat): Payer[] => [
+      async () => {
+        const { status, failure } = await runnel.client.pay({ invoice: await peer.invoice(amountMsat) });
+        if (status !== 'succeeded') return `Runnel's payment: ${failure?.message ?? status}`;
+        this.#localMsat -= amountMsat;
+        return undefined;
+      },
+      async () => {
+        const failure = await peer.pay((await runnel.client.invoice({ amountMsat })).invoice);
+        if (failure === undefined) this.#localMsat += amountMsat;
+        return failure;
+      },
+    ]);
+  }
+}
