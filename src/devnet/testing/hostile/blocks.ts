@@ -86,7 +86,7 @@ export class Blocks {
     const decoded = transactions.map((each) => decodeTransaction(each.toBuffer()));
     try {
       if (decoded.length > 1) this.#chain.submitPackage(decoded, undefined);
-      else for (const each of decoded) this.#chain.accept(each);
+      else for (const each of decoded) if (!this.#chain.mempool.get(each.txid)) this.#chain.accept(each);
     } catch (error) {
       if (!(error instanceof RejectedError)) throw error;
     }
