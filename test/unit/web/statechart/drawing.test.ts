@@ -139,7 +139,7 @@ it('the regions of the channel have no crossing, all but funding fit 700 pixels 
   const views = firstViews(drawnOf('channel').laidOut);
   expect(views.at(-1)?.region).toBe('channel.funding');
   expect(arrange(views.slice(0, -1), 1_380).height).toBeLessThanOrEqual(700);
-  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(1_100);
+  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(1_060);
   expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0, 0]);
   const main = views.flatMap(({ links }) => links.filter(({ isMain }) => isMain));
   expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));
