@@ -65,12 +65,9 @@ export const feeEstimatesMethods = {
         description:
           'Feerate that the node chose for a withdrawal, an opening or a splice; absent if the call named one',
       }),
-      leaseWarning: z
-        .string()
-        .optional()
-        .meta({
-          description: 'Given if the close or splice would break the lease of a channel that this node has sold',
-        }),
+      leaseWarning: z.string().optional().meta({
+        description: 'Given if the close or splice would break the lease of a channel that this node has sold',
+      }),
       reserveWarning: reserveWarning.meta({
         description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
       }),

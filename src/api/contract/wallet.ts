@@ -75,11 +75,9 @@ export const transaction = z
     feeSat: sat.optional().meta({
       description: 'Fee that this node paid. `inSat` and `outSat` have taken it into account. Absent if unknown',
     }),
-    channels: z
-      .array(z.object({ channelId, shortChannelId: shortChannelId.optional() }))
-      .meta({
-        description: 'Channels of this node that the transaction opened, spliced or closed, or collected money from',
-      }),
+    channels: z.array(z.object({ channelId, shortChannelId: shortChannelId.optional() })).meta({
+      description: 'Channels of this node that the transaction opened, spliced or closed, or collected money from',
+    }),
     streams: z
       .array(outpoint)
       .optional()
