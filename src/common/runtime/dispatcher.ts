@@ -93,9 +93,9 @@ export class Dispatcher {
 
   /**
    * Runs `work` in a turn, and resolves with its result once the turn is written. It may not be durable yet, so only
-   * outputs that pass the `Gate` may tell of it. Rejects with `TurnDiscardedError` if
-   * the turn is discarded, or with the `RunnelError` that `work` threw. In the second case the turn continues, so
-   * `work` must throw before it changes anything.
+   * outputs that pass the `Gate` may tell of it. Rejects with `TurnDiscardedError` if the turn is discarded, or with the
+   * `RunnelError` that `work` threw. In the second case the turn continues, so `work` must throw before it changes
+   * anything.
    *
    * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first.
    *

@@ -7,7 +7,7 @@ afterEach(() => vi.restoreAllMocks());
 
 function exchange(isPrepared: boolean) {
   const pair = new ChannelPair();
-  // A signer that has been asked for later points, as when it checks a journal, must still keep the ones in use.
+  // A signer that has been asked for later points must still keep the ones in use.
   for (const { signer } of [pair.alice, pair.bob])
     for (const number of [50, 51, 52, 53]) signer.channel(0).perCommitmentPoint(number);
   reachNormal(pair, { pushMsat: 300_000_000n });
