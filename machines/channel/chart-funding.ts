@@ -60,7 +60,14 @@ const abortUnsigned = { target: at('aborting'), actions: 'abortUnsigned' } as co
  */
 const unsigned = {
   always: { guard: isEnding, target: back, actions: 'dropUnsigned' },
-  aborted: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
+  on: {
+    tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
+    // A peer that is away gets the tx_abort when it names the attempt in channel_reestablish.
+    abortSplice: [
+      { guard: online, ...abortUnsigned },
+      { target: back, actions: 'dropUnsigned' },
+    ],
+  },
 } as const;
 
 const backToFormerFunding = {
@@ -147,6 +154,7 @@ export const funding = channelSetup.createStateConfig({
             tx_remove_input: construct,
             tx_remove_output: construct,
             tx_complete: construct,
+            abortSplice: abortNegotiation,
           },
         },
       },
@@ -167,7 +175,7 @@ export const funding = channelSetup.createStateConfig({
             '(BOLT 2, "The commitment_signed Message")',
           always: unsigned.always,
           on: {
-            tx_abort: unsigned.aborted,
+            ...unsigned.on,
             commitment_signed: [
               { guard: 'breaksRule', ...abortUnsigned },
               { guard: 'signsFirst', target: 'signedFirst', actions: ['receiveSpliceCommitment', 'signSplice'] },
@@ -181,7 +189,7 @@ export const funding = channelSetup.createStateConfig({
             '(BOLT 2, "The tx_signatures Message")',
           always: unsigned.always,
           on: {
-            tx_abort: unsigned.aborted,
+            ...unsigned.on,
             tx_signatures: [
               { guard: 'hasFaultyWitnesses', ...abortUnsigned },
               refuse,

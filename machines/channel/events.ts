@@ -70,6 +70,8 @@ export type ExternalChannelEvent =
   /** The channel has been paused for a minute. */
   | { readonly type: 'quiescenceTimedOut' }
   | SpliceCommand
+  /** The node gives up the attempt to splice, if it has not signed the transaction yet. */
+  | { readonly type: 'abortSplice'; readonly reason: string }
   | SpliceDepth
   | CloseCommand
   /** A mutual close that the peer begins is to pay us to this script. */

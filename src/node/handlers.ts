@@ -239,6 +239,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     storage: parts.peerStorage,
     onReestablish: (channel, message, turn) => parts.doubts.heard(channel, message, turn),
     onShutdown: (channel, turn) => closeToCold(parts, channel, turn),
+    onSpliceInit: (channel, turn) => parts.splicer.proposed(channel, turn),
     onPeer(nodeId, isUp) {
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });

@@ -78,6 +78,7 @@ export function createNode(given: NodeOptions): Node {
     ...chain,
     ...network,
     dispatcher,
+    clock: options.clock,
     chain: options.chain,
     policy: options.channelPolicy,
   });

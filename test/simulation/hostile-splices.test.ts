@@ -54,15 +54,14 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
   it('has a peer who withholds its signatures, and gives the splice to a miner in place of a force close', async () => {
     const story = await storyOf(
       planOf([
-        [0, { kind: 'join', peer, input: 'coin' }],
         [0, { kind: 'withhold', peer }],
-        [0, HIS],
+        [0, HERS],
         [5, { kind: 'forceClose', peer }],
         [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
       ]),
     );
     expect(story).toMatch(
-      /keeps its tx_signatures back[^]*a splice that adds 0 sat of alice and 100000[^]*bob's commitment with alice/,
+      /keeps its tx_signatures back[^]*a splice that adds 500000 sat of alice[^]*bob's commitment with alice/,
     );
   });
 
@@ -91,6 +90,27 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
     );
   });
 
+  it.each([
+    [
+      'holds large HTLCs before it pins a splice',
+      [
+        [0, { ...HELD, count: 2 }],
+        [0, { ...HERS, percent: 20 }],
+        [0, { kind: 'pin', peer, pin: 'many' }],
+      ],
+    ],
+    [
+      'adds a made-up input to a splice that spends the fee reserve',
+      [
+        [0, HELD],
+        [0, { kind: 'join', peer, input: 'madeUp' }],
+        [0, { ...HIS, sat: 850_000 }],
+      ],
+    ],
+  ] as const)('has a peer who %s, and gets no signature for it', async (_name, deeds) => {
+    expect(await storyOf(planOf(deeds, false))).not.toContain('has all signatures');
+  });
+
   it("has a peer who names a coin of the node's wallet as its own input", async () => {
     expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('has all signatures');
   });
@@ -114,6 +134,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       [
         [0, { ...HERS, percent: 20 }],
         [0, { kind: 'pin', peer, pin: 'many' }],
+        [0, { ...HELD, sat: 100_000, count: 4 }],
         [0, HELD],
       ],
     ],
@@ -121,8 +142,8 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       'coins in a splice',
       [
         [0, HELD],
-        [0, { kind: 'join', peer, input: 'madeUp' }],
-        [0, { ...HIS, sat: 850_000 }],
+        [0, { ...HIS, sat: 850_000, percent: 20 }],
+        [0, { kind: 'stall', peer, at: 'commitment_signed', passed: 0 }],
       ],
     ],
     [

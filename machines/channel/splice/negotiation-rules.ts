@@ -162,6 +162,9 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const amounts = { local: spliceRequest?.contribution.amountSat ?? 0n, remote: built.remoteContributionSat };
   const hasOutputs = (side: Side): boolean =>
     addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
+  // With an input of its own the peer could keep the splice out of every block, and our coins in it.
+  if ((spliceRequest?.contribution.inputs.length ?? 0) > 0 && addedBy(built, 'remote').inputs.length > 0)
+    return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
   const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
   const lastFeeSat = splices?.at(-1)?.feeSat ?? 0n;
   if (feeSat < lastFeeSat) return `expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;

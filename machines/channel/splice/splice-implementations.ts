@@ -63,6 +63,7 @@ const CONFIRMED = 'a block holds the pending splice already';
 
 /** Returns why this node ends an attempt at this event. */
 function ownReason(context: ChannelContext, event: ChannelEvent): string {
+  if (event.type === 'abortSplice') return event.reason;
   if (event.type === 'splice_init' || event.type === 'tx_init_rbf') return proposalFault(context, event) ?? CONFIRMED;
   if (event.type === 'commitment_signed' || event.type === 'tx_signatures')
     return violationIn(context, event)?.message ?? CONFIRMED;
@@ -71,6 +72,7 @@ function ownReason(context: ChannelContext, event: ChannelEvent): string {
 
 /** Returns why an attempt ends without a tx_abort of this node. */
 function otherReason({ data }: ChannelContext, event: ChannelEvent): string {
+  if (event.type === 'abortSplice') return event.reason;
   if (event.type === 'tx_abort') return `the peer declined: “${printableText(event.data.subarray(0, 1_000))}”`;
   if (event.type === 'stfu') return 'the peer asked for quiescence at the same time, and goes first';
   if (event.type === 'close' || event.type === 'shutdown' || data.failure !== undefined)

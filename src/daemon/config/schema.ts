@@ -266,7 +266,9 @@ export const configSchema = z.strictObject({
       maxAcceptedHtlcs: integer(1, 483).default(483).describe('Maximum number of HTLCs that the peer has in flight'),
       maxUnbackedSat: amount(0n, MAX_SATOSHIS)
         .default(250_000n)
-        .describe('Payments in flight that the node takes while its coins could not claim them on chain, in sat'),
+        .describe(
+          'Payments in flight that the node takes while it could not claim them on chain, for lack of coins or during a splice, in sat',
+        ),
       toSelfDelay: integer(6, 2_016)
         .optional()
         .describe(

@@ -13,6 +13,7 @@ import type { CircuitState } from '../../../machines/forwarding/forwarding.machi
 import { GIVE_UP_BLOCKS } from '../../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import { forwardRecord, type CircuitStore } from './circuit-store.ts';
 import type { OwnChannel } from './directory.ts';
 import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
@@ -220,8 +221,10 @@ export class Circuits {
     const { actor, refusedBy } = circuit;
     const { incoming, outgoing } = actor.data;
     const blockHeight = directory.blockHeight();
-    const isUnpaid = ({ channelIndex }: OwnChannel): boolean => this.held.holder?.isUnpaid(channelIndex) === true;
-    if (named !== undefined && isUnpaid(named)) named = { ...named, isUsable: false };
+    const isBarred = ({ channelIndex }: OwnChannel): boolean =>
+      this.held.holder?.isUnpaid(channelIndex) === true ||
+      !directory.mayForward(channelIndex, outgoing.amountMsat, () => this.#askedMsat(channelIndex, circuit));
+    if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
       named &&
       chooseChannel({
@@ -230,7 +233,7 @@ export class Circuits {
         blockHeight,
         isBlinded: pathKey !== undefined,
         named: typeof to === 'bigint' ? named : undefined,
-        toPeer: () => directory.toPeer(named.peer).filter((each) => !isUnpaid(each)),
+        toPeer: () => directory.toPeer(named.peer).filter((each) => !isBarred(each)),
         refusedBy,
         admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex),
       });
@@ -245,6 +248,12 @@ export class Circuits {
       blockHeight,
       admission,
     });
+  }
+
+  /** Returns the amounts of the HTLCs for which other circuits have asked the channel. */
+  #askedMsat(channelIndex: number, except: LiveCircuit): Msat[] {
+    const asked = [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
+    return asked.filter((each) => each.channelIndex === channelIndex).map(({ amountMsat }) => amountMsat);
   }
 
   #refuse(circuit: LiveCircuit): void {

@@ -62,6 +62,11 @@ export interface ChannelDirectory {
   peerOf(channelIndex: number): NodeId | undefined;
   /** Tells whether a channel is paused for a splice. HTLCs wait for that to end. */
   isPaused(channelIndex: number): boolean;
+  /**
+   * Tells whether a forward stays within what a channel may carry while a splice is pending. `asked` returns the amounts
+   * of the forwards that are on their way to the channel.
+   */
+  mayForward(channelIndex: number, amountMsat: Msat, asked: () => readonly Msat[]): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
   slots(channelIndex: number): number;
   /** Returns what the channel could send now if it had a free slot. */
@@ -76,7 +81,8 @@ export interface ChannelDirectory {
   /**
    * BOLT 2: whether a received HTLC must be neither forwarded nor accepted, whatever its onion says. That is so if its
    * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for an
-   * HTLC that the wallet's coins could not claim on chain, and for every HTLC while the chain stands still.
+   * HTLC that the wallet's coins could not claim on chain, for one beyond the limit of a pending splice, and for every
+   * HTLC while the chain stands still.
    */
   isUnwelcome(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */

@@ -4,7 +4,7 @@ import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import { isNearExposureLimit } from '../../../machines/channel/fee-exposure.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
-import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -14,6 +14,7 @@ import { channelsInto } from '../../lightning/routing/graph/channels-into.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { ChannelUpdates } from '../network/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
+import { awaitsSplice, exceedsSpliceExposure, exposedMsat, exposureMsat } from './splice-exposure.ts';
 
 export interface DirectoryOptions {
   readonly channels: ChannelManager;
@@ -21,7 +22,7 @@ export interface DirectoryOptions {
   readonly updates: ChannelUpdates;
   readonly graph: ChannelGraph;
   readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
-  readonly reserve: Pick<FeeReserve, 'admits'>;
+  readonly reserve: Pick<FeeReserve, 'admits' | 'maxUnbackedSat'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
@@ -95,6 +96,12 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     channels: () => [...channels.all()].flatMap(view),
     peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
     isPaused: (channelIndex) => channels.get(channelIndex)?.isPausedBriefly === true,
+    mayForward(channelIndex, amountMsat, asked) {
+      const channel = channels.get(channelIndex);
+      if (channel === undefined || !awaitsSplice(channel.data) || exposedMsat(channel, amountMsat) === 0n) return true;
+      const addedMsat = sumOf([amountMsat, ...asked()].map((each) => exposedMsat(channel, each)));
+      return exposureMsat(channel) + addedMsat <= toMsat(options.reserve.maxUnbackedSat);
+    },
     slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
     freeMsat(channelIndex) {
       const channel = channels.get(channelIndex);
@@ -117,6 +124,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
       if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
       if (!options.reserve.admits(channel, htlc, isForward)) return true;
+      if (exceedsSpliceExposure(channel, htlc, options.reserve.maxUnbackedSat)) return true;
       return exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat);
     },
     offeredHtlcs: (channelIndex) =>

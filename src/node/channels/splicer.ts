@@ -17,10 +17,14 @@ import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
+import { exposureFault } from './splice-exposure.ts';
 import { leastFeerateAfter, mayLackReplacements, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
 
 /** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
@@ -48,7 +52,9 @@ export class SpliceError extends RunnelError {
 
 export interface SplicerOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
-  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn' | 'submit'>;
+  readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
+  readonly clock: Clock;
   readonly peers: Pick<PeerManager, 'features'>;
   readonly wallet: Wallet;
   readonly chain: Chain;
@@ -61,6 +67,12 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
+/**
+ * A peer that has not signed after this time gets no signature for our coins. The time is long, since an honest peer
+ * whose `tx_signatures` were lost may not forget the attempt (BOLT 2, "The tx_abort Message"), and may close the channel.
+ */
+const SIGNING_MINUTES = 30;
+
 /** The coins of a channel's splice are reserved under this name. */
 export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
 
@@ -72,6 +84,8 @@ export class Splicer {
   readonly #options: SplicerOptions;
   /** A call for each of these channels is under way. It has a waiter once the channel has its request. */
   readonly #calls = new Map<number, Waiter | undefined>();
+  /** Each channel that signs a splice with coins of the wallet has a timer, by its index. */
+  readonly #cancelTimers = new Map<number, () => void>();
 
   constructor(options: SplicerOptions) {
     this.#options = options;
@@ -118,6 +132,13 @@ export class Splicer {
     }
   }
 
+  /** Declines the peer's splice if the channel's HTLCs are too large for one. The channel is quiescent. */
+  proposed(channel: LiveChannel, turn: Turn): void {
+    const reason = exposureFault(channel, this.#options.reserve.maxUnbackedSat);
+    if (reason !== undefined)
+      turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'abortSplice', reason } });
+  }
+
   /** Must be called when an attempt has ended before this node signed it. */
   failed({ index }: LiveChannel, reason: string): void {
     this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the splice failed: ${reason}`));
@@ -128,6 +149,7 @@ export class Splicer {
     const { index, value, data } = channel;
     const waiter = this.#calls.get(index);
     if (!this.#calls.has(index) && isSigningSplice({ value: before })) this.#release(channel);
+    this.#limitSigning(channel);
     const splice = data.splices?.at(-1);
     // A replacement that fails leaves the attempt before it, which has a lower feerate.
     if (waiter === undefined || splice?.feeratePerKw !== waiter.feeratePerKw) return;
@@ -137,7 +159,22 @@ export class Splicer {
 
   /** Rejects the calls that are under way. */
   stop(): void {
+    for (const cancel of this.#cancelTimers.values()) cancel();
     for (const waiter of this.#calls.values()) waiter?.reject(new RunnelError('node_stopping', 'the node is stopping'));
+  }
+
+  #limitSigning(channel: LiveChannel): void {
+    const { clock, dispatcher } = this.#options;
+    const { index: channelIndex, data } = channel;
+    const cancel = this.#cancelTimers.get(channelIndex);
+    if ((data.splices?.at(-1)?.contribution.inputs.length ?? 0) === 0 || !isSigningSplice(channel)) {
+      cancel?.();
+      this.#cancelTimers.delete(channelIndex);
+    } else if (cancel === undefined) {
+      const event = { type: 'abortSplice', reason: `the peer has not signed for ${SIGNING_MINUTES} minutes` } as const;
+      const abort = (): void => dispatcher.submit({ to: 'channel', channelIndex, event });
+      this.#cancelTimers.set(channelIndex, clock.setTimer(SIGNING_MINUTES * 60_000, abort));
+    }
   }
 
   #release(channel: LiveChannel): void {
@@ -172,6 +209,9 @@ export class Splicer {
       others.some((other) => other.amountSat === amountSat && equals(other.script, script));
     if (contribution.outputs.some(isPending))
       throw refused('a pending splice of another channel pays the same amount to that address: change one of the two');
+    const exposure = exposureFault(channel, this.#options.reserve.maxUnbackedSat);
+    if (exposure !== undefined && data.splices === undefined)
+      throw refused(`${exposure}, or raise channel.max_unbacked_sat`);
     const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
     if (fault !== undefined) throw refused(fault);
   }

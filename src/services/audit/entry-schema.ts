@@ -77,6 +77,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   quiesce: event('quiesce', {}),
   quiescenceTimedOut: event('quiescenceTimedOut', {}),
   splice: event('splice', requestFields),
+  abortSplice: event('abortSplice', { reason: text }),
   spliceDepth: event('spliceDepth', { txid: bytes(32), depth: count, blockHeight: count, transactionIndex: count }),
   spliceFound: event('spliceFound', { ...foundSpliceFields, depth: count }),
   outputRuledOut: event('outputRuledOut', { txid: bytes(32), outputIndex: count }),

@@ -190,6 +190,7 @@ export const phrases: ByChart = {
     'takesUpdates and not in funding.signing and not in funding.aborting and startsBatch': '',
     'not (in connection.online and takesUpdates)': 'link ends',
     splice: 'we splice',
+    abortSplice: 'we give up',
     'in connection.online and isNormal and not isPaused and isRequestSound': '',
     'isNormal and in quiescence.paused.responder': '',
     'isNormal and in quiescence.paused.responder and declinesSplice': 'we decline',

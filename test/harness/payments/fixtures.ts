@@ -236,6 +236,7 @@ export class FakeNode {
         return end && this.net.node(end.peer).nodeId;
       },
       isPaused: () => false,
+      mayForward: () => true,
       slots: () => 483,
       freeMsat: () => 1_000_000_000n,
       channelsInto: (nodeId) => channelsInto(this.net.graph, nodeId),

@@ -30,6 +30,12 @@ async function lock(mesh: Mesh) {
   await mesh.runFor(1_000);
 }
 
+async function paid(mesh: Mesh, payer: MeshNode, payee: MeshNode, amountSat: bigint) {
+  const hash = await mesh.outcome(mesh.pay(payer, payee, amountSat * 1000n));
+  await mesh.runFor(120_000);
+  return payer.node.payments.getPayment(hash).status;
+}
+
 describe('a node that splices', () => {
   it('adds coins of its wallet, and pays the fee of the preview', async () => {
     const { mesh, carol, bob } = await setUp();
@@ -168,5 +174,56 @@ describe('a node that splices', () => {
     await mesh.runFor(130_000);
     await lock(mesh);
     expect([lastOf(bob).data.fundingSatoshis, carol.node.wallet.reservations()]).toEqual([1_500_000n, []]);
+  });
+
+  it.each(['commitment_signed', 'tx_signatures'])(
+    'frees its coins after half an hour without the %s of the peer, also across a restart',
+    async (lost) => {
+      const { mesh, bob, carol } = await setUp();
+      bob.loses = (type) => type === lost;
+      await mesh.outcome(splice(carol, IN));
+      carol.crash();
+      carol.start();
+      await mesh.runFor(29 * 60_000);
+      expect(carol.node.wallet.balance().reservedSat).toBeGreaterThan(0n);
+      await mesh.runFor(2 * 60_000);
+      expect([carol.node.wallet.reservations(), lastOf(carol).data.splices]).toEqual([[], undefined]);
+      expect(journalFaults(mesh)).toEqual([]);
+    },
+  );
+
+  it('pays again after it has given up a splice while the peer was away', async () => {
+    const { mesh, bob, carol } = await setUp();
+    carol.loses = (type) => type === 'commitment_signed';
+    await mesh.outcome(splice(carol, IN));
+    bob.crash();
+    await mesh.runFor(31 * 60_000);
+    carol.loses = () => false;
+    bob.start();
+    await mesh.runFor(600_000);
+    expect(await paid(mesh, carol, bob, 1_000n)).toBe('succeeded');
+    expect([lastOf(bob).data.splices, journalFaults(mesh)]).toEqual([undefined, []]);
+  });
+});
+
+describe('a channel with a pending splice', () => {
+  it('takes and forwards at most 250,000 sat at a time, until the splice is deep', async () => {
+    const { mesh, alice, bob, carol } = await setUp();
+    await mesh.outcome(splice(carol, IN));
+    await mesh.runFor(1_000);
+    expect(await paid(mesh, bob, carol, 250_001n)).toBe('failed');
+    expect(await paid(mesh, alice, carol, 250_001n)).toBe('failed');
+    expect(await paid(mesh, bob, carol, 250_000n)).toBe('succeeded');
+    await lock(mesh);
+    expect(await paid(mesh, bob, carol, 250_001n)).toBe('succeeded');
+  });
+
+  it('does not come about while more than that is in flight, and the owner is told why', async () => {
+    const { mesh, bob, carol } = await setUp();
+    carol.loses = (type) => type === 'update_fulfill_htlc' || (type === 'commitment_signed' && isAdded());
+    const isAdded = () => [...lastOf(carol).htlcs.rows()].some(({ removal }) => removal !== undefined);
+    void mesh.pay(bob, carol, 250_001_000n);
+    await mesh.runFor(2_000);
+    await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(/got 250001: .* or raise channel.max_unbacked_sat/);
   });
 });

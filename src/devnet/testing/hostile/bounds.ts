@@ -4,7 +4,7 @@ import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
 
 /** HTLCs that are too small for an output may add up to this in one commitment. */
 export const DUST_EXPOSURE_SAT = 50_000n;
-/** A node whose coins cannot enforce them still receives payments up to this sum. */
+/** A node whose coins cannot enforce them still receives payments up to this sum. A pending splice has it too. */
 export const UNENFORCED_SAT = 250_000n;
 /** BOLT 2, "`cltv_expiry_delta` Selection": a node goes on chain 18 blocks before an expiry, and 12 of these may pass. */
 const LAST_BLOCKS = 18;

@@ -69,6 +69,8 @@ export const judge = (evidence: Evidence): Verdict => new Judge(evidence).verdic
 
 class Judge {
   readonly #evidence: Evidence;
+  /** Each neighbour has taken so much by pinning a splice. */
+  readonly #pinnedSat = new Map<string, Sat>();
   #unenforcedSat = 0n;
 
   constructor(evidence: Evidence) {
@@ -169,7 +171,12 @@ class Judge {
     if (bounds.wasOutOfReach(incoming.expiry, isInBudget)) return 'over budget';
     const cyclingSat = sumOf(tactics.filter(({ peer }) => peers.includes(peer)).map((each) => each.cyclingSat));
     if (cyclingSat >= amountSat) return 'cycled';
-    if (tactics.some(({ peer, splices }) => peers.includes(peer) && splices.hasPinned)) return 'pinned splice';
+    for (const { peer, splices } of tactics) {
+      const pinnedSat = (this.#pinnedSat.get(peer.name) ?? 0n) + amountSat;
+      if (!peers.includes(peer) || !splices.hasPinned || pinnedSat > bounds.UNENFORCED_SAT) continue;
+      this.#pinnedSat.set(peer.name, pinnedSat);
+      return 'pinned splice';
+    }
     // The same coins must pay for all channels that have HTLCs to enforce.
     const pressing = books.closings.filter(({ commitment }) => commitment.built.htlcs.length > 0);
     const allWeight = pressing.reduce(

@@ -108,6 +108,8 @@ export function causeOf(scene: Scene): string | undefined {
       return 'the time for quiescence ran out';
     case 'splice':
       return requestWords(scene, event);
+    case 'abortSplice':
+      return 'this node chose to give up the splice';
     case 'spliceDepth':
       return depthWords(event);
     case 'close':
