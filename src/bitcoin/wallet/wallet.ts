@@ -19,13 +19,13 @@ import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
 import { Parents } from './parents.ts';
 import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
+import { WalletReports } from './reports.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { SpendingKeys } from './spending-keys.ts';
 import { WalletStore } from './store.ts';
 import { signInputs, type SigningCoin } from './transaction-builder.ts';
 import type {
-  BlockMovement,
   FeeBump,
   FeeReserve,
   FundedTransaction,
@@ -74,6 +74,7 @@ export class Wallet implements SweepWallet {
   #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
   readonly history: WalletHistory;
+  readonly reports: WalletReports;
   readonly parents: Parents;
   readonly spendingKeys: SpendingKeys;
   readonly cold: ColdAddresses;
@@ -111,6 +112,7 @@ export class Wallet implements SweepWallet {
       addFunds: (request) => this.addFunds(request),
       waitingClose: this.#waitingClose,
     });
+    this.reports = new WalletReports({ ...parts, history: this.history, waitingClose: this.#waitingClose });
     atomically(database, () => {
       for (const chain of [0, 1] as const) this.#addresses.watchGap(chain);
     });
@@ -149,11 +151,6 @@ export class Wallet implements SweepWallet {
   /** Returns undefined while a stranger's payment may be double-spent: the scripts of its inputs are unknown. */
   watchedScripts(): Uint8Array[] | undefined {
     return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched().concat(this.cold.watched());
-  }
-
-  /** Returns the height of the lowest block that holds a transaction of the wallet, if there is one. */
-  firstHeight(): number | undefined {
-    return this.#store.firstHeight();
   }
 
   /**
@@ -230,21 +227,6 @@ export class Wallet implements SweepWallet {
     }));
   }
 
-  /** Returns the wallet's transactions in a block. */
-  movementsAt(height: number): BlockMovement[] {
-    const txids = this.#store.txidsAt(height);
-    if (txids.length === 0) return [];
-    const { movements } = this.history.page({ txids, limit: txids.length, offset: 0 });
-    return movements.toReversed().map((movement) => ({
-      outputs: this.#store.outputsOf(movement.txid).map((output) => ({
-        outpoint: `${movement.txid}:${output.outputIndex}`,
-        address: this.#addresses.addressOf(this.#addresses.scriptAt(output)),
-        amountSat: output.amountSat,
-      })),
-      ...movement,
-    }));
-  }
-
   /** Returns the history, latest first. */
   listTransactions(limit = 100): HistoryEntry[] {
     return this.#store.history(limit);
@@ -289,21 +271,6 @@ export class Wallet implements SweepWallet {
     } finally {
       this.#available = undefined;
     }
-  }
-
-  /**
-   * Returns the amount for whose sake a transaction waits for a block: what it pays to others or, in a mutual close and
-   * a payment to oneself, to this wallet. Returns 0 if the wallet does not know it.
-   */
-  amountOf(txid: DisplayTxid): Sat {
-    const close = this.#waitingClose(txid)?.transaction;
-    const transaction = close ?? this.unconfirmedTransactions().find((each) => each.getId() === txid);
-    const paidSat = (isOurs: boolean): Sat =>
-      (transaction?.outs ?? [])
-        .filter(({ script }) => this.owns(script) === isOurs)
-        .reduce((sum, { value }) => sum + value, 0n);
-    const toOthersSat = paidSat(false);
-    return close === undefined && toOthersSat > 0n ? toOthersSat : paidSat(true);
   }
 
   addFunds(request: FundsRequest): FundedInputs {

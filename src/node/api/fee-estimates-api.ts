@@ -36,7 +36,7 @@ export interface FeeEstimatesParts extends CloseParts {
       | 'buildMerge'
       | 'fundTransaction'
       | 'bumpTransaction'
-      | 'amountOf'
+      | 'reports'
       | 'recordTransaction'
       | 'payoutScript'
     >;
@@ -130,7 +130,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
         return { feeSat: sweep.feeSat, amountSat: sweep.amountSat };
       });
     }
-    const amountSat = wallet.amountOf(txid);
+    const amountSat = wallet.reports.amountOf(txid);
     const replacement = replacementOf(node, txid, feerate);
     if (replacement !== undefined)
       return { feeSat: replacement.terms.feeSatoshis, amountSat: toSatFloor(replacement.channel.data.toLocalMsat) };

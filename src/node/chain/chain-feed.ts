@@ -207,13 +207,13 @@ export class ChainFeed {
   /** The node reads some blocks twice, so only a transaction that is new to its block is an event of the money feed. */
   #tellWallet(event: ChainEvent): void {
     const { height } = event.block;
-    const before = this.#wallet.movementsAt(height);
+    const before = this.#wallet.reports.movementsAt(height);
     this.#wallet.handleChainEvent(event);
     const known = new Set(before.map(({ txid }) => txid));
     const isReversed = event.type !== 'blockConnected';
     const moved = isReversed
       ? before.toReversed()
-      : this.#wallet.movementsAt(height).filter(({ txid }) => !known.has(txid));
+      : this.#wallet.reports.movementsAt(height).filter(({ txid }) => !known.has(txid));
     for (const movement of moved) this.#moneyFeed.add(() => walletEntry(movement, isReversed));
   }
 

@@ -112,7 +112,7 @@ export class Backups {
       streams: () => options.streams.all().filter(isBackedUp).map(toBackup),
       nextChannelIndex: () => channels.nextIndex,
       addressesOf: (nodeId) => this.#addressesOf(nodeId),
-      walletHeight: () => wallet.firstHeight() ?? feed.tip?.height ?? this.#firstHeight,
+      walletHeight: () => wallet.reports.firstHeight() ?? feed.tip?.height ?? this.#firstHeight,
       onChanged: () => this.#onChange(),
       onWritten: (numChannels) => {
         options.alarms.clear('backup_outdated', ALARM_KEY);

@@ -1,0 +1,59 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import type { AddressBook } from './address-book.ts';
+import type { WalletHistory } from './history.ts';
+import type { WalletStore } from './store.ts';
+import type { BlockMovement, PaidTransaction } from './types.ts';
+
+export interface ReportParts {
+  readonly store: WalletStore;
+  readonly addresses: AddressBook;
+  readonly history: WalletHistory;
+  /** Finds a channel's mutual close that waits for a block, by its txid. */
+  readonly waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
+}
+
+/** Describes the wallet's transactions to the money feed, fee estimates and backups. It changes nothing. */
+export class WalletReports {
+  readonly #parts: ReportParts;
+
+  constructor(parts: ReportParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the height of the lowest block that holds a transaction of the wallet, if there is one. */
+  firstHeight(): number | undefined {
+    return this.#parts.store.firstHeight();
+  }
+
+  /** Returns the wallet's transactions in a block. */
+  movementsAt(height: number): BlockMovement[] {
+    const { store, addresses, history } = this.#parts;
+    const txids = store.txidsAt(height);
+    if (txids.length === 0) return [];
+    const { movements } = history.page({ txids, limit: txids.length, offset: 0 });
+    return movements.toReversed().map((movement) => ({
+      outputs: store.outputsOf(movement.txid).map((output) => ({
+        outpoint: `${movement.txid}:${output.outputIndex}`,
+        address: addresses.addressOf(addresses.scriptAt(output)),
+        amountSat: output.amountSat,
+      })),
+      ...movement,
+    }));
+  }
+
+  /**
+   * Returns the amount for whose sake a transaction waits for a block: what it pays to others or, in a mutual close and
+   * a payment to oneself, to this wallet. Returns 0 if the wallet does not know it.
+   */
+  amountOf(txid: DisplayTxid): Sat {
+    const { store, addresses, waitingClose } = this.#parts;
+    const close = waitingClose(txid)?.transaction;
+    const waiting = store.unconfirmedRaw().map((raw) => Transaction.fromBuffer(raw));
+    const { outs = [] } = close ?? waiting.find((each) => each.getId() === txid) ?? {};
+    const paidSat = (isOurs: boolean): Sat =>
+      sumOf(outs.filter(({ script }) => (addresses.pathOf(script) !== undefined) === isOurs).map(({ value }) => value));
+    const toOthersSat = paidSat(false);
+    return close === undefined && toOthersSat > 0n ? toOthersSat : paidSat(true);
+  }
+}
