@@ -1,7 +1,8 @@
-/** Reads the watch-only output descriptor that names cold storage (BIP 380, 382, 386 and 389). */
+/** Reads the watch-only output descriptor that names cold storage (BIP 380, 382, 383, 386 and 389). */
 import { HDKey } from '@scure/bip32';
-import { crypto } from 'bitcoinjs-lib';
-import { p2wpkh } from '../../../machines/commitment/scripts.ts';
+import { crypto, opcodes, script } from 'bitcoinjs-lib';
+import { compare } from 'uint8arrays/compare';
+import { p2wpkh, p2wsh } from '../../../machines/commitment/scripts.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { pastedWord } from '../../common/input/clean.ts';
@@ -12,8 +13,12 @@ export interface Descriptor {
   scriptAt(index: number): Uint8Array;
 }
 
-const FORM = 'wpkh([fingerprint/path]xpub…/0/*) or tr([fingerprint/path]xpub…/0/*)';
-const DESCRIPTOR = /^(wpkh|tr)\((?:\[[0-9a-fA-F]{8}(?:\/[0-9]+['hH]?)*\])?(\w+)([^(),]*)\)(?:#(\w*))?$/;
+const FORM = 'wpkh(KEY), tr(KEY) or wsh(sortedmulti(2,KEY,KEY,…)), where KEY is like [fingerprint/path]xpub…/0/*';
+const SINGLE = /^(wpkh|tr)\(([^(),]+)\)$/;
+const MULTISIG = /^wsh\((sortedmulti|multi)\(([0-9]+),([^()]+)\)\)$/;
+const KEY = /^(?:\[[0-9a-fA-F]{8}(?:\/[0-9]+['hH]?)*\])?(\w+)(.*)$/;
+/** `OP_CHECKMULTISIG` takes no more. */
+const MAX_KEYS = 20;
 /** An extended private key in any spelling of SLIP 132, or a single one in WIF. */
 const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}\b)/;
 
@@ -24,14 +29,22 @@ export function parseDescriptor(given: string, chainName: string): Descriptor {
     throw wrong(
       'public keys only, got a private key: remove it from this machine, and export the watch-only descriptor',
     );
-  const [, type, key = '', path = '', checksum] = DESCRIPTOR.exec(text) ?? [];
-  if (type === undefined) throw wrong(`one descriptor of the form ${FORM}${whatElse(text)}`);
-  if (checksum !== undefined && checksum !== checksumOf(text.slice(0, text.indexOf('#'))))
+  const [, body = text, checksum] = /^([^#]*)#(\w*)$/.exec(text) ?? [];
+  const [, type, key] = SINGLE.exec(body) ?? [];
+  const [, order, threshold, keys = key] = MULTISIG.exec(body) ?? [];
+  if (keys === undefined) throw wrong(`one descriptor of the form ${FORM}${whatElse(text)}`);
+  if (checksum !== undefined && checksum !== checksumOf(body))
     throw wrong('the checksum after # to match, but the descriptor was changed or cut short: copy it again');
-  const branch = stepsOf(path).reduce((parent, step) => parent.deriveChild(step), extendedKey(key, chainName));
+  const expressions = keys.split(',');
+  const needed = Number(threshold ?? 1);
+  if (needed < 1 || needed > expressions.length || expressions.length > MAX_KEYS)
+    throw wrong(`at most ${MAX_KEYS} keys, of which one to all must sign, got ${needed} of ${expressions.length}`);
+  const branches = expressions.map((expression) => branchOf(expression, chainName));
   return {
     scriptAt(index) {
-      const publicKey = branch.deriveChild(index).publicKey ?? new Uint8Array();
+      const publicKeys = branches.map((branch) => branch.deriveChild(index).publicKey ?? new Uint8Array());
+      if (type === undefined) return multisig(needed, order === 'multi' ? publicKeys : publicKeys.toSorted(compare));
+      const [publicKey = new Uint8Array()] = publicKeys;
       return type === 'tr' ? taproot(publicKey) : p2wpkh(publicKey);
     },
   };
@@ -39,8 +52,19 @@ export function parseDescriptor(given: string, chainName: string): Descriptor {
 
 function whatElse(text: string): string {
   if (/^(\[.*\])?[a-zA-Z]pub\w+$/.test(text)) return ', got a key alone, which does not say the type of its addresses';
-  if (text.split('/*').length > 2 || /multi|\{pk|,pk/.test(text)) return ', got several keys or descriptors';
+  if (text.split(/\b(?:wpkh|wsh|tr)\(/).length > 2) return ', got several: keep only the one for receiving';
+  if (/^(sh|pkh)\(/.test(text)) return ', got one whose addresses are not native segwit';
+  if (/^tr\([^()]*,/.test(text)) return ', got taproot with scripts, which is not supported';
+  if (/^wsh\((?!(sorted)?multi\()/.test(text)) return ', got Miniscript, which is not supported';
   return '';
+}
+
+/** Returns the key whose children are those of the receiving addresses. */
+function branchOf(expression: string, chainName: string): HDKey {
+  const [, key, path = ''] = KEY.exec(expression) ?? [];
+  if (key === undefined)
+    throw wrong('each key to be like [fingerprint/path]xpub…/0/*, with 8 hex digits in the fingerprint');
+  return stepsOf(path).reduce((parent, step) => parent.deriveChild(step), extendedKey(key, chainName));
 }
 
 function extendedKey(key: string, chainName: string): HDKey {
@@ -63,6 +87,12 @@ function stepsOf(path: string): number[] {
   if (!/^(\/[0-9]{1,9}){0,8}\/\*$/.test(receiving))
     throw wrong('a path after the key that ends in /*, such as /0/* or /<0;1>/*, so that each address is a new one');
   return receiving.split('/').slice(1, -1).map(Number);
+}
+
+/** BIP 383, "Specification". */
+function multisig(needed: number, publicKeys: readonly Uint8Array[]): Uint8Array {
+  const { encode } = script.number;
+  return p2wsh(script.compile([encode(needed), ...publicKeys, encode(publicKeys.length), opcodes.OP_CHECKMULTISIG]));
 }
 
 /** BIP 86, "Address derivation": the key commits to having no script. */

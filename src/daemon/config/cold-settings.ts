@@ -14,7 +14,7 @@ export const coldSettings = z
     descriptor: z
       .string({ error: 'expected a descriptor in quotes' })
       .optional()
-      .describe('Watch-only descriptor, wpkh or tr with an xpub, to which closes, sweeps and penalties pay'),
+      .describe('Watch-only descriptor, wpkh, tr or multisig in wsh, to which closes, sweeps and penalties pay'),
     keepHotSat: amount(0n, MAX_SATOSHIS)
       .optional()
       .describe('Most to keep in the wallet and in open channels, in sat; the node moves the rest (default: no limit)'),

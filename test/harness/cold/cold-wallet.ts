@@ -1,8 +1,8 @@
 /** An outside wallet for simulated nodes: it has a descriptor, makes PSBTs and signs them. */
 import { HDKey } from '@scure/bip32';
-import { networks, Psbt, type Transaction } from 'bitcoinjs-lib';
+import { networks, payments as scripts, Psbt, type Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { p2wpkh } from '../../../machines/commitment/scripts.ts';
+import { p2wpkh, p2wsh } from '../../../machines/commitment/scripts.ts';
 import { parseDescriptor } from '../../../src/bitcoin/cold/descriptor.ts';
 import type { Payment } from '../../../src/bitcoin/wallet/coin-selection.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
@@ -15,7 +15,17 @@ const key = account.deriveChild(1).deriveChild(0);
 export const OUTSIDE_SCRIPT = p2wpkh(key.publicKey!);
 export const OUTSIDE_COIN_SAT = 5_000_000n;
 
-export const descriptorOf = (type: 'wpkh' | 'tr'): string => `${type}(${account.publicExtendedKey}/<0;1>/*)`;
+const cosigners = [1, 2, 3].map((index) => account.deriveChild(index + 1));
+const MULTISIG = scripts.p2ms({ m: 2, pubkeys: cosigners.map(({ publicKey }) => publicKey!) }).output!;
+/** Two of three keys spend the coins at this script. */
+export const MULTISIG_SCRIPT = p2wsh(MULTISIG);
+
+export type ColdType = 'wpkh' | 'tr' | 'wsh';
+
+export const descriptorOf = (type: ColdType): string =>
+  type === 'wsh'
+    ? `wsh(sortedmulti(2,${cosigners.map(({ publicExtendedKey }) => `${publicExtendedKey}/<0;1>/*`).join()}))`
+    : `${type}(${account.publicExtendedKey}/<0;1>/*)`;
 
 export const RULE: ColdRule = {
   keepHotSat: 500_000n,
@@ -34,7 +44,7 @@ export async function nameCold(mesh: Mesh, node: MeshNode, more: Partial<ColdSet
 }
 
 /** Returns what blocks have paid to the first addresses of cold storage, as index and amount. */
-export function coldPayments({ chain }: Mesh, type: 'wpkh' | 'tr' = 'wpkh'): [index: number, amountSat: bigint][] {
+export function coldPayments({ chain }: Mesh, type: ColdType = 'wpkh'): [index: number, amountSat: bigint][] {
   const descriptor = parseDescriptor(descriptorOf(type), 'regtest');
   const scripts = Array.from({ length: 8 }, (_, index) => descriptor.scriptAt(index));
   return chain.transactions
@@ -58,6 +68,7 @@ export function draftOf(coin: Transaction, payments: readonly Payment[], feeSat 
     index: 0,
     sequence: 0xffff_fffd,
     witnessUtxo: witnessUtxo!,
+    ...(equals(witnessUtxo!.script, MULTISIG_SCRIPT) && { witnessScript: MULTISIG }),
   });
   const changeSat = payments.reduce((left, { amountSat }) => left - amountSat, witnessUtxo!.value - feeSat);
   psbt.addOutput({ script: OUTSIDE_SCRIPT, value: changeSat });
@@ -67,5 +78,14 @@ export function draftOf(coin: Transaction, payments: readonly Payment[], feeSat 
 /** Signs without finalizing, as hardware wallets do. */
 export const signed = (psbt: string): Psbt =>
   Psbt.fromBase64(psbt).signAllInputs({ publicKey: key.publicKey!, sign: (hash) => key.sign(hash) });
+
+/** Signs a coin at `MULTISIG_SCRIPT` with so many keys. */
+export const cosigned = (psbt: string, numKeys: number): Psbt =>
+  cosigners
+    .slice(0, numKeys)
+    .reduce(
+      (each, cosigner) => each.signAllInputs({ publicKey: cosigner.publicKey!, sign: (hash) => cosigner.sign(hash) }),
+      Psbt.fromBase64(psbt),
+    );
 
 export const finished = (psbt: string): Transaction => signed(psbt).finalizeAllInputs().extractTransaction();

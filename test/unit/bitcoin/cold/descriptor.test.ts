@@ -44,9 +44,17 @@ describe('a descriptor', () => {
     [`wpkh(${BIP84}/0h/*)`, /no hardened step/],
     [`wpkh(z${BIP84.slice(1)}/0/*)`, /begins with xpub/],
     [BIP84, /a key alone/],
-    [`sh(wpkh(${BIP84}/0/*))`, /of the form wpkh/],
-    [`wsh(sortedmulti(2,${BIP84}/0/*,${BIP86}/0/*))`, /several keys/],
-    [`tr(${BIP86}/0/*,pk(${BIP84}/0/*))`, /several keys/],
+    [`wpkh([73c5da0/84h]${BIP84}/0/*)`, /8 hex digits/],
+    [`sh(wpkh(${BIP84}/0/*))`, /not native segwit/],
+    [`sh(wsh(sortedmulti(2,${BIP84}/0/*,${BIP86}/0/*)))`, /not native segwit/],
+    [`wsh(sortedmulti(3,${BIP84}/0/*,${BIP86}/0/*))`, /got 3 of 2/],
+    [`wsh(sortedmulti(0,${BIP84}/0/*,${BIP86}/0/*))`, /got 0 of 2/],
+    [`wsh(multi(2${`,${BIP84}/0/*`.repeat(21)}))`, /at most 20 keys/],
+    [`wsh(sortedmulti(2,${BIP84}/0/*,${account.publicExtendedKey}/0/*))`, /a key of another network/],
+    [`wsh(sortedmulti(2,${BIP84}/0/*,${account.privateExtendedKey}/0/*))`, /got a private key/],
+    [`wsh(and_v(v:pk(${BIP84}/0/*),older(144)))`, /got Miniscript/],
+    [`tr(${BIP86}/0/*,pk(${BIP84}/0/*))`, /taproot with scripts/],
+    [`# Receive descriptor:\nwpkh(${BIP84}/0/*)\n\n# Change descriptor:\nwpkh(${BIP84}/1/*)\n`, /got several/],
   ])('is refused with its cause: %s', (text, cause) => {
     expect(() => parseDescriptor(text, 'main')).toThrow(cause);
   });

@@ -6,7 +6,7 @@ import { journalFaults } from '../../../../src/devnet/testing/simulated/invarian
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { bookFaults, netsOf, summaryOf } from '../../../harness/books/books.ts';
-import { coldPayments, descriptorOf, nameCold } from '../../../harness/cold/cold-wallet.ts';
+import { coldPayments, descriptorOf, nameCold, type ColdType } from '../../../harness/cold/cold-wallet.ts';
 import { walletSat } from '../../../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, openBetween } from '../../../harness/endings/endings.ts';
 import { apiOf, channelWith } from '../../../harness/opening/trio.ts';
@@ -14,7 +14,7 @@ import { Guarded, stolenSat } from '../../../harness/towers/guarded.ts';
 import { Hosted } from '../../../harness/towers/hosted.ts';
 
 /** Alice has opened a channel to the shop, in which it has 300,000 sat. Only then does the shop name cold storage. */
-async function setUp(seed: string, type: 'wpkh' | 'tr' = 'wpkh', legacyClose = false) {
+async function setUp(seed: string, type: ColdType = 'wpkh', legacyClose = false) {
   const mesh = await Mesh.create({
     seed,
     nodes: ['alice', 'shop'],
@@ -37,7 +37,7 @@ describe('a node with cold storage', () => {
   it.each([
     ['shop', 'wpkh', false],
     ['alice', 'tr', false],
-    ['alice', 'wpkh', true],
+    ['alice', 'wsh', true],
   ] as const)('pays a close by %s to %s (legacy: %s), and books it so', async (closer, type, legacyClose) => {
     const { mesh, shop, close } = await setUp('cold close', type, legacyClose);
     const beforeSat = walletSat(shop);
