@@ -4,11 +4,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parseDescriptor } from '../../src/bitcoin/cold/descriptor.ts';
+import { bitcoinNetwork, segwitAddress } from '../../src/bitcoin/wallet/address.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
 import type { Client } from '../../src/sdk/client/client.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { Daemons, type Daemon } from '../harness/cluster/daemon.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
+import { account } from '../harness/cold/cold-wallet.ts';
 
 const TIMEOUT_MS = 120_000;
 
@@ -48,6 +51,8 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
     (await wallet<{ txid: string; vout: number; desc: string }[]>('savings', 'listunspent'))
       .filter(({ desc }) => desc.startsWith(prefix))
       .map(({ txid, vout }) => ({ txid, vout }));
+  const withChecksum = async (text: string) =>
+    `${text}#${((await chain.rpc.call('getdescriptorinfo', [text])) as { checksum: string }).checksum}`;
   const states = async () => (await shop.channels()).channels.map(({ state }) => state);
   const waiting = async () => ((await chain.rpc.call('getrawmempool')) as string[]).length;
 
@@ -68,6 +73,10 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
     await chain.rpc.call('createwallet', ['watcher', true]);
     for (const type of ['bech32', 'bech32m', 'legacy', 'bech32'])
       await chain.mine(1, await wallet<string>('savings', 'getnewaddress', '', type));
+    const keys = [1, 2, 3].map((index) => `${account.deriveChild(index).privateExtendedKey}/0/*`);
+    const multisig = await withChecksum(`wsh(sortedmulti(2,${keys.join()}))`);
+    await wallet('savings', 'importdescriptors', [{ desc: multisig, timestamp: 'now', range: 1 }]);
+    await chain.mine(1, ((await chain.rpc.call('deriveaddresses', [multisig, 0])) as string[])[0]);
     await chain.mine(100);
     const { descriptors } = await wallet<{ descriptors: { desc: string; internal: boolean }[] }>(
       'savings',
@@ -91,6 +100,26 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
     await chain?.stop();
   });
 
+  it.each([
+    ['sortedmulti', 2, 3],
+    ['multi', 2, 3],
+    ['sortedmulti', 1, 1],
+    ['sortedmulti', 17, 20],
+  ])('have the addresses that bitcoind derives for %s with %i of %i keys', async (order, needed, numKeys) => {
+    const textOf = (path: string): string => {
+      const keyOf = (index: number) => `[73c5da0a/48h/1h/${index}h/2h]${account.deriveChild(index).publicExtendedKey}`;
+      return `wsh(${order}(${needed},${Array.from({ length: numKeys }, (_, index) => keyOf(index) + path).join()}))`;
+    };
+    const receiving = await withChecksum(textOf('/0/*'));
+    const expected = (await chain.rpc.call('deriveaddresses', [receiving, [0, 4]])) as string[];
+    for (const text of [receiving, textOf('/<0;1>/*')]) {
+      const { scriptAt } = parseDescriptor(text, 'regtest');
+      expect([0, 1, 2, 3, 4].map((index) => segwitAddress(scriptAt(index), bitcoinNetwork('regtest')))).toEqual(
+        expected,
+      );
+    }
+  });
+
   it(
     'open channels, and take back their closes and what the rule moves',
     async () => {
@@ -111,10 +140,10 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
       const legacy = await funded(['pkh('], [0.01]);
       await expect(runnel(['psbt', 'open', legacy.psbt, `${bob}=1000000`])).rejects.toThrow(/not native segwit/);
 
-      // The batch has a P2WPKH and a taproot input, and brings the fee reserve along. The draft is a binary file.
+      // The batch has inputs of P2WPKH, taproot and multisig, and brings the fee reserve along. The draft is binary.
       writeFileSync(
         file('draft.psbt'),
-        Buffer.from((await funded(['wpkh(', 'tr('], [0.01, 0.006, 0.003])).psbt, 'base64'),
+        Buffer.from((await funded(['wpkh(', 'tr(', 'wsh('], [0.01, 0.006, 0.003])).psbt, 'base64'),
       );
       const channels = [`${bob}=1000000`, `${carol}=600000`];
       const { stderr } = await runnel(['psbt', 'open', file('draft.psbt'), ...channels, '--out', file('funding.psbt')]);

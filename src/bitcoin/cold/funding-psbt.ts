@@ -5,7 +5,7 @@
  * in the place of those. So the owner sees no funding address before the peers have signed, and a draft that is
  * broadcast by mistake is only a deposit.
  */
-import { Psbt, Transaction } from 'bitcoinjs-lib';
+import { payments, Psbt, script as bitcoinScript, Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
@@ -17,6 +17,7 @@ import type { Payment } from '../wallet/coin-selection.ts';
 export interface OutsideCoin extends Payment {
   readonly txid: DisplayTxid;
   readonly outputIndex: number;
+  readonly leastWitnessWeight: number;
 }
 
 export interface UnsignedPsbt {
@@ -29,8 +30,13 @@ export interface UnsignedPsbt {
 /** Wallets signal by this sequence that they may replace a transaction (BIP 125). The next one does not signal it. */
 const REPLACEABLE = 0xffff_fffd;
 const FUNDING_SCRIPT_LENGTH = 34;
-/** The witness of a taproot key is the smallest, and the others have a signature and a key at least. */
-const LEAST_WITNESS_WEIGHT = { taproot: 66, other: 107 };
+/** These weights include the bytes for lengths. Fewer than 1 in 100 ECDSA signatures are shorter. */
+const TAPROOT_WITNESS_WEIGHT = 66;
+const SIGNATURE_WEIGHT = 72;
+const KEY_WEIGHT = 34;
+/** Only these signatures cover all inputs and outputs (BIP 143 and BIP 341). */
+const COMPLETE_SIGHASHES = [Transaction.SIGHASH_DEFAULT, Transaction.SIGHASH_ALL];
+const MALLEABLE = 'another sighash type than ALL, so others could change the txid';
 
 export const psbtError = (message: string): RunnelError => new RunnelError('invalid_psbt', message);
 
@@ -48,6 +54,8 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
     const name = `input ${txid}:${outputIndex}`;
     if (input.partialSig ?? input.tapKeySig ?? input.tapScriptSig ?? input.finalScriptWitness ?? input.finalScriptSig)
       throw psbtError(`expected an unsigned PSBT, but ${name} is signed: sign only the PSBT that this node returns`);
+    if (!COMPLETE_SIGHASHES.includes(input.sighashType ?? Transaction.SIGHASH_ALL))
+      throw psbtError(`${name} asks for ${MALLEABLE}: make the PSBT with the usual type`);
     const parent = input.nonWitnessUtxo && transactionOf(input.nonWitnessUtxo);
     if (parent && parent.getId() !== txid) throw psbtError(`the PSBT shows another transaction for ${name}`);
     const output = parent ? parent.outs[outputIndex] : input.witnessUtxo;
@@ -55,7 +63,8 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
       throw psbtError(`the PSBT does not say what ${name} spends: make it in the wallet that has the coin`);
     if (!isNativeSegwit(output.script))
       throw psbtError(`${name} is not native segwit, so its signature would change the txid: choose other coins`);
-    return { txid, outputIndex, script: output.script, amountSat: output.value };
+    const leastWitnessWeight = output.script[0] === 0 ? witnessWeight(input.witnessScript) : TAPROOT_WITNESS_WEIGHT;
+    return { txid, outputIndex, script: output.script, amountSat: output.value, leastWitnessWeight };
   });
   const feeSat = sumOf(coins.map(({ amountSat }) => amountSat)) - sumOf(transaction.outs.map(({ value }) => value));
   if (feeSat < 0n) throw psbtError(`the PSBT pays ${-feeSat} sat more than its inputs have`);
@@ -84,9 +93,25 @@ export function placesIn(
 /** Returns the least weight of the signed funding transaction that has its funding outputs at these places. */
 export function leastWeight({ transaction, coins }: UnsignedPsbt, places: readonly number[]): number {
   const grown = places.map((place) => 4 * (FUNDING_SCRIPT_LENGTH - (transaction.outs[place]?.script.length ?? 0)));
-  const witnesses = coins.map(({ script }) => LEAST_WITNESS_WEIGHT[script[0] === 0 ? 'other' : 'taproot']);
+  const witnesses = coins.map(({ leastWitnessWeight }) => leastWitnessWeight);
   // The segwit marker and flag weigh 2.
   return [...grown, ...witnesses].reduce((sum, weight) => sum + weight, transaction.weight() + 2);
+}
+
+/** Returns the least weight of a witness of version 0. A script other than multisig is taken to need one signature. */
+function witnessWeight(witnessScript: Uint8Array | undefined): number {
+  if (witnessScript === undefined) return 1 + SIGNATURE_WEIGHT + KEY_WEIGHT;
+  const needed = multisigThreshold(witnessScript);
+  // `OP_CHECKMULTISIG` takes an empty item too.
+  return 2 + witnessScript.length + (needed === undefined ? SIGNATURE_WEIGHT : 1 + needed * SIGNATURE_WEIGHT);
+}
+
+function multisigThreshold(witnessScript: Uint8Array | undefined): number | undefined {
+  try {
+    return witnessScript && payments.p2ms({ output: witnessScript }).m;
+  } catch {
+    return undefined;
+  }
 }
 
 /**
@@ -118,7 +143,20 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
   if (lacking !== -1) throw notSigned(unsigned, lacking);
   if (!equals(transaction.getHash(), unsigned.transaction.getHash()))
     throw psbtError('the signatures have changed the txid: do not broadcast this transaction, and cancel the opening');
+  const sighashes = transaction.ins.flatMap(({ witness }, place) => sighashesIn(witness, unsigned.coins[place]));
+  if (!sighashes.every((sighash) => COMPLETE_SIGHASHES.includes(sighash)))
+    throw psbtError(`a signature has ${MALLEABLE}: do not broadcast this transaction, and sign with the usual type`);
   return transaction;
+}
+
+/** A signature ends with its sighash type. One for taproot has a 65th byte for it, unless it is the default. */
+function sighashesIn(witness: readonly Uint8Array[], coin: OutsideCoin | undefined): number[] {
+  // A witness of several items ends with a key or a script, and for taproot with a script and a control block.
+  const signatures =
+    coin?.script[0] === 0
+      ? witness.slice(0, -1).filter((item) => bitcoinScript.isCanonicalScriptSignature(item))
+      : witness.slice(0, Math.max(1, witness.length - 2)).filter(({ length }) => length === 65);
+  return signatures.flatMap((signature) => signature.at(-1) ?? []);
 }
 
 function finalized(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
@@ -128,6 +166,8 @@ function finalized(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
   for (const [place, input] of psbt.data.inputs.entries()) {
     const { finalScriptWitness, finalScriptSig, tapKeySig } = Object.assign(input, inputs[place]);
     if (finalScriptWitness !== undefined || finalScriptSig !== undefined) continue;
+    // The library refuses multisig with more signatures than it needs.
+    input.partialSig?.splice(multisigThreshold(input.witnessScript) ?? Infinity);
     try {
       // The library would need a curve to finalize a taproot key's signature, which is the whole witness.
       if (tapKeySig === undefined) psbt.finalizeInput(place);
@@ -158,7 +198,8 @@ function parse(bytes: Uint8Array): Psbt {
     return Psbt.fromBuffer(bytes);
   } catch (error) {
     // Version 2 (BIP 370) has no unsigned transaction.
-    if (String(error).includes('UNSIGNED_TX')) throw psbtError('expected a PSBT of version 0: export it as that');
+    if (String(error).includes('UNSIGNED_TX'))
+      throw psbtError('expected a PSBT of version 0, got version 2, which is not supported: export it as version 0');
     throw unreadable('PSBT', error);
   }
 }

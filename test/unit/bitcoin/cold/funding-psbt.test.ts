@@ -1,8 +1,21 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { placesIn, readUnsigned, signedTransaction, withFundings } from '../../../../src/bitcoin/cold/funding-psbt.ts';
+import {
+  leastWeight,
+  placesIn,
+  readUnsigned,
+  signedTransaction,
+  withFundings,
+} from '../../../../src/bitcoin/cold/funding-psbt.ts';
 import { psbtBytes, psbtText } from '../../../../src/common/input/psbt-text.ts';
-import { draftOf, finished, OUTSIDE_SCRIPT, signed } from '../../../harness/cold/cold-wallet.ts';
+import {
+  cosigned,
+  draftOf,
+  finished,
+  MULTISIG_SCRIPT,
+  OUTSIDE_SCRIPT,
+  signed,
+} from '../../../harness/cold/cold-wallet.ts';
 
 const HOT = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(1));
 const FUNDING = Uint8Array.of(0, 32, ...new Uint8Array(32).fill(2));
@@ -40,7 +53,7 @@ describe('a saved PSBT', () => {
     ['{"error":1}', /without a field/],
     [base64.slice(0, 100), /cut short/],
     [hex.slice(0, 101), /cut short/],
-    ['70736274ff01fb040200000000', /version 0/],
+    ['70736274ff01fb040200000000', /got version 2/],
     [finished(base64).toBuffer(), /got a transaction/],
     [signed(base64).toBase64(), /is signed/],
   ])('is refused as a draft with its cause (%#)', (content, cause) => {
@@ -58,6 +71,45 @@ describe('a draft', () => {
   ])('is refused with an input of %s', (_, script) => {
     const legacy = draftOf(coinAt(Uint8Array.from(script)), payments);
     expect(() => readUnsigned(legacy.toBuffer())).toThrow(/not native segwit/);
+  });
+
+  it('is refused if it asks for a signature that lets others change the txid', () => {
+    const sighashType = Transaction.SIGHASH_ALL | Transaction.SIGHASH_ANYONECANPAY;
+    const open = draft.clone().updateInput(0, { sighashType });
+    expect(() => readUnsigned(open.toBuffer())).toThrow(/another sighash type than ALL/);
+  });
+
+  it('is not completed by such a signature', () => {
+    const ecdsa = finished(base64);
+    const [signature, key] = ecdsa.ins[0]!.witness as [Uint8Array, Uint8Array];
+    ecdsa.setWitness(0, [Uint8Array.of(...signature.slice(0, -1), 0x81), key]);
+    expect(() => signedTransaction(unsigned, ecdsa.toBuffer())).toThrow(/another sighash type than ALL/);
+
+    const taproot = readUnsigned(draftOf(coinAt(Uint8Array.of(0x51, ...FUNDING.slice(1))), payments).toBuffer());
+    const signedWith = (...sighash: number[]) => {
+      const transaction = taproot.transaction.clone();
+      transaction.setWitness(0, [Uint8Array.of(...new Uint8Array(64).fill(9), ...sighash)]);
+      return () => signedTransaction(taproot, transaction.toBuffer());
+    };
+    for (const complete of [signedWith(), signedWith(1)]) expect(complete).not.toThrow();
+    for (const open of [signedWith(2), signedWith(0x81)]) expect(open).toThrow(/another sighash type than ALL/);
+  });
+
+  describe('with a coin of a multisig wallet', () => {
+    const multisig = readUnsigned(draftOf(coinAt(MULTISIG_SCRIPT), payments).toBuffer());
+    const funding = withFundings(multisig, new Map([[3, FUNDING]]));
+    const signedBy = (numKeys: number): Transaction =>
+      signedTransaction(funding, cosigned(Buffer.from(funding.bytes).toString('base64'), numKeys).toBuffer());
+
+    it('is weighed with all the signatures that it needs', () => {
+      expect([0, 1, 2]).toContain(signedBy(2).weight() - leastWeight(multisig, [3]));
+    });
+
+    it('is completed by enough signatures, or by more', () => {
+      expect(() => signedBy(1)).toThrow(/lacks a signature/);
+      // The witness has an empty item, two signatures and the script.
+      for (const numKeys of [2, 3]) expect(signedBy(numKeys).ins[0]?.witness).toHaveLength(4);
+    });
   });
 
   it('needs an output of its own for each channel', () => {
