@@ -138,10 +138,10 @@ export class OutsideStore {
       if (event.type === 'blockConnected') {
         const { transactions } = event.block;
         const isStray = (each: Transaction): boolean => paysChannels(each, funding) && each.getId() !== funding.txid;
-        note(
-          'spender',
-          transactions.find((each) => sharesCoins(each, funding.psbt.transaction)),
-        );
+        const spender = transactions.find((each) => sharesCoins(each, funding.psbt.transaction));
+        note('spender', spender);
+        // The owner's wallet may have broadcast it. After a reorg this node offers it to the chain again.
+        if (spender?.getId() === funding.txid && spender.hasWitnesses()) this.setSigned(spender);
         note('stray', transactions.find(isStray));
         continue;
       }

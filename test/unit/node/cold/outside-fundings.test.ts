@@ -171,6 +171,50 @@ describe('an opening by PSBT', () => {
     expect(await list()).toEqual([]);
   });
 
+  it('offers the funding again after a reorg, also one that the node saw only in a block', async () => {
+    const { mesh, alice, bob, open, list } = await setUp('psbt reorg');
+    const funding = finished((await open()).psbt);
+    mesh.chain.mineOnly([funding]);
+    await mesh.everybodySees();
+    await mesh.runFor(2_000);
+    mesh.chain.reorg(1);
+    const { mempool } = mesh.chain.embedded;
+    mempool.removeWithDescendants([mempool.get(funding.getId())!]);
+    await mesh.everybodySees();
+    expect(await list()).toMatchObject([{ state: 'published', confirmations: 0 }]);
+    for (let block = 0; block < 4; block++) await mine(mesh, 1);
+    expect([await list(), await pays(mesh, alice, bob)]).toEqual([[], 'succeeded']);
+    expect([mesh.problems, journalFaults(mesh), await bookFaults(mesh, 1)]).toEqual([[], [], []]);
+  });
+
+  it('forgets open channels once a reorg has put the draft in place of their funding for good', async () => {
+    const { mesh, alice, draft, open, send, list, states } = await setUp('psbt reorg to draft');
+    const beforeSat = walletSat(alice);
+    await send(signed((await open()).psbt).toBase64());
+    await mine(mesh, 1);
+    expect(states()).toEqual(['normal', 'normal']);
+    mesh.chain.reorg(1, [finished(draft)]);
+    await mesh.everybodySees();
+    expect(await list()).toMatchObject([{ state: 'cancelled' }]);
+    await mine(mesh, 1);
+    expect([await list(), states(), walletSat(alice), alarmsOf(alice)]).toEqual([[], [], beforeSat + 1_600_000n, []]);
+    expect(netsOf(await summaryOf(mesh, alice)).deposit).toBe(walletSat(alice) * 1_000n);
+    expect([journalFaults(mesh), await bookFaults(mesh, 1)]).toEqual([[], []]);
+  });
+
+  it('gets the money back if a reorg puts the funding in place of the draft', async () => {
+    const { mesh, alice, draft, open, broadcast, list, states } = await setUp('psbt reorg to funding');
+    const beforeSat = walletSat(alice);
+    const { psbt } = await open();
+    await broadcast(finished(draft));
+    await mine(mesh, 1);
+    expect(states()).toEqual(['failed', 'failed']);
+    mesh.chain.reorg(1, [finished(psbt)]);
+    await mineUntil(mesh, 'the channels are closed', () => states().length === 0);
+    expect(walletSat(alice) - beforeSat).toBeGreaterThan(1_590_000n);
+    expect([await list(), await bookFaults(mesh, 1)]).toEqual([[], []]);
+  });
+
   it('is cancelled as a whole if one peer ends its channel', async () => {
     const { mesh, carol, open, list, states } = await setUp('psbt peer leaves');
     const { channels } = await open();
