@@ -84,6 +84,9 @@ export class MovePlanner {
     const { maxFeeratePerKw } = this.#rule;
     const waiting = `a block to take ${txid}, at ${perVbyte(move.feeratePerKw)}`;
     if (leastFeeratePerKw > maxFeeratePerKw) return `${waiting}: the fee limit allows no replacement`;
+    // The wallet would raise the fee of that other transaction instead, and so change one of the owner's.
+    if (channel === undefined && this.#parts.wallet.isBuiltOn(txid))
+      return `${waiting}, which cannot be replaced, since another transaction spends its change`;
     const dueHeight = sinceHeight + TARGET_BLOCKS;
     if ((this.#parts.wallet.tipHeight() ?? 0) < dueHeight) return `${waiting}: it is replaced at block ${dueHeight}`;
     const wanted = Math.max(estimate, leastFeeratePerKw, Math.ceil(move.feeratePerKw * GROWTH));

@@ -114,9 +114,23 @@ describe('the rule for cold storage', () => {
     expect([coldPayments(mesh), await bookFaults(mesh, 1)]).toEqual([[[0, 500_000n]], []]);
   });
 
+  it("leaves a stuck move alone once the owner's withdrawal spends its change", async () => {
+    const { mesh, shop, status, mine } = await setUp('cold built on', 250_000n, 0n, { keepHotSat: 200_000n });
+    const address = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
+    const { txid } = await mesh.outcome(apiOf(shop).withdraw({ address, amountSat: 150_000n, feeratePerKw: 300 }));
+    const waiting = () => shop.node.wallet.unconfirmedTransactions().map((each) => each.getId());
+    const before = [(await status()).moves[0]?.txid, txid];
+    expect(waiting()).toEqual(before);
+    await mine(12, 5_000);
+    await mesh.runFor(3 * MINUTE_MS);
+    expect(waiting()).toEqual(before);
+    expect((await status()).waitsFor).toEqual([expect.stringMatching(/another transaction spends its change$/)]);
+  });
+
   it('waits for an absent peer, and leaves one that fails alone for longer each time', async () => {
     const { mesh, alice, status, mine } = await setUp('cold refused', 25_000n, 900_000n, {}, 3_000);
     alice.crash();
+    await mesh.runFor(1_000);
     await mesh.chain.setFees({ estimate: 500 });
     await mine(1);
     expect((await status()).waitsFor[0]).toMatch(/^the wallet to have/);
