@@ -48,7 +48,8 @@ export interface Situation {
  * If somebody else spends one input, even only in mempools, the whole transaction is invalid. So a peer must not be
  * able to delay an urgent claim by spending the output of another one (BOLT 5, "Revoked Transaction Close Handling"):
  *
- * - Claims that nobody else can ever take go together, whatever their channel.
+ * - Claims that nobody else can ever take go together, whatever their channel. Those for cold storage are apart
+ *   from those for the wallet, since a transaction pays to one script.
  * - The closings of stream channels go together, whatever their channel, until their payer could soon take the money
  *   back. One whose total came late goes alone from the start.
  * - HTLC transactions go together by channel and by lock time, which the peer's signatures cover. Those with a near
@@ -80,7 +81,10 @@ export function byHaste(a: ChannelClaim, b: ChannelClaim): number {
   return outpointKey(a.claim.outpoint) < outpointKey(b.claim.outpoint) ? -1 : 1;
 }
 
-function groupOf({ channelIndex, claim, isApart }: ChannelClaim, { height, apart, feeratePerKw }: Situation): string {
+function groupOf(
+  { channelIndex, claim, isApart, payoutScript }: ChannelClaim,
+  { height, apart, feeratePerKw }: Situation,
+): string {
   const key = outpointKey(claim.outpoint);
   const { deadline, isContested } = claim;
   const urgent = isUrgent(deadline, height);
@@ -92,7 +96,7 @@ function groupOf({ channelIndex, claim, isApart }: ChannelClaim, { height, apart
   if (claim.pairedOutput !== undefined) {
     return `htlc transactions ${channelIndex} ${claim.lockTime} ${urgent ? 'urgent' : 'in time'}`;
   }
-  if (!isContested && deadline === undefined) return 'uncontested';
+  if (!isContested && deadline === undefined) return payoutScript === undefined ? 'uncontested' : 'uncontested, cold';
   const isDue = isContested ? urgent : (blocksLeft({ deadline, height }) ?? Infinity) <= LAST_BLOCKS;
   // The kind shows how a claim can be contested: a revoked HTLC may be spent by its HTLC transaction at any time, but
   // `to_local` only after its delay.

@@ -46,6 +46,21 @@ describe('each kind of claim, before a script interpreter', () => {
     expect(transaction.outs[0]!.value).toBe(500_000n - feeSat);
   });
 
+  it('keeps what goes to cold storage apart from what goes to the wallet', async () => {
+    const rig = new SweepRig();
+    const [hot, cold] = [1, 2].map((channelIndex) => {
+      const closing = rig.close({ owner: 'peer', channelIndex });
+      rig.confirm(closing);
+      return toRemote(closing);
+    }) as [ChannelClaim, ChannelClaim];
+    const payoutScript = Uint8Array.of(0, 32, ...new Uint8Array(32).fill(9));
+    await rig.update([hot, { ...cold, payoutScript }]);
+    rig.chain.mine();
+    rig.sync();
+    const swept = rig.coinsSat().filter((amountSat) => amountSat !== 1_000_000n);
+    expect(swept.map((amountSat) => amountSat > 499_000n && amountSat < 500_000n)).toEqual([true]);
+  });
+
   it("takes an HTLC that we offered, on the peer's commitment, once it has expired", async () => {
     const rig = new SweepRig();
     const expiry = rig.height + 6;
