@@ -74,6 +74,10 @@ export class FeeBumper {
     if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
     // A higher fee of the child pays for its parent as well.
     const [child] = children;
+    if (child !== undefined && this.#paid(child) === undefined) {
+      const why = `the change of ${txid} is spent by ${child}, which has inputs of others, as a splice has`;
+      throw new WalletError('not_bumpable', `${why}: raise the fee of that one, which pays for both`, { txid, child });
+    }
     if (child !== undefined) return this.bump(child, feeratePerKw);
     throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
   }

@@ -197,6 +197,23 @@ describe('the funding of a channel', () => {
   });
 });
 
+describe('a withdrawal whose change a splice spends', () => {
+  it('names the splice, whose fee helps, if a reorg makes it wait again', () => {
+    const rig = new WalletChain();
+    const shared = rig.strangersCoin(500_000n);
+    rig.deposit(100_000n);
+    const { txid, transaction, changeIndex } = withdraw(rig, 30_000n);
+    rig.mine();
+    const splice = spend([shared], { outputs: [{ script: channelScript, value: 490_000n }] });
+    splice.addInput(transaction.getHash(), changeIndex!);
+    rig.wallet.recordTransaction(splice);
+    rig.undo();
+    expect(() => rig.wallet.bumpTransaction(txid, 5_000)).toThrow(
+      `the change of ${txid} is spent by ${splice.getId()}, which has inputs of others, as a splice has: raise the fee of that one`,
+    );
+  });
+});
+
 describe('the mutual close of a channel', () => {
   /**
    * One that pays the wallet, at a feerate that the mempool takes no more; `funding` is somebody else's, as the wallet
