@@ -11,8 +11,13 @@ import { mineUntil } from '../../../harness/endings/endings.ts';
 import { alarmsOf, apiOf, pays } from '../../../harness/opening/trio.ts';
 
 /** Alice has a draft for channels to Bob and Carol. */
-async function setUp(seed: string, feeSat?: bigint) {
-  const mesh = await Mesh.create({ seed, nodes: ['alice', 'bob', 'carol'], policyOf: () => ({ toSelfDelay: 10 }) });
+async function setUp(seed: string, feeSat?: bigint, isLight = false) {
+  const mesh = await Mesh.create({
+    seed,
+    nodes: ['alice', 'bob', 'carol'],
+    policyOf: () => ({ toSelfDelay: 10 }),
+    ...(isLight && { chainBackend: 'p2p' }),
+  });
   const [alice, bob, carol] = mesh.nodes as [MeshNode, MeshNode, MeshNode];
   const coin = await outsideCoin(mesh);
   const channels = [
@@ -78,6 +83,16 @@ describe('an opening by PSBT', () => {
     await expect(cancel(fundingTxid)).rejects.toMatchObject({ code: 'psbt_published' });
     await mine(mesh, 1);
     expect([states(), mesh.problems]).toEqual([['normal', 'normal'], []]);
+  });
+
+  it('is cancelled on a light node by a block that pays nothing to the node, but spends the coins', async () => {
+    const { mesh, coin, open, broadcast, list, states } = await setUp('psbt light', undefined, true);
+    await open();
+    await broadcast(finished(draftOf(coin, []).toBase64()));
+    await mine(mesh, 1);
+    expect(await list()).toMatchObject([{ state: 'cancelled' }]);
+    await mine(mesh, 2);
+    expect([await list(), states()]).toEqual([[], []]);
   });
 
   it('offers the transaction again after a restart if the chain was away', async () => {
