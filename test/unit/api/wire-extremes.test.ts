@@ -3,9 +3,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
+import { MAX_MSAT } from '../../../protocols/units.ts';
 import { encodeMessage, type Message, type MessageName } from '../../../protocols/wire/messages.ts';
 import { streamMessages } from '../../../protocols/wire/streams.ts';
 import type { Output } from '../../../src/api/contract.ts';
+import { formatMsat } from '../../../src/common/amounts.ts';
 import { decodeWire } from '../../../src/lightning/channels/decoded.ts';
 import { policyOf } from '../../../src/lightning/routing/graph/channel.ts';
 import { detailOf } from '../../../src/node/api/channels/channel-views.ts';
@@ -33,7 +35,7 @@ const u16 = unsigned(0xffff);
 
 const limits = fc.record({
   dustLimitSatoshis: u64,
-  maxHtlcValueInFlightMsat: u64,
+  maxHtlcValueInFlightMsat: fc.oneof(u64, fc.constantFrom(MAX_MSAT - 1n, MAX_MSAT), fc.bigInt(0n, MAX_MSAT)),
   channelReserveSatoshis: u64,
   htlcMinimumMsat: u64,
   toSelfDelay: u16,
@@ -85,7 +87,9 @@ describe('at the ends of the types on the wire', () => {
           undefined,
         );
         const text = await printed('channel', channel);
-        expect(text).toContain(`${theirs.maxHtlcValueInFlightMsat / 1000n}`);
+        const { maxHtlcValueInFlightMsat: limitMsat } = theirs;
+        const shown = limitMsat >= MAX_MSAT ? 'no limit' : formatMsat(limitMsat);
+        expect(/^ *most in flight .* {2}(\S.*)$/m.exec(text)?.[1]).toBe(shown);
         expect(JSON.parse(await printed('channel', channel, '--json'))).toMatchObject({
           limits: {
             remote: {
