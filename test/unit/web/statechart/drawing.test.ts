@@ -135,14 +135,20 @@ describe.each(chartNames)('the drawing of %s', (name) => {
   });
 });
 
-it('the regions of the channel have no crossing, all but funding fit 700 pixels of height, and its main path leads right', () => {
+it('the regions of the channel have no crossing, all but funding fit 680 pixels of height, and its main path leads right', () => {
   const views = firstViews(drawnOf('channel').laidOut);
   expect(views.at(-1)?.region).toBe('channel.funding');
-  expect(arrange(views.slice(0, -1), 1_380).height).toBeLessThanOrEqual(700);
+  expect(arrange(views.slice(0, -1), 1_380).height).toBeLessThanOrEqual(680);
   expect(arrange(views, 1_380).height).toBeLessThanOrEqual(1_060);
   expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0, 0]);
   const main = views.flatMap(({ links }) => links.filter(({ isMain }) => isMain));
   expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));
+});
+
+// With `negotiating` unfolded, five states of `funding` all have a path of their own to each other. No plane holds that.
+it('only the region funding of the channel has crossings, and only while its negotiation is unfolded', () => {
+  const tangled = drawnOf('channel').laidOut.views.filter((view) => tanglesOf(view).crossings > 0);
+  expect(tangled.filter(({ unfolded }) => !unfolded.includes('channel.funding.negotiating'))).toEqual([]);
 });
 
 it.each(chartNames)('the plain words of %s are for names that its machine has', (name) => {
