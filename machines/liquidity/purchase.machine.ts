@@ -118,7 +118,7 @@ export const purchaseMachine = setup({
     },
     cheated: {
       description:
-        'The channel never confirmed, or the provider closed it within the lease. The node does not choose that provider again by itself.',
+        'The channel never confirmed, or the provider closed or shrank it within the lease. The node does not choose that provider again by itself.',
       tags: ['finished'],
     },
   },

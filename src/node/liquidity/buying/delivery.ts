@@ -2,6 +2,7 @@
 import { DELIVERY_BLOCKS } from '../../../../machines/liquidity/purchase.machine.ts';
 import { isFinished, isPending, type Purchase, type PurchaseEvent } from '../../../../machines/liquidity/purchase.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { sumOf } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Purchases } from './purchases.ts';
@@ -69,7 +70,13 @@ function channelEvent(
     if (!isByProvider || leftBlocks <= 0) return { type: 'released' };
     return { type: 'broken', problem: `it closed the channel ${leftBlocks} blocks before the end of the lease` };
   }
-  if (state === 'leased') return leftBlocks <= 0 ? { type: 'released' } : undefined;
+  if (state === 'leased') {
+    if (leftBlocks <= 0) return { type: 'released' };
+    const takenSat = -sumOf(channel.data.formerFundings?.map((each) => each.remoteContributionSat) ?? []);
+    if (takenSat <= 0n) return undefined;
+    const problem = `it took ${takenSat} sat out of the channel ${leftBlocks} blocks before the end of the lease`;
+    return { type: 'broken', problem };
+  }
   if (channel.lifecycle === 'normal' && isDeep(parts, channel)) return { type: 'confirmed' };
   const isMissing = state === 'confirming' && channel.value.announcement === 'missing';
   return isMissing ? { type: 'late', problem: 'the funding is neither in a block nor in the mempool' } : undefined;

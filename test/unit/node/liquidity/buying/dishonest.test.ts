@@ -177,6 +177,20 @@ it.each([false, true])(
   },
 );
 
+it('blames a provider that splices the capacity out within the lease, and not for a splice of the shop', async () => {
+  const street = await Street.create();
+  const { mesh, shop, provider } = street;
+  await street.pay(await street.invoice(100_000n));
+  await street.mine(3);
+  await mesh.outcome(nodeApi(shop.node).spliceOut({ channel: provider.nodeId, amountSat: 20_000n }));
+  await street.mine(3);
+  expect([street.states, channelWith(shop, provider).data.formerFundings?.length]).toEqual([['leased'], 1]);
+  await mesh.outcome(nodeApi(provider.node).spliceOut({ channel: shop.nodeId, all: true, breakLease: true }));
+  await street.mine(3);
+  expect([street.states, street.alarms.includes('provider_cheated')]).toEqual([['cheated'], true]);
+  expect(await street.quotes()).toMatchObject([{ cheated: expect.stringMatching(/took \d+ sat out of the channel/) }]);
+});
+
 describe('a provider that lies or stalls', () => {
   it('is paid nothing for an order that differs from the request', async () => {
     const street = await Street.create();

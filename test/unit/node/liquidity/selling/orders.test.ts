@@ -51,6 +51,24 @@ it('refuses to close a leased channel unless the owner insists, or the lease is 
   expect([market.states, (await market.report()).capitalInUseSat]).toEqual([['closed', 'closed'], 0n]);
 });
 
+it('refuses to splice out of a leased channel unless the owner insists, and no splice extends the lease', async () => {
+  const market = await Market.open();
+  const client = await market.client();
+  await market.pay((await client.order({ channel_expiry_blocks: 20 })).invoice);
+  await market.mine(6);
+  const [api, { mesh }] = [apiOf(market.provider), market];
+  const asked = { channel: client.self.nodeId, amountSat: 20_000n };
+  const warning = async () => (await mesh.outcome(api.estimatefee({ action: 'spliceOut', ...asked }))).leaseWarning;
+  await expect(mesh.outcome(api.spliceOut(asked))).rejects.toMatchObject({ code: 'channel_leased' });
+  expect(await warning()).toMatch(/ 15 more blocks$/);
+  await mesh.outcome(api.spliceOut({ ...asked, breakLease: true }));
+  await market.mine(6);
+  expect((await mesh.outcome(api.channel(asked))).formerFundings).toHaveLength(1);
+  expect(await warning()).toMatch(/ 9 more blocks$/);
+  await market.mine(9);
+  expect(await mesh.outcome(api.spliceOut(asked))).toMatchObject({ amountSat: 20_000n });
+});
+
 it('funds ten orders with one transaction of 54 vB for each', async () => {
   const market = await Market.open({ coinsSat: [12_000_000n, 100_000n, 100_000n] });
   await market.pay(...(await market.crowd(10, async (client) => (await client.order()).invoice)));
