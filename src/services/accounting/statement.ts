@@ -173,7 +173,9 @@ function channelNotes(
   const isOver = ending !== undefined && ending.close.blockHeight <= opening && ending.heldMsat(opening) === 0n;
   if (isOver || (!isBy(closing, funded?.blockHeight) && data.isZeroConf !== true)) return [];
   if (data.isRecovered)
-    return ['The channel comes from a backup, which has no payments. What they moved is a remainder at its close.'];
+    return [
+      'The channel comes from a backup, which has no payments or splices. What they moved is a remainder at its close.',
+    ];
   const notes = (['opening', 'closing'] as const).flatMap((edge, position) => {
     const share = shares[position];
     if (share === undefined)
@@ -182,6 +184,10 @@ function channelNotes(
       ? []
       : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} sat that were on their way out.`;
   });
+  if (data.foundSplices !== undefined)
+    notes.push(
+      'The node has lost splices of this channel. What they and later payments moved is a remainder at its close.',
+    );
   if (!isPushKnown && !isBy(opening, funded?.blockHeight))
     notes.push('The journal no longer says whether anything was pushed at the opening. A push would be a remainder.');
   const heldMsat = ending !== undefined && ending.close.blockHeight <= closing ? ending.heldMsat(closing) : 0n;

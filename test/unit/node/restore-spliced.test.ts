@@ -20,6 +20,7 @@ import {
   toRemoteOf,
   walletSat,
 } from '../../harness/backup/lossy-mesh.ts';
+import { summaryOf } from '../../harness/books/books.ts';
 import { makeLight } from '../../harness/chain/as-light.ts';
 import { ELSEWHERE } from '../../harness/channel/splices.ts';
 import { quiet, tell } from '../../harness/endings/endings.ts';
@@ -155,6 +156,25 @@ describe('a node that has lost what it knew of splices', { timeout: 120_000 }, (
     await mesh.until('alice closes', () => statesOf(alice)[0] === 'failed');
     expect(statesOf(bob)).toEqual(['fallenBehind']);
     await expectToGet(amountSat);
+  });
+
+  it.each(['backup', 'old database'] as const)('has books that end with its money, from its %s', async (from) => {
+    const { mesh, alice, bob, comeBack, expectToGet, balanceSat } = await setUp();
+    const firstMsat = channelsOf(bob)[0]!.data.toLocalMsat;
+    for (const order of [SPLICE_IN, spliceOutTo(bob.node.wallet.newAddress().script)]) {
+      await splice(mesh, bob, alice, order);
+      await lock(mesh, bob, alice);
+    }
+    const amountSat = balanceSat();
+    await comeBack(from);
+    await expectToGet(amountSat);
+    const books = await summaryOf(mesh, bob);
+    const [wallet, account] = books.accounts;
+    expect([books.closingMsat, wallet!.remainderMsat]).toEqual([walletSat(bob) * 1_000n, 0n]);
+    expect(account).toMatchObject({ closingMsat: 0n, notes: [expect.stringMatching(/splices.* a remainder/)] });
+    // An old database still has the balance from before the splices, and a backup has none.
+    const knownMsat = from === 'backup' ? 0n : firstMsat;
+    expect(account!.remainderMsat).toBe(amountSat * 1_000n - knownMsat);
   });
 
   it('learns of its old database from a splice alone, without a later commitment', async () => {
