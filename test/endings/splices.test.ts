@@ -230,3 +230,25 @@ describe('a revoked commitment that a reorg removes', () => {
     await expectCleanEnd(pair, /sends error|peer_cheated/);
   });
 });
+
+describe('a reorg that is deeper than the lock', () => {
+  it('may confirm an attempt that had lost, and a revoked commitment on that is punished', async () => {
+    const pair = await setUp();
+    const { mesh, opener, accepter, accepterHolds } = pair;
+    const attempt = await splice(mesh, opener, accepter, SPLICE_IN);
+    await splice(mesh, opener, accepter, REPLACEMENT);
+    const [, revoked] = commitmentsOn(opener, accepter);
+    await learn(pair, accepterHolds, await hold(pair, opener, accepterHolds, HTLC_MSAT));
+    await quiet(mesh);
+    await lock(mesh, opener, accepter);
+    opener.crash();
+    await mesh.reorg(3, [attempt]);
+    await quiet(mesh);
+    await mineOnly(mesh, [revoked!]);
+    expect(channelOf(accepter, opener).value.lifecycle).toEqual({ closing: 'revoked' });
+    await mineAbove(mesh);
+    const toLocal = revoked!.outs.findIndex(({ value }) => value > 700_000n);
+    const penalty = spenderOf(mesh, revoked!.getHash(), toLocal)?.transaction.getId();
+    expect(accepter.node.wallet.listUnspent().map(({ txid }) => txid)).toContain(penalty);
+  });
+});
