@@ -149,4 +149,42 @@ describe('a node with the data folder of a released version', () => {
       { ...WAITING, interval: 500 },
     );
   });
+
+  it('splices its channel from either side, and the journals still begin with the same entries', async () => {
+    const [alice, bob] = [nodeNamed('alice'), nodeNamed('bob')];
+    const [before] = (await alice.client.channels({ state: 'normal' })).channels;
+    const { channelId: channel, capacitySat } = before!;
+    async function lock(numSplices: number): Promise<void> {
+      await vi.waitFor(
+        async () => {
+          await cluster.chain.mine(1);
+          for (const { client } of [alice, bob])
+            expect((await client.channel({ channel })).formerFundings).toHaveLength(numSplices);
+        },
+        { ...WAITING, interval: 300 },
+      );
+    }
+    await alice.client.spliceOut({ channel, amountSat: 50_000n as Sat });
+    await lock(1);
+    await bob.client.spliceIn({ channel, amountSat: 300_000n as Sat });
+    await lock(2);
+    expect((await alice.client.channel({ channel })).capacitySat).toBeGreaterThan(capacitySat);
+    const { invoice } = await alice.client.invoice({ amountMsat: toMsat(200_000n as Sat) });
+    expect(await bob.client.pay({ invoice: invoice! })).toMatchObject({ status: 'succeeded' });
+
+    const entriesIn = (file: string): string[] => readFileSync(file, 'utf8').trimEnd().split('\n').slice(1);
+    const files: string[] = [];
+    for (const { name, options } of [alice, bob]) {
+      const file = join(folder, `${name}-spliced.audit`);
+      const exported = await runnel('--datadir', options.dataDir, 'audit', 'export', channel, '--out', file);
+      expect(exported.status, exported.stderr).toBe(0);
+      const released = entriesIn(join(folder, `${name}-106.audit`));
+      expect(entriesIn(file).slice(0, released.length)).toEqual(released);
+      const { stdout } = await runnel('audit', 'verify', file, '--json');
+      const fundings = [{ status: 'former' }, { status: 'former' }, { status: 'current' }];
+      expect(JSON.parse(stdout)).toMatchObject({ holds: true, entries: { first: 0 }, fundings });
+      files.push(file);
+    }
+    expect(JSON.parse((await runnel('audit', 'compare', ...files, '--json')).stdout)).toMatchObject({ agrees: true });
+  });
 });
