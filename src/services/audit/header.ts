@@ -11,12 +11,8 @@ import { AuditError } from './errors.ts';
 import { amount, bytes, count, funding, message, object, text, timeMs } from './field-schema.ts';
 
 export const AUDIT_FORMAT = 'runnel-audit';
-/**
- * Version 2 may name splices. A reader of version 1 would call such a file wrong, even if it only says that the peer can
- * splice. With this number it asks for a later Runnel instead.
- */
-export const AUDIT_VERSION = 2;
-const READ_VERSIONS: readonly unknown[] = [1, AUDIT_VERSION];
+/** `versionFor` says which of these a file gets. */
+const READ_VERSIONS: readonly unknown[] = [1, 2];
 
 /**
  * This text is signed with each header, so that the signature can never be valid for a message of the Lightning

@@ -8,7 +8,6 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import {
   AUDIT_FORMAT,
-  AUDIT_VERSION,
   headerHash,
   NO_GOSSIP,
   type AuditGossip,
@@ -16,6 +15,7 @@ import {
   type HeaderSignatures,
   type Withheld,
 } from './header.ts';
+import { versionOfJournal } from './version.ts';
 import { firstWithPreimage, lastTurnBefore, preimagesNotGiven } from './withheld.ts';
 
 export interface HeaderSources {
@@ -60,6 +60,7 @@ export async function makeHeader({
     firstSecret === undefined
       ? { sequence: journal.length - 1, hash: journal.hash }
       : lastTurnBefore(store, channelIndex, firstSecret);
+  const version = await versionOfJournal(store, channelIndex, end?.sequence ?? -1);
   const firstSequence = store.journalStart(channelIndex);
   if (end === undefined || firstSequence === undefined || end.sequence < firstSequence) {
     throw new ExportError(
@@ -75,13 +76,14 @@ export async function makeHeader({
   const mayBeAhead = withheld !== undefined && data.formerFundings !== undefined;
   return signedHeader(
     { ...data, channelId, funding, remote },
-    { gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld },
+    { version, gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld },
     signer,
   );
 }
 
 /** Says which entries are exported, and what the header holds besides. */
 export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'software'> {
+  readonly version: number;
   readonly firstSequence: number;
   readonly end: { readonly sequence: number; readonly hash: Uint8Array };
   readonly withheld: Withheld | undefined;
@@ -90,13 +92,13 @@ export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'sof
 /** Returns the signed header for these entries of a funded channel's journal. */
 export function signedHeader(
   data: ChannelData & Pick<AuditHeader, 'channelId' | 'funding' | 'remote'>,
-  { gossip, now, software, firstSequence, end, withheld }: HeaderFacts,
+  { version, gossip, now, software, firstSequence, end, withheld }: HeaderFacts,
   signer: HeaderSources['signer'],
 ): SignedHeader {
   const opened = negotiated(onFirstFunding(data));
   const header: AuditHeader = {
     format: AUDIT_FORMAT,
-    version: AUDIT_VERSION,
+    version,
     software,
     createdAt: now,
     chainHash: data.chainHash,

@@ -2,7 +2,9 @@ import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { ChainedEntry } from '../../../src/lightning/channels/journal.ts';
+import { nodeApi } from '../../../src/node/api/node-api.ts';
 import type { SpliceOrder } from '../../../src/node/channels/splicer.ts';
+import { writeAuditFile } from '../../../src/services/audit/write-file.ts';
 import { ELSEWHERE } from '../channel/splices.ts';
 import { channelOf, mine, quiet, usable } from '../endings/endings.ts';
 
@@ -12,6 +14,16 @@ export const out = (amountSat: bigint): SpliceOrder => ({
   output: { script: ELSEWHERE, amountSat },
   feeratePerKw: 1_000,
 });
+
+/** Returns the lines that `runnel audit export` writes. */
+export async function exportOf({ node }: MeshNode): Promise<string[]> {
+  const api = nodeApi(node);
+  const channel = (await api.channels({})).channels[0]!.channelId;
+  const readPage = (from: number, limit: number) => api.journal({ channel, from, limit });
+  let text = '';
+  await writeAuditFile(await api.audit({ channel }), readPage, (more) => (text += more));
+  return text.trimEnd().split('\n');
+}
 
 /** Alice has 700,000 sat in an announced channel, and Bob 300,000. */
 export class SplicedChannel {

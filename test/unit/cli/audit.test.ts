@@ -4,6 +4,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
 import { entryView } from '../../../src/node/api/channels/part-views.ts';
 import { signedHeader } from '../../../src/services/audit/make-header.ts';
+import { versionFor } from '../../../src/services/audit/version.ts';
 import { timesWithoutIso } from '../../harness/api/iso-times.ts';
 import { auditedChannel, entriesOf, linesOf, more, type Ends } from '../../harness/audit/audited-channel.ts';
 import { dataDir, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
@@ -21,6 +22,7 @@ async function startNode(end: Ends[0], { pruned = 0 } = {}): Promise<void> {
   const [first, last] = [entries[0]!, entries.at(-1)!];
   const { channelId, funding, remote, ...data } = end.channel.data;
   const facts = {
+    version: versionFor(entries),
     gossip: { announcement: undefined, updates: [] },
     now: 1_700_000_000_000,
     software: 'test',

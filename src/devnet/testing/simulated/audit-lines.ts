@@ -7,6 +7,7 @@ import type { Line } from '../../../services/audit/lines.ts';
 import { signedHeader } from '../../../services/audit/make-header.ts';
 import type { AuditReport } from '../../../services/audit/report.ts';
 import { verifyLines, type VerifyOptions } from '../../../services/audit/verify.ts';
+import { versionFor } from '../../../services/audit/version.ts';
 
 /**
  * The lines of an audit file that gives out these entries of a channel, as its node would sign it: who owns the node
@@ -30,6 +31,7 @@ export function auditLines(
     throw new Error('expected the journal of a funded channel');
   }
   const facts = {
+    version: versionFor(entries),
     gossip,
     now: 1_700_000_000_000,
     software: 'test',

@@ -288,7 +288,7 @@ describe('a header', () => {
       verifyTexts([`{"header":{"format":"runnel-audit","x":[${'{},'.repeat(500_000)}{}]}}`, ...rest]),
     ).toThrow('longer than');
     expect(() =>
-      verifyTexts([first!.replace('"version":2', `"version":{"$n":"${'9'.repeat(10_000)}"}`), ...rest]),
+      verifyTexts([first!.replace(/"version":\d/, `"version":{"$n":"${'9'.repeat(10_000)}"}`), ...rest]),
     ).toThrow();
   });
 });

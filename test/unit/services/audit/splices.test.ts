@@ -15,25 +15,14 @@ import { journalFaults } from '../../../../src/devnet/testing/simulated/invarian
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { hashState, rowText, type JournalEntry } from '../../../../src/lightning/channels/journal.ts';
-import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { compareAudits, type CompareReport } from '../../../../src/services/audit/compare.ts';
-import { writeAuditFile } from '../../../../src/services/audit/write-file.ts';
 import { rechained, withRowsAnew } from '../../../harness/audit/journal-forger.ts';
-import { IN, out, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
+import { exportOf, IN, out, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { channelOf, isClosed, mine, mineUntil, quiet, tell } from '../../../harness/endings/endings.ts';
+import { hearFrom, NEW_KEY, spliceWithNewKey } from '../../../harness/endings/new-key.ts';
 
 const compare = (one: readonly string[], other: readonly string[]): CompareReport =>
   compareAudits([(options) => verifyTexts(one, options), (options) => verifyTexts(other, options)]);
-
-/** Returns the lines that `runnel audit export` writes. */
-async function exportOf({ node }: MeshNode): Promise<string[]> {
-  const api = nodeApi(node);
-  const channel = (await api.channels({})).channels[0]!.channelId;
-  const readPage = (from: number, limit: number) => api.journal({ channel, from, limit });
-  let text = '';
-  await writeAuditFile(await api.audit({ channel }), readPage, (more) => (text += more));
-  return text.trimEnd().split('\n');
-}
 
 interface Place {
   readonly sequence: number;
@@ -369,6 +358,26 @@ describe('the file of a channel', () => {
         fundings: [{ status: 'former' }, { status: 'current' }],
       });
       expect(journalFaults(mesh)).toEqual([]);
+    }));
+
+  it('verifies, and still proves its peer, after the peer has changed its funding key', () =>
+    played(async (channel) => {
+      const { mesh, alice, bob } = channel;
+      await spliceWithNewKey(mesh, alice, bob);
+      expect(reportOf(channel, alice).fundings).toMatchObject([{ status: 'current' }, { status: 'pending' }]);
+      await channel.lock();
+      const spliceTxid = channelOf(alice, bob).data.splices![0]!.funding.txid;
+      await hearFrom(mesh, alice, bob, { type: 'splice_locked', spliceTxid });
+      expect(channelOf(alice, bob).data.remote?.fundingPubkey).toEqual(NEW_KEY);
+      expect(verifyTexts(await exportOf(alice)).failure).toBeUndefined();
+      await tell(mesh, alice, bob, { type: 'forceClose' });
+      await mineUntil(mesh, 'Alice has closed it', () => isClosed(alice, bob));
+      const report = reportOf(channel, alice);
+      expect(report).toMatchObject({
+        state: { lifecycle: 'closed', remoteMsat: '300000000' },
+        fundings: [{ status: 'former' }, { status: 'current' }],
+      });
+      expect(report.notChecked.join()).not.toMatch(/tx_signatures|that the peer is/);
     }));
 
   it('has the capacity of a splice that its node found after a restore', () =>
