@@ -15,6 +15,7 @@ import type { Mail } from '../services/mail/mail.ts';
 import type { Towers } from '../services/watchtower/client/towers.ts';
 import type { PeerStorage } from './backup/peer-storage.ts';
 import type { ChainParts } from './chain/create-chain.ts';
+import type { SpliceAlarms } from './chain/splice-alarms.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
 import type { Doubts } from './channels/doubts.ts';
 import type { Splicer } from './channels/splicer.ts';
@@ -35,6 +36,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly gate: Gate;
   readonly doubts: Doubts;
   readonly splicer: Splicer;
+  readonly spliceAlarms: SpliceAlarms;
   readonly outsideFundings: OutsideFundings;
   readonly coldMover: ColdMover;
   readonly messenger: Messenger;

@@ -10,6 +10,7 @@ import { MoneyFeed } from '../services/feed/money-feed.ts';
 import { PeerStorage } from './backup/peer-storage.ts';
 import { createChain } from './chain/create-chain.ts';
 import { createTowers } from './chain/create-towers.ts';
+import { SpliceAlarms } from './chain/splice-alarms.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { Doubts } from './channels/doubts.ts';
 import { Splicer } from './channels/splicer.ts';
@@ -90,6 +91,13 @@ export function createNode(given: NodeOptions): Node {
     gate,
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
     splicer,
+    spliceAlarms: new SpliceAlarms({
+      ...channels,
+      ...chain,
+      ...network,
+      clock: options.clock,
+      blockHeight: () => chain.feed.height,
+    }),
     outsideFundings: new OutsideFundings({ options, dispatcher, ...channels, ...chain, ...network }),
     coldMover: new ColdMover({ options, splicer, leaseOf, ...channels, ...chain, chain: options.chain }),
     ...channels,

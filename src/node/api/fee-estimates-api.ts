@@ -120,7 +120,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     checkFeerate(feerate);
     const spliced = channelSplicedBy(node, txid);
     if (spliced !== undefined) {
-      const estimate = estimateReplacement(node.splicer, spliced, txid, feerate);
+      const estimate = estimateReplacement(node, spliced, txid, feerate);
       return { ...estimate, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     }
     const sweep = await sweeper.estimateRaise(txid, feerate);

@@ -25,7 +25,7 @@ export interface OverviewApiParts extends ChannelMoney, RaisedAlarms {
   readonly channels: OwnChannels['channels'];
   readonly streams: Pick<Streams, 'all' | 'steps'>;
   readonly towers: CoverParts['towers'];
-  readonly peers: Pick<PeerManager, 'list'>;
+  readonly peers: Pick<PeerManager, 'list' | 'features'>;
   readonly payments: Pick<
     PaymentHub,
     'countForwards' | 'earnedSince' | 'forwardTotals' | 'listInvoices' | 'listPayments'

@@ -17,6 +17,7 @@ export const WITHDRAW_TARGET_BLOCKS = 6;
 export interface WalletApiParts extends RaiseFeeParts {
   readonly wallet: Wallet;
   readonly splicer: ReplaceSpliceParts['splicer'];
+  readonly peers: ReplaceSpliceParts['peers'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'clock'>;
 }
 

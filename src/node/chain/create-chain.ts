@@ -24,7 +24,6 @@ import { ChainFollower } from './chain-follower.ts';
 import { Endings } from './endings.ts';
 import { Funding } from './funding.ts';
 import { penaltyScript } from './penalty-script.ts';
-import { SpliceAlarms } from './splice-alarms.ts';
 import { TrustedFundings } from './trusted-fundings.ts';
 import { watchedScripts } from './watched-scripts.ts';
 
@@ -45,7 +44,6 @@ export interface ChainParts {
   readonly funding: Funding;
   readonly outsideStore: OutsideStore;
   readonly trustedFundings: TrustedFundings;
-  readonly spliceAlarms: SpliceAlarms;
   readonly sweeper: Sweeper;
   readonly endings: Endings;
   readonly fees: FeeUpdater;
@@ -130,7 +128,6 @@ export function createChain(
     funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
     outsideStore,
     trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
-    spliceAlarms: new SpliceAlarms({ channels, alarms, clock, blockHeight: () => feed.height }),
     sweeper,
     endings: new Endings({
       chain,

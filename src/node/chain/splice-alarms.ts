@@ -7,6 +7,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { leadingSplice, whyNotReplaceable } from '../channels/splice-progress.ts';
 import { isSigningSplice } from '../channels/splicer.ts';
 import { nameOf } from './endings.ts';
@@ -18,6 +19,7 @@ export const SIGNING_PATIENCE_MS = 5 * 60_000;
 export interface SpliceAlarmsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly peers: Pick<PeerManager, 'features'>;
   readonly clock: Clock;
   readonly blockHeight: () => number;
 }
@@ -52,7 +54,7 @@ export class SpliceAlarms {
       if (splice === undefined || waited < PATIENCE_BLOCKS) continue;
       this.#options.alarms.raise('unconfirmed', keyOf(channel), {
         message: `channel ${nameOf(channel)}: no block has taken the splice ${displayTxid(splice.funding.txid)} for ${waited} blocks`,
-        advice: waitingAdvice(channel, splice),
+        advice: waitingAdvice(channel, splice, this.#options.peers),
         channelIndex: channel.index,
       });
     }
@@ -102,8 +104,8 @@ function waitingSplice(channel: LiveChannel): Splice | undefined {
   return channel.lifecycle === 'normal' || channel.lifecycle === 'shuttingDown' ? splice : undefined;
 }
 
-function waitingAdvice(channel: LiveChannel, splice: Splice): string {
-  const why = whyNotReplaceable(channel, splice);
+function waitingAdvice(channel: LiveChannel, splice: Splice, peers: SpliceAlarmsOptions['peers']): string {
+  const why = whyNotReplaceable(channel, splice, peers);
   if (why === undefined)
     return `replace it with \`runnel bumpfee ${displayTxid(splice.funding.txid)}\` while the peer is online, or wait until feerates fall: payments go on`;
   const meanwhile = channel.lifecycle === 'normal' ? 'Payments go on, but a' : 'The';

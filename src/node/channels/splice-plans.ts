@@ -46,9 +46,11 @@ export const leastFeerateAfter = ({ feeratePerKw }: Splice): number =>
 /**
  * Tells whether the peer looks like LDK 0.2, which answers `tx_init_rbf` with an `error` that fails the channel. No
  * feature bit says so. But it takes a new funding key, unlike Core Lightning, and lacks dual funding, unlike eclair.
+ * A peer has no features until its first `init` since this node's start, and nothing can be said of it then.
  */
 export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
   data.remote !== undefined &&
+  peerFeatures.length > 0 &&
   !equals(pending.remoteFundingPubkey, data.remote.fundingPubkey) &&
   !hasFeature(peerFeatures, 'option_dual_fund');
 

@@ -4,9 +4,11 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import { capacityAfter, confirmedSplice, feeOf } from '../../../machines/channel/splice/fundings.ts';
 import { MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-rules.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
-import { displayTxid } from '../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { NodeEvent } from '../../api/events.ts';
 import { lifecycleOf } from '../../lightning/channels/live-channel.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import { mayLackReplacements } from './splice-plans.ts';
 
 export type SpliceProgress = NonNullable<Extract<NodeEvent, { type: 'channel' }>['splice']>;
 
@@ -41,7 +43,11 @@ function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice):
 }
 
 /** Returns why this node cannot replace the pending splice, even with the peer online. */
-export function whyNotReplaceable(channel: Channel, splice: Splice): string | undefined {
+export function whyNotReplaceable(
+  channel: Channel,
+  splice: Splice,
+  peers: Pick<PeerManager, 'features'>,
+): string | undefined {
   const { data, value } = channel;
   const { splices = [] } = data;
   if (splice.confirmation !== undefined) return `block ${splice.confirmation.blockHeight} holds it already`;
@@ -49,6 +55,8 @@ export function whyNotReplaceable(channel: Channel, splice: Splice): string | un
   if (lifecycleOf(value) !== 'normal') return 'the channel is being closed';
   if (stateOf(channel, splice) === 'signing') return 'its last attempt is not signed yet';
   if (data.isZeroConf === true) return 'BOLT 2 forbids that in a zero-conf channel';
+  if (mayLackReplacements(data, splice, peers.features(hexOf(data.remoteNodeId))))
+    return 'the peer seems to run LDK, whose version 0.2 answers a replacement with an error that closes the channel';
   if (splices.some((each) => each.isLockedLocally || each.isLockedRemotely)) return 'one side has locked it';
   return splices.length > MAX_REPLACEMENTS ? `it has had the ${MAX_REPLACEMENTS} replacements allowed` : undefined;
 }

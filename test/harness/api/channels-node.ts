@@ -26,6 +26,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
   readonly options: ChannelsApiParts['options'] & MomentsApiParts['options'];
   readonly wallet: Wallet;
   readonly sweeper: ChannelsApiParts['sweeper'];
+  readonly peers: ChannelsApiParts['peers'];
   readonly alarms: Alarms;
   readonly streams: { readonly all: () => [] };
   readonly streamStore: { readonly endedWith: () => [] };

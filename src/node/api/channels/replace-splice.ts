@@ -11,6 +11,7 @@ import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { signedSplice } from '../../../lightning/channels/splice-wire.ts';
+import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import { leastFeerateAfter } from '../../channels/splice-plans.ts';
 import { leadingSplice, whyNotReplaceable } from '../../channels/splice-progress.ts';
 import type { SpliceOrder, Splicer } from '../../channels/splicer.ts';
@@ -21,6 +22,7 @@ import { spliced } from './splice-api.ts';
 /** The parts of a node that are needed to replace a splice. */
 export interface ReplaceSpliceParts {
   readonly splicer: Pick<Splicer, 'splice'>;
+  readonly peers: Pick<PeerManager, 'features'>;
   readonly options: { readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'> };
 }
 
@@ -45,6 +47,7 @@ export async function replaceSplice(
   const { chain } = node.options;
   await checkRelayed(chain, feeratePerKw);
   const { order, bumpedTxid } = replacing(
+    node.peers,
     channel,
     txid,
     feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS)),
@@ -64,18 +67,19 @@ export async function replaceSplice(
 
 /** Says what a replacement would cost, and the amount that the splice moves. Throws as `replaceSplice` does. */
 export function estimateReplacement(
-  splicer: Pick<Splicer, 'preview'>,
+  { splicer, peers }: Pick<ReplaceSpliceParts, 'peers'> & { readonly splicer: Pick<Splicer, 'preview'> },
   channel: LiveChannel,
   txid: DisplayTxid,
   feeratePerKw: number,
 ): Output<'estimatefee'> {
-  const { contribution, feeSat } = splicer.preview(channel, replacing(channel, txid, feeratePerKw).order);
+  const { contribution, feeSat } = splicer.preview(channel, replacing(peers, channel, txid, feeratePerKw).order);
   const { amountSat, inputs } = contribution;
   const movedSat = inputs.length === 0 ? -amountSat - feeSat : amountSat;
   return { feeSat, amountSat: movedSat > 0n ? movedSat : 0n };
 }
 
 function replacing(
+  peers: ReplaceSpliceParts['peers'],
   channel: LiveChannel,
   txid: DisplayTxid,
   feeratePerKw: number,
@@ -88,7 +92,7 @@ function replacing(
   if (!isAttempt(channel.data, txid)) throw refusal('a block has taken it already');
   const splice = leadingSplice(channel.data);
   if (splice === undefined) throw refusal('a block has closed the channel');
-  const why = whyNotReplaceable(channel, splice);
+  const why = whyNotReplaceable(channel, splice, peers);
   if (why !== undefined) throw refusal(why);
   const bumpedTxid = displayTxid(splice.funding.txid);
   const leastFeeratePerKw = leastFeerateAfter(splice);

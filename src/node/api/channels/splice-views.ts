@@ -17,7 +17,10 @@ import { aliasOf } from './shown-channel.ts';
 type PendingSplice = NonNullable<Output<'channel'>['splice']>;
 type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 
-export function spliceView(node: Pick<EndingParts, 'height' | 'options'>, channel: Channel): PendingSplice | undefined {
+export function spliceView(
+  node: Pick<EndingParts, 'height' | 'options' | 'peers'>,
+  channel: Channel,
+): PendingSplice | undefined {
   const splice = leadingSplice(channel.data);
   const progress = spliceProgress(channel);
   if (splice === undefined || progress === undefined) return undefined;
@@ -32,7 +35,9 @@ export function spliceView(node: Pick<EndingParts, 'height' | 'options'>, channe
       feeratePerKw,
       feeSat,
     })),
-    ...(whyNotReplaceable(channel, splice) === undefined && { leastFeeratePerKw: leastFeerateAfter(splice) }),
+    ...(whyNotReplaceable(channel, splice, node.peers) === undefined && {
+      leastFeeratePerKw: leastFeerateAfter(splice),
+    }),
   };
   const whose = splice.isInitiator ? 'our' : "the peer's";
   return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts)}` };

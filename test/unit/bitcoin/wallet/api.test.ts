@@ -32,6 +32,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     gossip: { store: { alias: () => undefined } },
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },
     funding: { broadcast },
+    peers: { features: () => new Uint8Array() },
     splicer: { splice: () => Promise.reject(new Error('the wallet has no channel to splice')) },
     options: {
       chain: { floorFeeratePerKw: async () => 253, feeratePerKw },

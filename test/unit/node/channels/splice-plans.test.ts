@@ -13,9 +13,10 @@ it.each([1_000, 7_500, 100_000])('pays what Core Lightning demands for a splice 
 });
 
 it.each([
-  { peer: 'Core Lightning', hasNewKey: false, features: {}, lacks: false },
+  { peer: 'Core Lightning', hasNewKey: false, features: { option_splice: 'optional' }, lacks: false },
   { peer: 'eclair', hasNewKey: true, features: { option_dual_fund: 'optional' }, lacks: false },
-  { peer: 'LDK', hasNewKey: true, features: {}, lacks: true },
+  { peer: 'LDK', hasNewKey: true, features: { option_splice: 'optional' }, lacks: true },
+  { peer: 'a peer that has not connected yet', hasNewKey: true, features: {}, lacks: false },
 ] as const)('tells whether $peer may lack replacements', ({ hasNewKey, features, lacks }) => {
   const pair = splicingPair();
   askToSplice(pair.alice, 100_000n);
