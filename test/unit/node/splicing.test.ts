@@ -3,9 +3,11 @@ import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { QUIESCENCE_MS } from '../../../src/lightning/channels/quiescence-watch.ts';
 import type { SpliceOrder } from '../../../src/node/channels/splicer.ts';
 import { channelsOf } from '../../harness/backup/lossy-mesh.ts';
 import { ELSEWHERE } from '../../harness/channel/splices.ts';
+import { hearFrom } from '../../harness/endings/new-key.ts';
 
 /** Alice, Bob and Carol stand in a line. */
 async function setUp() {
@@ -153,6 +155,22 @@ describe('a node that splices', () => {
     expect(mesh.problems).toContainEqual(expect.stringContaining('at most 4000000 bytes a day'));
     await mesh.runFor(600_000);
     expect(await mesh.outcome(splice(bob, OUT))).toMatchObject({ isBroadcast: true });
+  });
+
+  it('gives a pause its whole minute after the peer has aborted an earlier one', async () => {
+    const { mesh, bob, carol } = await setUp();
+    bob.loses = (type) => type === 'splice_ack' || type === 'tx_abort';
+    const aborted = expect(splice(carol, OUT)).rejects.toMatchObject({ code: 'splice_failed' });
+    await mesh.runFor(30_000);
+    await hearFrom(mesh, carol, bob, { type: 'tx_abort', data: new Uint8Array() });
+    await mesh.outcome(aborted);
+    await mesh.runFor(1_000);
+    expect([lastOf(carol).isPaused, lastOf(carol).value.connection]).toEqual([false, 'online']);
+    splice(carol, OUT).catch(() => {});
+    await mesh.runFor(QUIESCENCE_MS - 1_000);
+    expect(lastOf(carol).isPaused).toBe(true);
+    await mesh.runFor(2_000);
+    expect(lastOf(carol).isPaused).toBe(false);
   });
 
   it('frees its coins after a minute if the peer falls silent', async () => {
