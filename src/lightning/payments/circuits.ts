@@ -13,7 +13,6 @@ import type { CircuitState } from '../../../machines/forwarding/forwarding.machi
 import { GIVE_UP_BLOCKS } from '../../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
-import type { Msat } from '../../../protocols/units.ts';
 import { forwardRecord, type CircuitStore } from './circuit-store.ts';
 import type { OwnChannel } from './directory.ts';
 import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
@@ -57,7 +56,7 @@ export class Circuits {
   constructor(options: CircuitsOptions) {
     this.#options = options;
     this.queue = new ForwardQueue(options, (key) => this.#resume(key));
-    this.held = new HeldForwards(options, this.queue, (circuit, event) => this.#send(circuit, event));
+    this.held = new HeldForwards(options, this.queue, this.#send.bind(this), this.#mayForward.bind(this));
     this.#load();
   }
 
@@ -222,8 +221,7 @@ export class Circuits {
     const { incoming, outgoing } = actor.data;
     const blockHeight = directory.blockHeight();
     const isBarred = ({ channelIndex }: OwnChannel): boolean =>
-      this.held.holder?.isUnpaid(channelIndex) === true ||
-      !directory.mayForward(channelIndex, outgoing.amountMsat, () => this.#askedMsat(channelIndex, circuit));
+      this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
       named &&
@@ -250,10 +248,12 @@ export class Circuits {
     });
   }
 
-  /** Returns the amounts of the HTLCs for which other circuits have asked the channel. */
-  #askedMsat(channelIndex: number, except: LiveCircuit): Msat[] {
-    const asked = [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
-    return asked.filter((each) => each.channelIndex === channelIndex).map(({ amountMsat }) => amountMsat);
+  /** Tells whether a pending splice leaves room for the circuit, beside the others that have asked the channel. */
+  #mayForward(circuit: LiveCircuit, channelIndex: number): boolean {
+    return this.#options.directory.mayForward(channelIndex, circuit.actor.data.outgoing.amountMsat, () => {
+      const asked = [...this.#asking].filter((each) => each !== circuit).map(({ actor }) => actor.data.outgoing);
+      return asked.filter((each) => each.channelIndex === channelIndex).map(({ amountMsat }) => amountMsat);
+    });
   }
 
   #refuse(circuit: LiveCircuit): void {
@@ -291,10 +291,8 @@ export class Circuits {
         if (circuit.actor.state !== before) this.#publish(circuit, before);
       });
     }
-    const {
-      state,
-      data: { outgoing },
-    } = circuit.actor;
+    const { state } = circuit.actor;
+    const { outgoing } = circuit.actor.data;
     for (const effect of circuit.actor.send(event)) this.#perform(circuit, effect);
     if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
     this.#index(circuit);

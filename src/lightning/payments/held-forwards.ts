@@ -43,16 +43,19 @@ export class HeldForwards {
   readonly #queue: ForwardQueue;
   readonly #timers: Timers;
   readonly #send: (circuit: LiveCircuit, event: CircuitEvent) => void;
+  readonly #mayForward: (circuit: LiveCircuit, channelIndex: number) => boolean;
 
   constructor(
     options: ForwardQueueOptions,
     queue: ForwardQueue,
     send: (circuit: LiveCircuit, event: CircuitEvent) => void,
+    mayForward: (circuit: LiveCircuit, channelIndex: number) => boolean,
   ) {
     this.#directory = options.directory;
     this.#queue = queue;
     this.#timers = new Timers(options.clock, options.later);
     this.#send = send;
+    this.#mayForward = mayForward;
   }
 
   get size(): number {
@@ -83,10 +86,11 @@ export class HeldForwards {
     // The channel checks its own limits when it is asked for the HTLC.
     const limits = { htlcMinimumMsat: 0n, htlcMaximumMsat: request.next.amountMsat };
     const policy = { feeBaseMsat: 0, feeProportionalMillionths: 0, cltvExpiryDelta, ...limits };
+    const isUsable = this.#mayForward(circuit, channelIndex);
     this.#send(circuit, {
       type: 'forward',
       onionRoutingPacket: request.next.onion,
-      channel: { channelIndex, policy, olderFees: [], isDisabled: false, isUsable: true, channelUpdate: NO_UPDATE },
+      channel: { channelIndex, policy, olderFees: [], isDisabled: false, isUsable, channelUpdate: NO_UPDATE },
       blockHeight: this.#directory.blockHeight(),
       admission: admission === 'wait' ? 'slots' : admission,
       extraFeeMsat,

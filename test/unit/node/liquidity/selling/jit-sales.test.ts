@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { ELSEWHERE } from '../../../../harness/channel/splices.ts';
 import { HOUR_MS, Market } from '../../../../harness/liquidity/market.ts';
+import { channelOf } from '../../../../harness/mesh/blinded.ts';
 import { alarmsOf, pays } from '../../../../harness/opening/trio.ts';
 
 const AMOUNT = 50_000_000n;
@@ -40,6 +42,23 @@ describe('a just-in-time sale', () => {
     for (let count = 0; count < 10; count++) invoices.push(await client.jitInvoice(10_000_000n));
     expect(await market.pay(...invoices)).toEqual(Array(10).fill('succeeded'));
     expect([client.balanceMsat, market.states]).toEqual([100_000_000n - FEE, ['leased']]);
+  });
+
+  it('forwards no more than channel.max_unbacked_sat while the buyer splices the channel', async () => {
+    const market = await Market.open({ selling: { jitChannelSat: 2_000_000n } });
+    const client = await market.client();
+    const invoices = [];
+    for (const amountMsat of [100_000_000n, 150_000_000n, 150_000_000n])
+      invoices.push(await client.jitInvoice(amountMsat));
+    await market.pay(invoices[0]!);
+    await market.mine(6);
+    const order = { kind: 'out', output: { script: ELSEWHERE, amountSat: 10_000n }, feeratePerKw: 1_000 } as const;
+    await market.mesh.outcome(client.self.node.splicer.splice(channelOf(client.self, market.provider), order));
+    client.answer = () => 'stall';
+    for (const invoice of invoices.slice(1)) await market.begin(invoice);
+    await market.mesh.runFor(10_000);
+    expect(client.offered.slice(1).map(({ amountMsat }) => amountMsat)).toEqual([150_000_000n]);
+    expect(market.failures).toEqual(['temporary_channel_failure']);
   });
 
   it("waits for a block once it has spent the wallet's only coin, since no other could enforce an HTLC", async () => {
