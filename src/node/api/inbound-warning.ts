@@ -1,13 +1,15 @@
 /** Tells the maker of an invoice that the node's channels cannot bring it in. */
 import { spendableMsat } from '../../../machines/channel/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { toMsat, type Msat } from '../../../protocols/units.ts';
 import type { Output } from '../../api/contract.ts';
 import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { awaitsSplice, exposedMsat } from '../channels/splice-exposure.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { Buyer } from '../liquidity/buying/buyer.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import { defined } from './payments/payment-views.ts';
@@ -40,6 +42,18 @@ export function inboundWarningOf(
 export interface InboundParts extends NodeNames {
   readonly channels: Pick<ChannelManager, 'all'>;
   readonly buyer: Buyer;
+  readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
+}
+
+/** Warns if the amount is too large for the channels only because some of them wait for a splice. */
+function spliceWarningOf({ reserve }: InboundParts, channels: LiveChannel[], amountMsat: Msat): string | undefined {
+  const isLimited = (channel: LiveChannel): boolean =>
+    channel.lifecycle === 'normal' && awaitsSplice(channel.data) && exposedMsat(channel, amountMsat) > 0n;
+  const others = channels.filter((channel) => !isLimited(channel));
+  const restMsat = amountMsat - BigInt(channels.length - others.length) * toMsat(reserve.maxUnbackedSat);
+  if (others.length === channels.length || restMsat <= 0n || inboundWarningOf(others, restMsat) === undefined)
+    return undefined;
+  return `this invoice cannot be paid until a splice has its confirmations, since channel.max_unbacked_sat allows only ${reserve.maxUnbackedSat} sat in that channel`;
 }
 
 /** Returns the channel that a new invoice buys, or else the warning if it cannot be paid. */
@@ -60,7 +74,7 @@ export function inboundNotes(
   const consent = settings.maxPriceSat === 0n ? ', or set liquidity.max_price_sat so that payments buy their own' : '';
   const remedy = refusal === undefined ? `${BUY}${consent}` : `It buys no channel: ${refusal}`;
   const channels = [...node.channels.all()].filter((channel) => !trust.isUnbought(channel));
-  const inboundWarning = inboundWarningOf(channels, amountMsat, remedy);
+  const inboundWarning = inboundWarningOf(channels, amountMsat, remedy) ?? spliceWarningOf(node, channels, amountMsat);
   if (inboundWarning !== undefined) return { inboundWarning };
   const confirmed = channels.filter((channel) => !trust.isOnTrust(channel));
   if (confirmed.length === channels.length) return undefined;

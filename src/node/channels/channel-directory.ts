@@ -14,7 +14,7 @@ import { channelsInto } from '../../lightning/routing/graph/channels-into.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { ChannelUpdates } from '../network/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
-import { awaitsSplice, exceedsSpliceExposure, exposedMsat, exposureMsat } from './splice-exposure.ts';
+import { awaitsSplice, exposedMsat, exposureMsat } from './splice-exposure.ts';
 
 export interface DirectoryOptions {
   readonly channels: ChannelManager;
@@ -124,7 +124,6 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
       if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
       if (!options.reserve.admits(channel, htlc, isForward)) return true;
-      if (exceedsSpliceExposure(channel, htlc, options.reserve.maxUnbackedSat)) return true;
       return exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat);
     },
     offeredHtlcs: (channelIndex) =>

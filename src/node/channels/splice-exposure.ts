@@ -11,11 +11,11 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 type Channel = Pick<LiveChannel, 'data' | 'htlcs'>;
 
-/** Tells whether a splice has been asked for, and this node has not locked it yet. */
+/** Tells whether a splice has been asked for, and this node has not locked it yet or a reorg has removed it. */
 export const awaitsSplice = ({ spliceRequest, spliceConstruction, splices }: ChannelData): boolean =>
   splices === undefined
     ? spliceRequest !== undefined || spliceConstruction !== undefined
-    : !splices.some(({ isLockedLocally }) => isLockedLocally);
+    : !splices.some(({ isLockedLocally, confirmation }) => isLockedLocally && confirmation !== undefined);
 
 /** Returns the part of an HTLC's amount that counts. */
 export const exposedMsat = ({ data }: Channel, amountMsat: Msat): Msat =>

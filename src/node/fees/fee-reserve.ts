@@ -12,6 +12,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { exceedsSpliceExposure } from '../channels/splice-exposure.ts';
 
 /** A node whose coins could not claim them still takes payments of this much in flight, unless its owner says otherwise. */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
@@ -109,6 +110,8 @@ export class FeeReserve {
    */
   admits(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
     if (!hasOutput(channel, htlc)) return true;
+    if (exceedsSpliceExposure(channel, htlc, this.maxUnbackedSat))
+      return this.#refuse(htlc, isForward, 'a channel carries at most channel.max_unbacked_sat during a splice');
     const all = this.#inFlight();
     const outgoing = isForward ? CHANNEL_WEIGHT : 0;
     if (this.#admits(all, { amountMsat: 0n, weight: outgoing }, isForward)) return true;
@@ -122,12 +125,7 @@ export class FeeReserve {
       others.weight -= RECEIVED_WEIGHT;
     }
     if (this.#admits(all, others, isForward)) return true;
-    if (!this.#hasRefused) {
-      const details = { amountMsat: htlc.amountMsat, isForward };
-      this.#options.logger.info(details, 'refused an HTLC, since the wallet has too few confirmed coins to claim it');
-    }
-    this.#hasRefused = true;
-    return false;
+    return this.#refuse(htlc, isForward, 'the wallet has too few confirmed coins to claim it');
   }
 
   /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
@@ -143,6 +141,12 @@ export class FeeReserve {
     if (warning === undefined) return alarms.clear('fee_reserve_low', 'wallet');
     const message = `${warning}: a channel that has to be closed may not get into a block in time, and the node refuses HTLCs that its coins could not claim; send coins to an address of "runnel newaddress"`;
     alarms.raise('fee_reserve_low', 'wallet', { message });
+  }
+
+  #refuse({ amountMsat }: HtlcDetails, isForward: boolean, reason: string): false {
+    if (!this.#hasRefused) this.#options.logger.info({ amountMsat, isForward }, `refused an HTLC, since ${reason}`);
+    this.#hasRefused = true;
+    return false;
   }
 
   #admits(all: InFlight, change: InFlight, isForward: boolean): boolean {

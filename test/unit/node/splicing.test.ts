@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
@@ -8,6 +8,7 @@ import type { SpliceOrder } from '../../../src/node/channels/splicer.ts';
 import { channelsOf } from '../../harness/backup/lossy-mesh.ts';
 import { ELSEWHERE } from '../../harness/channel/splices.ts';
 import { hearFrom } from '../../harness/endings/new-key.ts';
+import { apiOf } from '../../harness/opening/trio.ts';
 
 /** Alice, Bob and Carol stand in a line. */
 async function setUp() {
@@ -236,6 +237,32 @@ describe('a channel with a pending splice', () => {
     expect(await paid(mesh, bob, carol, 250_001n)).toBe('succeeded');
   });
 
+  it("has the limit again if a reorg removes a splice before the peer's lock has come", async () => {
+    const { mesh, bob, carol } = await setUp();
+    await mesh.outcome(splice(bob, OUT));
+    bob.loses = carol.loses = (type) => type === 'splice_locked';
+    await lock(mesh);
+    await mesh.reorg(1);
+    await mesh.runFor(1_000);
+    expect(lastOf(carol).data.splices).toMatchObject([{ isLockedLocally: true, confirmation: undefined }]);
+    expect(await paid(mesh, bob, carol, 250_001n)).toBe('failed');
+  });
+
+  it('makes the node warn of an invoice above the limit, and log the payment that it refuses', async () => {
+    const { mesh, bob, carol } = await setUp();
+    const info = vi.spyOn(carol.node.options.logger, 'info');
+    onTestFinished(() => info.mockRestore());
+    const warning = async (amountMsat: bigint) =>
+      (await mesh.outcome(apiOf(carol).invoice({ amountMsat }))).inboundWarning;
+    await mesh.outcome(splice(carol, IN));
+    expect(await warning(250_000_000n)).toBeUndefined();
+    expect(await warning(250_000_001n)).toMatch(/until a splice has its confirmations.* only 250000 sat/);
+    await paid(mesh, bob, carol, 250_001n);
+    expect(info).toHaveBeenCalledWith(expect.anything(), expect.stringMatching(/refused an HTLC.* during a splice/));
+    await lock(mesh);
+    expect(await warning(250_000_001n)).toBeUndefined();
+  });
+
   it('does not come about while more than that is in flight, and the owner is told why', async () => {
     const { mesh, bob, carol } = await setUp();
     carol.loses = (type) => type === 'update_fulfill_htlc' || (type === 'commitment_signed' && isAdded());
@@ -243,5 +270,19 @@ describe('a channel with a pending splice', () => {
     void mesh.pay(bob, carol, 250_001_000n);
     await mesh.runFor(2_000);
     await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(/got 250001: .* or raise channel.max_unbacked_sat/);
+  });
+
+  it('does not come about either if the peer asks for it while more is in flight', async () => {
+    const { mesh, bob, carol } = await setUp();
+    const { invoice } = await mesh.outcome(apiOf(carol).holdinvoice({ amountMsat: 250_001_000n }));
+    await mesh.outcome(bob.node.payments.pay({ invoice: invoice! }));
+    await mesh.runFor(2_000);
+    bob.crash();
+    bob.options = { maxUnbackedSat: 1_000_000n };
+    bob.start();
+    await mesh.runFor(130_000);
+    await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(/the peer declined: .*got 250001/);
+    expect(await paid(mesh, bob, carol, 1_000n)).toBe('succeeded');
+    expect([lastOf(carol).data.splices, journalFaults(mesh)]).toEqual([undefined, []]);
   });
 });

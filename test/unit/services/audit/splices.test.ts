@@ -346,6 +346,21 @@ describe('the file of a channel', () => {
       expect(journalFaults(mesh)).toEqual([]);
     }));
 
+  it('verifies after the node has given up an attempt, which the side that has signed cannot do', () =>
+    played(async (channel) => {
+      const { mesh, alice, bob } = channel;
+      bob.loses = (type) => type === 'tx_signatures';
+      await channel.splice(alice, IN);
+      await tell(mesh, bob, alice, { type: 'abortSplice', reason: 'too late' });
+      await tell(mesh, alice, bob, { type: 'abortSplice', reason: 'in time' });
+      await mesh.runFor(1_000);
+      expect(channelOf(bob, alice).value.funding).toEqual({ signing: 'signedFirst' });
+      expect(channelOf(alice, bob).data.splices).toBeUndefined();
+      const lines = await exportOf(alice);
+      expect(lines.join()).toContain('abortSplice');
+      expect(verifyTexts(lines)).toMatchObject({ holds: true });
+    }));
+
   it('verifies after a force close on a splice that was never locked', () =>
     played(async (channel) => {
       const { mesh, alice, bob } = channel;
