@@ -11,11 +11,12 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import { StorageError } from '../../common/storage/database.ts';
+import { ChannelFaultError } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelWorld } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
 import type { JournalLimits } from './journal.ts';
-import { ChannelFaultError, LiveChannel, type Lifecycle } from './live-channel.ts';
+import { LiveChannel, type Lifecycle } from './live-channel.ts';
 import { writeChannel } from './write-channel.ts';
 
 /** The state of a channel before this turn, and the HTLCs that the turn has changed. */

@@ -1,11 +1,23 @@
 import { storedValue, type ChannelSnapshot, type ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { SecretStore } from '../../../machines/commitment/secrets.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import { sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { encodeJson, type KnownTexts } from '../../../protocols/json.ts';
+
+/** A replay without secrets cannot make the wire messages of these effects, so the journal holds their bytes. */
+export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
+  'sendSigned',
+  'sendRevocation',
+  'sendReady',
+  'sendClosingSigned',
+  'sendCloseSignatures',
+  'sendAnnouncementSignatures',
+  'sendSpliceSignatures',
+]);
 
 /** The event of an entry: one that the chart received, or one that only the journal has. */
 export type JournalEvent =

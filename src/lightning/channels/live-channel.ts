@@ -24,11 +24,11 @@ import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
 import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { bumpOf, claimsOf } from '../../../machines/onchain/claims.ts';
-import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid, NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { PaidTransaction } from '../../bitcoin/wallet/types.ts';
+import { ChannelFaultError } from './channel-fault.ts';
 import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from './channel-wire.ts';
 import { pointsOf, repeatedSignature } from './checkpoint.ts';
 import {
@@ -36,27 +36,13 @@ import {
   entryText,
   GENESIS,
   hashEntry,
+  signerMade,
   type Checkpoint,
   type JournalEntry,
   type JournalEvent,
   type JournalHead,
   type NewEntry,
 } from './journal.ts';
-
-/** A channel's machine threw, which is a fault in this program. The channel is frozen and comes back from disk. */
-export class ChannelFaultError extends RunnelError {
-  readonly channelIndex: number;
-
-  constructor(channelIndex: number, cause: unknown) {
-    super(
-      'channel_fault',
-      `channel ${channelIndex} is frozen: ${cause instanceof Error ? cause.message : String(cause)}`,
-      { channelIndex },
-      { cause },
-    );
-    this.channelIndex = channelIndex;
-  }
-}
 
 /** The effects that one event caused, in their order, each with the wire bytes that it became, if any. */
 export interface Outcome {
@@ -70,17 +56,6 @@ export interface Outcome {
 
 /** The fields of an entry that the event itself does not give. */
 type Noted = Partial<Pick<JournalEntry, 'wire' | 'signed' | 'points' | 'transitions'>>;
-
-/** A replay without secrets cannot make the wire messages of these effects, so the journal holds their bytes. */
-export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
-  'sendSigned',
-  'sendRevocation',
-  'sendReady',
-  'sendClosingSigned',
-  'sendCloseSignatures',
-  'sendAnnouncementSignatures',
-  'sendSpliceSignatures',
-]);
 
 /** The top states of the chart's lifecycle, without the states inside them. */
 export type Lifecycle =

@@ -29,8 +29,8 @@ import {
   type ChainedEntry,
   type Checkpoint,
   type JournalEntry,
+  signerMade,
 } from './journal.ts';
-import { signerMade } from './live-channel.ts';
 
 /** The channel after the last entry, or the first entry that does not follow from those before it. */
 export type Replayed =
