@@ -25,7 +25,8 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
 import { exposureFault } from './splice-exposure.ts';
-import { leastFeerateAfter, mayLackReplacements, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
+import { leastFeerateAfter, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
+import { whyNotReplaceable } from './splice-progress.ts';
 
 /** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
 export type SpliceOrder = { readonly feeratePerKw: number } & (
@@ -194,7 +195,7 @@ export class Splicer {
         ? this.#fromWallet(channel, order.amountSat, feeratePerKw)
         : order.kind === 'out'
           ? outOfChannel(channel, order.output, feeratePerKw)
-          : replacing(channel, pending, feeratePerKw, this.#options.peers.features(channel.nodeId));
+          : replacing(channel, pending, feeratePerKw, this.#options.peers);
     this.#check(channel, contribution, feeratePerKw);
     return contribution;
   }
@@ -268,15 +269,11 @@ function replacing(
   channel: LiveChannel,
   pending: Splice | undefined,
   feeratePerKw: number,
-  peerFeatures: Uint8Array,
+  peers: SplicerOptions['peers'],
 ): Contribution {
   if (pending === undefined) throw refused('no splice of this channel is pending');
-  if (!pending.isInitiator)
-    throw refused('the peer began this splice and pays its fee, so only the peer can replace it');
-  if (mayLackReplacements(channel.data, pending, peerFeatures))
-    throw refused(
-      'the peer seems to run LDK, whose version 0.2 answers a replacement with an error that closes the channel',
-    );
+  const why = whyNotReplaceable(channel, pending, peers);
+  if (why !== undefined) throw refused(`the splice cannot be replaced, since ${why}`);
   const leastFeeratePerKw = leastFeerateAfter(pending);
   if (feeratePerKw >= leastFeeratePerKw) return replacementOf(pending.contribution, feeratePerKw, dustLimitOf(channel));
   const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
