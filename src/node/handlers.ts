@@ -14,6 +14,7 @@ import { AnswerWatch } from '../lightning/channels/answer-watch.ts';
 import type { ChannelWorld } from '../lightning/channels/channel-outbox.ts';
 import { lifecycleOf, type LiveChannel } from '../lightning/channels/live-channel.ts';
 import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';
+import { ResumptionWatch } from '../lightning/channels/resumption-watch.ts';
 import type { NetworkHandlers } from '../lightning/network/network.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
 import type { StreamListener } from '../services/stream-channels/streams.ts';
@@ -38,6 +39,18 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     timedOut: (channelIndex) =>
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'quiescenceTimedOut' } }),
   });
+  const resumptions = new ResumptionWatch({
+    clock: options.clock,
+    featuresOf: (nodeId) => peers.features(nodeId),
+    reconnect(nodeId, reason) {
+      parts.peerLog(nodeId)?.info({ peer: nodeId }, `renewing the connection: ${reason}`);
+      peers
+        .disconnect(nodeId, reason)
+        .then(() => peers.connect(nodeId))
+        .catch((error: unknown) => options.logger.debug({ peer: nodeId, err: error }, 'the peer is not back yet'));
+    },
+    gaveUp: () => dispatcher.submit({ to: 'payments', event: { type: 'continueQueued' } }),
+  });
   return {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     disconnect(nodeId, reason) {
@@ -60,6 +73,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     changed(channel, before, htlcs) {
       answers.changed(channel);
       pauses.changed(channel);
+      resumptions.changed(channel);
       channelChanged(parts, channel, before, htlcs);
       if (htlcs.length > 0) options.whenIdle?.(() => channel.prepareKeys());
     },

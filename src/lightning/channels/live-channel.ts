@@ -86,6 +86,8 @@ export class LiveChannel {
   /** The peer's node id. */
   readonly nodeId: NodeId;
   readonly keys: ChannelKeys;
+  /** If the connection ends now, payments wait for the next one. `ResumptionWatch` sets this around a splice. */
+  isAwaited = false;
   readonly #policy: ChannelPolicy;
   readonly #actor: ChannelActor;
   #fault: unknown;
@@ -171,13 +173,14 @@ export class LiveChannel {
   }
 
   /**
-   * The channel is paused for what may be a splice, which takes moments. Payments wait for that, but not for a pause
-   * that this node's owner asked for by itself.
+   * The channel is paused for what may be a splice, which takes moments, or has just lost its connection over that.
+   * Payments wait for both, but not for a pause that this node's owner asked for by itself.
    */
   get isPausedBriefly(): boolean {
     const { value } = this;
     const pause = quiescenceOf(value);
-    if (pause === undefined || this.lifecycle !== 'normal' || value.connection !== 'online') return false;
+    if (value.connection !== 'online') return this.isAwaited && this.lifecycle === 'normal';
+    if (pause === undefined || this.lifecycle !== 'normal') return false;
     const isByPeer = pause === 'replying' || pause === 'responder';
     return (isByPeer || isSplicing(value)) && knowsSplicing(this.data);
   }

@@ -157,7 +157,11 @@ export class Payments {
   returned(htlc: HtlcLocation, code: ReturnCode): boolean {
     const found = this.#live.byHtlc(htlc);
     if (found === undefined) return false;
-    this.#failed(found, notTaken(found.part.route, code));
+    const report = notTaken(found.part.route, code);
+    // A channel that has lost its connection over a splice is back in a moment, so the next attempt may take it again.
+    if (this.#options.directory.isPaused(htlc.channelIndex))
+      this.#partFailed(found, { failure: report.failure, mayRetry: true, isUnknownToPayee: false });
+    else this.#failed(found, report);
     return true;
   }
 
