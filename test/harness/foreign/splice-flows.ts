@@ -37,7 +37,9 @@ export function spliceFlows(program: SplicingProgram): void {
   }
 }
 
-function ownSplices(world: SpliceWorld, { hasReplacements }: SplicingProgram): void {
+function ownSplices(world: SpliceWorld, { replaces, blocksBetweenAttempts = 0 }: SplicingProgram): void {
+  const hasReplacements = replaces !== undefined;
+
   it('Runnel splices in', async () => {
     const splice = await world.negotiate(() => world.runnel.client.spliceIn({ ...world.ref, amountSat: IN_SAT }));
     await world.lock(splice, 'runnel', IN_SAT);
@@ -48,6 +50,10 @@ function ownSplices(world: SpliceWorld, { hasReplacements }: SplicingProgram): v
     const address = await world.peer.newAddress();
     let last = await world.negotiate(() => client.spliceOut({ ...world.ref, amountSat: OUT_SAT, address }));
     const bump = () => client.bumpfee({ txid: last.txid, feeratePerKw: HIGHER_FEERATE_PER_KW });
+    if (blocksBetweenAttempts > 0) {
+      await expect(bump()).rejects.toThrow('the peer declined');
+      await world.mineEmpty(blocksBetweenAttempts);
+    }
     if (hasReplacements) last = await world.negotiate(bump, last);
     else await expect(bump()).rejects.toThrow('seems to run LDK');
     const paid = { value: Number(OUT_SAT) / 1e8, scriptPubKey: expect.objectContaining({ address }) };
@@ -58,24 +64,27 @@ function ownSplices(world: SpliceWorld, { hasReplacements }: SplicingProgram): v
   });
 }
 
-function peersSplices(world: SpliceWorld, { name, hasReplacements }: SplicingProgram): void {
-  it(`${name} splices in`, async () => {
-    await world.lock(await world.negotiate(() => world.peer.spliceIn(IN_SAT)), 'foreign', IN_SAT);
-  });
-
-  it(`${name} splices out${hasReplacements ? ', and replaces that' : ''}`, async () => {
-    const { peer } = world;
-    let last = await world.negotiate(() => peer.spliceOut(OUT_SAT));
-    if (hasReplacements) last = await world.negotiate(() => peer.replace!(OUT_SAT, HIGHER_FEERATE_PER_KW), last);
-    await world.lock(last, 'foreign', -OUT_SAT - last.feeSat);
-  });
+function peersSplices(world: SpliceWorld, { name, replaces }: SplicingProgram): void {
+  for (const [direction, amountSat] of [
+    ['in', IN_SAT],
+    ['out', OUT_SAT],
+  ] as const) {
+    it(`${name} splices ${direction}${replaces === direction ? ', and replaces that' : ''}`, async () => {
+      const { peer } = world;
+      let last = await world.negotiate(() =>
+        direction === 'in' ? peer.spliceIn(amountSat) : peer.spliceOut(amountSat),
+      );
+      if (replaces === direction)
+        last = await world.negotiate(() => peer.replace!(amountSat, HIGHER_FEERATE_PER_KW), last);
+      await world.lock(last, 'foreign', direction === 'in' ? amountSat : -amountSat - last.feeSat);
+    });
+  }
 }
 
 function interruptions(world: SpliceWorld): void {
   it('a pending splice outlasts a lost connection and a crash of either side', async () => {
     const { runnel, peer } = world;
-    await runnel.client.spliceIn({ ...world.ref, amountSat: IN_SAT });
-    const splice = await world.broadcast();
+    const splice = await world.negotiate(() => runnel.client.spliceIn({ ...world.ref, amountSat: IN_SAT }));
     for (const interrupt of [
       () => runnel.client.disconnect({ nodeId: peer.contact.nodeId, force: true }),
       () => runnel.kill().then(() => runnel.restart()),
@@ -90,8 +99,7 @@ function interruptions(world: SpliceWorld): void {
 
   it('a splice that gets deep while Runnel is down is locked and announced on the next connection', async () => {
     const { runnel, peer, chain } = world;
-    await peer.spliceIn(IN_SAT);
-    const splice = await world.broadcast();
+    const splice = await world.negotiate(() => peer.spliceIn(IN_SAT));
     await world.payBothWays();
     await runnel.kill();
     await chain.mine(8);
@@ -108,8 +116,7 @@ function closing(world: SpliceWorld, closer: Side): void {
   it(`${title}, and the books balance`, async () => {
     const { client } = world.runnel;
     if (closer === 'runnel') {
-      await client.spliceOut({ ...world.ref, amountSat: OUT_SAT });
-      const { txid } = await world.broadcast();
+      const { txid } = await world.negotiate(() => client.spliceOut({ ...world.ref, amountSat: OUT_SAT }));
       await client.close(world.ref);
       await world.mine(1);
       expect(await world.chain.mempool()).toEqual([]);

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
-import { DEPTH } from '../../../scripts/bench/splice/splices.ts';
 import { Traffic, type Payer } from '../../../scripts/bench/splice/traffic.ts';
 import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { giveCoins } from '../../../src/devnet/cluster/funding.ts';
@@ -36,13 +35,13 @@ export class SpliceWorld {
   #bitcoind: SharedBitcoind | undefined;
   readonly #group = new ProcessGroup(() => {});
   #channelId = '';
-  #pausesUnderTraffic = false;
+  #program!: SplicingProgram;
   #capacitySat = CAPACITY_SAT;
   #localMsat = (CAPACITY_SAT * 1_000n) / 2n;
 
   async start(program: SplicingProgram, opener: Side): Promise<void> {
     compilePrograms();
-    this.#pausesUnderTraffic = program.pausesUnderTraffic;
+    this.#program = program;
     const folder = (this.folder = mkdtempSync(join(tmpdir(), 'runnel-splice-')));
     const bitcoind = (this.#bitcoind = await startSharedBitcoind(this.#group, folder));
     await this.chain.mine(FIRST_USABLE_HEIGHT);
@@ -58,7 +57,7 @@ export class SpliceWorld {
     else
       await peer.open({ nodeId: id, address: `127.0.0.1:${this.runnel.options.lightningPort}` }, amountSat, pushMsat);
     const { txid } = await this.broadcast();
-    await this.mine(DEPTH);
+    await this.mine(program.depth);
     this.#channelId = (await client.channels()).channels[0]!.channelId;
     await this.#expectFunding(txid);
   }
@@ -87,6 +86,16 @@ export class SpliceWorld {
   /** Resolves when both have read the new blocks. */
   async mine(blocks: number): Promise<void> {
     await this.chain.mine(blocks);
+    await this.#untilRead();
+  }
+
+  /** Mines blocks that leave the mempool as it is. */
+  async mineEmpty(blocks: number): Promise<void> {
+    for (let block = 0; block < blocks; block++) await this.chain.rpc.call('generateblock', ['raw(51)', []]);
+    await this.#untilRead();
+  }
+
+  async #untilRead(): Promise<void> {
     const blockHeight = await this.chain.height();
     await this.peer.reach(blockHeight);
     await eventually(async () => expect(await this.runnel.client.getinfo()).toMatchObject({ blockHeight }));
@@ -112,8 +121,8 @@ export class SpliceWorld {
     });
   }
 
-  /** Both sides pay each other while `act` runs, and before and after it. No payment may fail. */
-  async underTraffic<T>(act: () => Promise<T>): Promise<T> {
+  /** Both sides pay each other while `act` runs, and before and after it. No payment may fail, except by `refusal`. */
+  async underTraffic<T>(act: () => Promise<T>, refusal?: RegExp): Promise<T> {
     const traffic = new Traffic(this.payers());
     let result: T;
     try {
@@ -123,19 +132,19 @@ export class SpliceWorld {
     } finally {
       await traffic.stop();
     }
-    expect(traffic.failures).toEqual([]);
+    expect(traffic.failures.filter((failure) => refusal?.test(failure) !== true)).toEqual([]);
     return result;
   }
 
   /** Begins a splice or a replacement, under traffic if the peer bears that. */
-  negotiate(begin: () => Promise<unknown>, replaced?: Broadcast): Promise<Broadcast> {
+  async negotiate(begin: () => Promise<unknown>, replaced?: Broadcast): Promise<Broadcast> {
     const act = (): Promise<Broadcast> => begin().then(() => this.broadcast(replaced));
-    return this.#pausesUnderTraffic ? this.underTraffic(act) : this.payBothWays().then(act);
-  }
-
-  async reconnect(): Promise<void> {
-    await this.runnel.client.disconnect({ nodeId: this.peer.contact.nodeId, force: true });
+    const { pausesUnderTraffic, refusalInPause } = this.#program;
+    if (pausesUnderTraffic) return this.underTraffic(act, refusalInPause);
+    await this.payBothWays();
+    const splice = await act();
     await this.linked();
+    return splice;
   }
 
   async payBothWays(): Promise<void> {
@@ -148,7 +157,7 @@ export class SpliceWorld {
     this.#capacitySat += changeSat;
     if (side === 'runnel') this.#localMsat += changeSat * 1_000n;
     await this.underTraffic(async () => {
-      for (let block = 0; block < DEPTH; block++) await this.mine(1);
+      for (let block = 0; block < this.#program.depth; block++) await this.mine(1);
       await this.#expectFunding(txid);
     });
     await eventually(async () =>
@@ -165,25 +174,27 @@ export class SpliceWorld {
       const edge = (await this.runnel.client.graph()).channels.find((each) => each.shortChannelId === shortChannelId);
       const enabled = { disabled: false };
       expect(edge).toMatchObject({ capacitySat: this.#capacitySat, policy1: enabled, policy2: enabled });
-      expect(await this.peer.policiesOf(shortChannelId!)).toBe(2);
+      expect(await this.peer.knowsPolicy(shortChannelId!)).toBe(true);
     });
   }
 
-  /** Returns payers in both directions, whose payments count in the balance that Runnel must have. */
-  payers(): Payer[] {
-    const { peer, runnel } = this;
-    return AMOUNTS_MSAT.flatMap((amountMsat): Payer[] => [
-      async () => {
-        const { status, failure } = await runnel.client.pay({ invoice: await peer.invoice(amountMsat) });
-        if (status !== 'succeeded') return `Runnel's payment: ${failure?.message ?? status}`;
-        this.#localMsat -= amountMsat;
-        return undefined;
-      },
-      async () => {
-        const failure = await peer.pay((await runnel.client.invoice({ amountMsat })).invoice);
-        if (failure === undefined) this.#localMsat += amountMsat;
-        return failure;
-      },
-    ]);
+  /** Returns payers for these sides, whose payments count in the balance that Runnel must have. */
+  payers(sides: readonly Side[] = ['runnel', 'foreign']): Payer[] {
+    return AMOUNTS_MSAT.flatMap((amountMsat) =>
+      sides.map((side) => () => (side === 'runnel' ? this.#pay(amountMsat) : this.#receive(amountMsat))),
+    );
+  }
+
+  async #pay(amountMsat: bigint): Promise<string | undefined> {
+    const { status, failure } = await this.runnel.client.pay({ invoice: await this.peer.invoice(amountMsat) });
+    if (status !== 'succeeded') return `Runnel's payment: ${failure?.message ?? status}`;
+    this.#localMsat -= amountMsat;
+    return undefined;
+  }
+
+  async #receive(amountMsat: bigint): Promise<string | undefined> {
+    const failure = await this.peer.pay((await this.runnel.client.invoice({ amountMsat })).invoice);
+    if (failure === undefined) this.#localMsat += amountMsat;
+    return failure;
   }
 }
