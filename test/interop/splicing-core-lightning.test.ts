@@ -55,7 +55,7 @@ inChannel(splicingCoreLightning, 'a splice with Core Lightning that meets paymen
     await world.lock(splice, 'runnel', -OUT_SAT - splice.feeSat);
   });
 
-  // An update of Runnel nearly always crosses its stfu. Its command never returns then, and it makes no splice.
+  // An update of Runnel often crosses its stfu. Its command never returns then, and it makes no splice.
   it("fails no payment of Runnel's if Core Lightning begins it", async () => {
     const numPauses = (): number =>
       readFileSync(join(world.folder, 'core-lightning.log'), 'utf8').split('peer_out WIRE_STFU').length;
