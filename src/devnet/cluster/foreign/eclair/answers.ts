@@ -87,9 +87,9 @@ const channel = z
     };
   });
 
-/** eclair also lists channels that have no funding yet, and closed ones for another minute. */
+/** eclair also lists channels that have no funding yet, and closed ones for another minute. From 0.14 on, those have no type. */
 export const channels = z
-  .array(z.looseObject({ state: z.string(), data: z.looseObject({ type: z.string() }) }))
+  .array(z.looseObject({ state: z.string(), data: z.looseObject({ type: z.string().default('') }) }))
   .transform((all): unknown => all.filter(({ state, data }) => state !== 'CLOSED' && data.type in states))
   .pipe(z.array(channel));
 
