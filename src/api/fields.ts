@@ -233,7 +233,7 @@ export const codeRef = (kind: 'offer' | 'request') =>
 export const bitcoinAddress = z
   .string()
   .overwrite(addressIn)
-  .min(14)
+  .min(14, { error: 'expected a whole bitcoin address, but this is too short for one' })
   .max(90)
   .regex(/^[A-Za-z0-9]+$/, { error: 'expected a bitcoin address' });
 

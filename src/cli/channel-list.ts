@@ -9,6 +9,8 @@ const COMMENT = /(?<=[\s=,;]"?[0-9][^#]{0,64})\s#.*$/;
 const COMMA_IN_AMOUNT = /^([^=,;"]+?)\s+([0-9]+(?:,[0-9]{1,3})+(?:\.[0-9]+)?\s*[a-z]*|[0-9]+,[0-9]+\s*btc)$/i;
 /** RFC 4180: a cell in quotes may hold separators, and has its own quotes twice. */
 const QUOTED = /"(?:[^"]|"")*"/g;
+/** Somebody who gives only this has forgotten the amount, and means no file. */
+const NODE_ID = /^0[23][0-9a-f]{64}$/i;
 const HEADING = /^[^0-9]*(?:amount|capacity|size|value|sat|btc)[^0-9]*$/i;
 
 /**
@@ -20,7 +22,7 @@ export function readChannels(
   readSat: (text: string) => unknown,
 ): { readonly nodeId: string; readonly amountSat: unknown }[] {
   const [file = ''] = words;
-  const isFile = words.length === 1 && !file.includes('=');
+  const isFile = words.length === 1 && !file.includes('=') && !NODE_ID.test(file);
   const rows = (isFile ? readNamedFile(file).split(/\r\n?|\n/) : words)
     .map((line, index) => ({ cells: cellsOf(line), where: isFile ? `${file}, line ${index + 1}` : line.trim() }))
     .filter(({ cells }) => cells.length > 0);

@@ -30,9 +30,12 @@ export function bitcoinNetwork(name: string): Network {
 export function addressToScript(text: string, network: Network): Uint8Array {
   const output = decode(text, network);
   if (output !== undefined) return output;
+  const isMistyped =
+    text.toLowerCase().startsWith(`${network.bech32}1`) && attempt(() => address.fromBech32(text)) === undefined;
+  const advice = isMistyped ? ', which is mistyped or cut short: copy it again' : '';
   throw new WalletError(
     'invalid_address',
-    `expected an address of this network (such as ${network.bech32}1…), got '${text.slice(0, 100)}'`,
+    `expected an address of this network (such as ${network.bech32}1…), got '${text.slice(0, 100)}'${advice}`,
   );
 }
 

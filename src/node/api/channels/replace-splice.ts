@@ -100,6 +100,6 @@ function replacing(
   const message = `${bumpedTxid} pays ${perVbyte(splice.feeratePerKw)} already: expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
   throw new ApiError('refused', 'fee_too_low', message, {
     details: { txid: bumpedTxid, leastFeeratePerKw },
-    hint: 'name a higher one with --feerate <feerate>',
+    hint: `name a higher one, such as --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`,
   });
 }
