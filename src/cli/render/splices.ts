@@ -39,7 +39,7 @@ export function renderSplice(splice: PendingSplice): string {
     "peer's balance (sat)": unlessZero(splice.remoteChangeSat),
     'our fee (sat)': splice.ownFeeSat,
     'to pay more':
-      leastFeeratePerKw && `runnel bumpfee ${txid.slice(0, 16)} --feerate <${leastFeeratePerKw} sat/kw or more>`,
+      leastFeeratePerKw && `runnel bumpfee ${txid.slice(0, 16)} --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`,
   });
   const rows = attempts.map((attempt) => [
     attempt.txid,

@@ -9,6 +9,7 @@ import type { ChannelManager } from '../../lightning/channels/channel-manager.ts
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** The names that other nodes give themselves. */
@@ -27,6 +28,7 @@ export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
   readonly options: Pick<NodeOptions, 'channelPolicy'>;
   readonly peers: Pick<PeerManager, 'features'>;
+  readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
   readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;
   readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
 }

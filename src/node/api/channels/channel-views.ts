@@ -7,13 +7,14 @@ import { depthNeeded } from '../../../../machines/channel/maturity.ts';
 import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import { toMsat } from '../../../../protocols/units.ts';
+import { minOf, toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import { isFunded, lifecycleOf } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import type { Towers } from '../../../services/watchtower/client/towers.ts';
+import { awaitsSplice } from '../../channels/splice-exposure.ts';
 import type { ChannelUpdates } from '../../network/channel-updates.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import type { BalanceFees } from '../../policies/balance-fees.ts';
@@ -70,6 +71,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
   const alias = aliasOf(node, nodeId);
   const splice = spliceView(node, snapshot);
+  const receivableMsat = isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n;
   const reason = data.failure === undefined ? error : failureWords(data.failure);
   return {
     channelId: hexOf(channelIdOf(data)),
@@ -89,7 +91,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     localMsat,
     remoteMsat,
     spendableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'local') : 0n,
-    receivableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
+    receivableMsat: awaitsSplice(data) ? minOf(receivableMsat, toMsat(node.reserve.maxUnbackedSat)) : receivableMsat,
     numHtlcs: unsettled.length,
     ...(splice && { splice }),
     ...(reason !== undefined && { error: reason }),

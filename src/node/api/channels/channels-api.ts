@@ -33,6 +33,7 @@ export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes
   readonly sweeper: CloseParts['sweeper'];
   readonly towers: ChannelDetails['towers'] & CloseParts['towers'];
   readonly wallet: CloseParts['wallet'];
+  readonly reserve: CloseParts['reserve'];
   readonly peers: KnownNodes['peers'] & CloseParts['peers'];
   readonly balanceFees: Pick<BalanceFees, 'choose' | 'policyChanged' | 'waiting'>;
 }

@@ -9,6 +9,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { awaitsSplice } from '../../channels/splice-exposure.ts';
 import { leastFeerateAfter } from '../../channels/splice-plans.ts';
 import { leadingSplice, spliceProgress, whyNotReplaceable } from '../../channels/splice-progress.ts';
 import type { EndingParts } from '../reads.ts';
@@ -18,7 +19,7 @@ type PendingSplice = NonNullable<Output<'channel'>['splice']>;
 type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 
 export function spliceView(
-  node: Pick<EndingParts, 'height' | 'options' | 'peers'>,
+  node: Pick<EndingParts, 'height' | 'options' | 'peers' | 'reserve'>,
   channel: Channel,
 ): PendingSplice | undefined {
   const splice = leadingSplice(channel.data);
@@ -40,7 +41,11 @@ export function spliceView(
     }),
   };
   const whose = splice.isInitiator ? 'our' : "the peer's";
-  return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts)}` };
+  const isLimited = lifecycleOf(channel.value) === 'normal' && facts.state !== 'signing' && awaitsSplice(channel.data);
+  const limit = isLimited
+    ? `; meanwhile the channel receives at most ${node.reserve.maxUnbackedSat} sat at a time`
+    : '';
+  return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts)}${limit}` };
 }
 
 function waitOf(

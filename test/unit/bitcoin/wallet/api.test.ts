@@ -33,6 +33,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },
     funding: { broadcast },
     peers: { features: () => new Uint8Array() },
+    reserve: { maxUnbackedSat: 250_000n },
     splicer: { splice: () => Promise.reject(new Error('the wallet has no channel to splice')) },
     options: {
       chain: { floorFeeratePerKw: async () => 253, feeratePerKw },

@@ -40,6 +40,8 @@ describe('a splice in', () => {
     const { splices: [theirs] = [] } = await mesh.bob.pending();
     expect(theirs).toMatchObject({ alias: 'alice', initiator: 'remote', remoteChangeSat: 500_000n, ownFeeSat: 0n });
     expect(theirs).not.toHaveProperty('leastFeeratePerKw');
+    expect(theirs?.text).toContain('receives at most 250000 sat at a time');
+    expect((await mesh.bob.channel({ channel: before.channelId })).receivableMsat).toBe(250_000_000n);
     expect((await mesh.bob.search({ query: txid })).matches).toMatchObject([{ text: /^would resize the channel/ }]);
 
     await lock();

@@ -31,7 +31,7 @@ interface Props {
   readonly tokens?: readonly { readonly key: string; readonly label: string; readonly value: StateValue }[] | undefined;
   /** Shows the picture alone, without buttons, legend and explanation. */
   readonly compact?: boolean | undefined;
-  /** Shows only the regions of these names, such as `lifecycle`. */
+  /** Shows only the regions of these names, such as `lifecycle`. The text explains the state of the first one. */
   readonly regions?: readonly string[] | undefined;
 }
 
@@ -92,7 +92,8 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   );
   const hops = useMemo(() => (step && value ? takenHops(chart, step, value) : []), [chart, step, value]);
   const entered = leaves.filter(({ id }) => hops.some(({ to }) => isWithin(id, to)));
-  const explained = chosen.value ?? entered[0] ?? leaves[0] ?? nodes[0];
+  const leading = regions && leaves.find(({ id }) => isWithin(id, `${chart.name}.${regions[0]}`));
+  const explained = chosen.value ?? entered[0] ?? leading ?? leaves[0] ?? nodes[0];
   const boxes = shown.flatMap(({ shapes }) => shapes).filter(({ kind }) => kind !== 'any' && kind !== 'group');
   const boxOf = (state: string): string | undefined => boxes.findLast(({ id }) => isWithin(state, id))?.id;
   const tabStop = boxOf(explained?.id ?? '') ?? boxes[0]?.id;

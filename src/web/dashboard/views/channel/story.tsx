@@ -13,7 +13,7 @@ const REGIONS = {
   channel: ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence', 'connection', 'announcement'],
   // These decide what HTLCs may do, and leave room for their chart.
   htlcs: ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'],
-  splice: ['quiescence', 'announcement', 'funding'],
+  splice: ['funding', 'quiescence', 'announcement'],
 };
 
 export function Sentence({ text, isAnnounced }: { readonly text: string; readonly isAnnounced?: boolean }) {
