@@ -27,6 +27,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
   readonly wallet: Wallet;
   readonly sweeper: ChannelsApiParts['sweeper'];
   readonly peers: ChannelsApiParts['peers'];
+  readonly reserve: ChannelsApiParts['reserve'];
   readonly alarms: Alarms;
   readonly streams: { readonly all: () => [] };
   readonly streamStore: { readonly endedWith: () => [] };

@@ -31,6 +31,7 @@ export function spliceFlows(program: SplicingProgram): void {
     inChannel(program, title, opener, (world) => {
       ownSplices(world, program);
       peersSplices(world, program);
+      if (opener === 'runnel') declined(world, program);
       interruptions(world);
       closing(world, opener);
     });
@@ -79,6 +80,29 @@ function peersSplices(world: SpliceWorld, { name, replaces }: SplicingProgram): 
       await world.lock(last, 'foreign', direction === 'in' ? amountSat : -amountSat - last.feeSat);
     });
   }
+}
+
+function declined(world: SpliceWorld, { name }: SplicingProgram): void {
+  it(`Runnel declines a splice of ${name} while a large HTLC is held, and takes the next one`, async () => {
+    const { peer } = world;
+    const { client } = world.runnel;
+    const { invoice, paymentHash } = await client.holdinvoice({ amountMsat: 260_000_000n });
+    const payment = peer.pay(invoice);
+    await eventually(async () => expect((await client.invoices({ status: 'accepted' })).invoices).toHaveLength(1));
+    const { total: from } = await client.journal({ ...world.ref, limit: 1 });
+    // One peer reports the refusal, and another only begins the splice.
+    await peer.spliceOut(OUT_SAT).catch(() => {});
+    await eventually(async () => {
+      const { entries } = await client.journal({ ...world.ref, from });
+      expect(entries).toContainEqual(expect.objectContaining({ event: 'abortSplice' }));
+    });
+    await client.cancelinvoice({ paymentHash });
+    expect(await payment).toBeDefined();
+    await world.linked();
+    expect(await world.chain.mempool()).toEqual([]);
+    const splice = await world.negotiate(() => peer.spliceIn(IN_SAT));
+    await world.lock(splice, 'foreign', IN_SAT);
+  });
 }
 
 function interruptions(world: SpliceWorld): void {
