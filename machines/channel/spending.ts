@@ -100,7 +100,9 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
 /** Returns the txids of the commitments that the peer may broadcast without cheating, on any funding. */
 export function remoteCommitmentTxids({ data, htlcs, environment }: ChannelContext): Txid[] {
   const channels = [negotiated(data), ...splicesOf(data).map((splice) => onSplice(data, splice))];
-  const known = channels.flatMap((channel) => knownCommitments(channel, htlcs, environment));
+  // The present balances need not fit a funding on which the peer has not signed them.
+  const signed = channels.filter(({ localSignatures }) => localSignatures !== undefined);
+  const known = signed.flatMap((channel) => knownCommitments(channel, htlcs, environment));
   return known.flatMap(([kind, number, request]) => {
     if (kind === 'local') return [];
     const { parameters, keys, spec } = request();
@@ -140,8 +142,12 @@ function knownCommitments(
 ): readonly KnownCommitment[] {
   const { localCommitmentNumber, remoteCommitmentNumber, remoteRevocations } = channel;
   // A channel that was rebuilt from a backup has only its keys.
-  if (channel.localSignatures === undefined) return [];
-  const local = ['local', localCommitmentNumber, () => localCommitment(channel, htlcs, localPoint, 'latest')] as const;
+  if (channel.localSignatures === undefined && (channel.isRecovered || !channel.localReady)) return [];
+  // After a reorg has removed a locked splice, only the peer may still have a commitment on the former funding.
+  const local: readonly KnownCommitment[] =
+    channel.localSignatures === undefined
+      ? []
+      : [['local', localCommitmentNumber, () => localCommitment(channel, htlcs, localPoint, 'latest')]];
   const latest = (): CommitmentRequest => remoteCommitment(channel, htlcs);
   const remote: readonly KnownCommitment[] = isAwaitingRevocation(channel)
     ? [
@@ -149,7 +155,7 @@ function knownCommitments(
         ['remoteNext', remoteCommitmentNumber, latest],
       ]
     : [['remoteCurrent', remoteCommitmentNumber, latest]];
-  return [local, ...remote, ...remote.flatMap((commitment) => asSignedFirst(channel, commitment))];
+  return [...local, ...remote, ...remote.flatMap((commitment) => asSignedFirst(channel, commitment))];
 }
 
 /**

@@ -111,6 +111,20 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
     expect(await storyOf(planOf(deeds, false))).not.toContain('has all signatures');
   });
 
+  it('has a peer who replaces a locked splice by its latest commitment, whose HTLC the node still claims', async () => {
+    const story = await storyOf(
+      planOf(
+        [
+          [0, { ...HELD, from: peer, to: 'carol', sat: 100_000, answer: 'fulfill', after: 8 }],
+          [0, HIS],
+          [4, { kind: 'reorg', peer, depth: 4, which: 'latest' }],
+        ],
+        false,
+      ),
+    );
+    expect(story).toMatch(/alice's commitment, number 1, with 1 HTLC[^]*bob spends .*htlc/);
+  });
+
   it("has a peer who names a coin of the node's wallet as its own input", async () => {
     expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('has all signatures');
   });
