@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
 import { decodeMessage, type Message } from '../../protocols/wire/messages.ts';
+import { boltVectors } from '../harness/bolt-vectors.ts';
 import { addHtlc, type ChannelPair, type Party } from '../harness/channel/pair.ts';
 import {
   askToReplace,
@@ -15,7 +16,6 @@ import {
   talkAgain,
   typesIn,
 } from '../harness/channel/splices.ts';
-import data from './data/bolt02-splicing-flows.json' with { type: 'json' };
 
 interface Step {
   readonly message: string;
@@ -24,7 +24,8 @@ interface Step {
   readonly fields?: Readonly<Record<string, string | undefined>>;
 }
 
-const flows: readonly { readonly name: string; readonly steps: readonly Step[] }[] = data;
+const flows: readonly { readonly name: string; readonly steps: readonly Step[] }[] =
+  boltVectors('bolt02/splicing-flows.json') ?? [];
 
 /**
  * Two things follow from the contributions, which the flows leave open. Bob adds nothing here, so he signs first, and
@@ -109,7 +110,7 @@ const corrected = ({ message, from, fields = {} }: Step, before: readonly Step[]
     ? { ...fields, next_commitment_number: '12' }
     : fields;
 
-it('has the eleven flows', () => expect(flows).toHaveLength(11));
+it.skipIf(process.env.RUNNEL_BOLT_VECTORS === undefined)('has the eleven flows', () => expect(flows).toHaveLength(11));
 
 it.each(flows)('$name, and the same fundings on both sides if the link is cut after any message', (flow) => {
   const pair = pairAtTen();

@@ -18,7 +18,9 @@ import {
 import { decodeWitness, encodeWitness, signsAll } from '../../machines/interactive/witnesses.ts';
 import { stepOnce, type Stepped } from '../../machines/payment/stepping.ts';
 import { hexOf } from '../../protocols/hex.ts';
-import vector from './data/bolt03-dual-funding.json' with { type: 'json' };
+import { boltVectors } from '../harness/bolt-vectors.ts';
+
+const vector = boltVectors('bolt03-dual-funding.json');
 
 type Role = 'opener' | 'accepter';
 type Side = Stepped<InteractiveState, Construction, InteractiveEffect>;
@@ -72,7 +74,7 @@ function build(opener: Side, accepter: Side): [Side, Side] {
   }
 }
 
-describe('the interactive transaction of BOLT 3', () => {
+describe.skipIf(vector === undefined)('the interactive transaction of BOLT 3', () => {
   it('is built by both sides, byte for byte', () => {
     for (const { state, data } of build(begin('opener'), begin('accepter'))) {
       const transaction = unsignedTransaction(data);

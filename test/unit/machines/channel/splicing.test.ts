@@ -257,6 +257,33 @@ describe('on a new connection', () => {
     expect([fundingsOf(pair.alice).length, fundingsOf(pair.bob)]).toEqual([count, fundingsOf(pair.alice)]);
   });
 
+  it('both have the same fundings, after whichever message of a splice, a replacement or a lock it begins', () => {
+    const pair = splicingPair();
+    const { alice, bob } = pair;
+    const deeds = [
+      () => askToSplice(alice, 100_000n),
+      () => addHtlc(bob, 5_000_000n),
+      () => askToReplace(alice, 2_000),
+      () => seeSplice(alice, 3),
+      () => addHtlc(alice, 5_000_000n),
+      () => seeSplice(bob, 3),
+    ];
+    let cuts = 0;
+    for (const deed of deeds) {
+      deed();
+      for (;;) {
+        for (const party of [alice, bob]) party.send({ type: 'turnEnded' });
+        if (!pair.deliverOne(alice) && !pair.deliverOne(bob)) break;
+        const cut = pair.clone();
+        talkAgain(cut);
+        expect(fundingsOf(cut.alice), `cut ${++cuts}`).toEqual(fundingsOf(cut.bob));
+        for (const party of [cut.alice, cut.bob])
+          expect([party.state('quiescence'), complaintsOf(party, ['warning', 'error'])]).toEqual(['active', []]);
+      }
+    }
+    expect([cuts > 50, alice.data.fundingSatoshis, bob.data.fundingSatoshis]).toEqual([true, 1_100_000n, 1_100_000n]);
+  });
+
   it('a splice that only one side has completed is aborted', () => {
     const pair = splicingPair();
     askToSplice(pair.alice, 100_000n);
