@@ -40,7 +40,7 @@ it(
     const [{ shortChannelId: firstId = '' } = {}] = (await customer.client.channels()).channels;
 
     const first = txidIn(await runnel(customer, 'splice', 'in', firstId, '500000', '--feerate', '2sat/vB'));
-    await pay('300000');
+    await pay('200000');
     await shows(shop, 'channels', 'normal (splice +500000, 0/3)');
     expect(await metricsOf(shop)).toContain('runnel_splices_pending{state="unconfirmed"} 1');
     const second = txidIn(await runnel(customer, 'bumpfee', first.slice(0, 8), '--feerate', '5sat/vB'));
@@ -53,7 +53,7 @@ it(
     await customer.restart();
     await shows(customer, 'channels', /normal +online +1500000/);
     // The customer has this much only by the splice.
-    await pay('600000');
+    await pay('700000');
     expect(await runnel(shop, 'channel', firstId)).toMatch(new RegExp(`former fundings.*\n.*\n +${firstId} +1000000`));
 
     await shows(shop, 'channels', /normal +online +1500000 +1400000 /);
