@@ -21,8 +21,8 @@ const TEXT_WIDTH_DOWN = 104;
 /** A region that is big enough to start folded needs shorter lines, so that all of it fits a screen's width. */
 const TEXT_WIDTH_CROWDED = 78;
 
-/** A region keeps its direction while a reader unfolds a state. With many unfolded it leads down, like a page. */
-const isPage = (unfolded: readonly string[]): boolean => unfolded.length > 2;
+/** A region keeps its direction while a reader unfolds a state. With several side by side it leads down, like a page. */
+const isPage = (unfolded: readonly string[]): boolean => unfolded.some((id) => !isWithin(unfolded.at(-1) ?? id, id));
 
 export async function layOut(chart: Chart): Promise<LaidOutChart> {
   const { name, title, states, transitions } = chart;

@@ -59,7 +59,7 @@ export const stateTitles: ByChart = {
     responder: 'Quiescent: peer leads',
     collecting: 'Batch arriving',
     single: 'One funding',
-    negotiating: 'Agreeing on splice',
+    negotiating: 'Negotiating',
     'negotiating.requested': 'We must pause',
     'negotiating.proposed': 'Peer must accept splice',
     constructing: 'Building transaction',
