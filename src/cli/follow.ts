@@ -1,5 +1,5 @@
-import { harmless } from '../common/text.ts';
 /** Waits for the end of calls that take a while, and shows their progress. */
+import { harmless } from '../common/text.ts';
 import type { Client, NodeEvent, Output } from '../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Surroundings } from './main.ts';

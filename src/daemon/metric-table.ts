@@ -1,6 +1,6 @@
+/** The numbers that Prometheus reads of a node. */
 import { channelState } from '../api/contract/channel-state.ts';
 import { spliceState } from '../api/contract/splice-types.ts';
-/** The numbers that Prometheus reads of a node. */
 import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
 import type { ChannelStore } from '../lightning/channels/channel-store.ts';
 import type { GossipService } from '../lightning/gossip/gossip-service.ts';

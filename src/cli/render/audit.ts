@@ -1,5 +1,5 @@
-import type { Output } from '../../api/contract.ts';
 /** Renders audits for people. */
+import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
 import { harmless, list, section, table } from '../../common/text.ts';

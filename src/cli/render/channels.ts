@@ -1,8 +1,8 @@
+/** Renders channels and their journals for people. */
 import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { entryTitle } from '../../common/entry-title.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
-/** Renders channels and their journals for people. */
 import { renderChanges, renderState } from '../../common/state-text.ts';
 import { list, section, table, time, type Cell } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';

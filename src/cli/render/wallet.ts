@@ -1,5 +1,5 @@
-import type { Output } from '../../api/contract.ts';
 /** Renders the on-chain wallet for people. */
+import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { list, table, time } from '../../common/text.ts';
 import { withTotal } from './payments.ts';

@@ -1,5 +1,5 @@
-import type { ChannelFailure } from '../../../machines/channel/data.ts';
 /** Says in words what an entry of a journal is about, and why a channel failed. */
+import type { ChannelFailure } from '../../../machines/channel/data.ts';
 import { shortened } from '../../../protocols/harmless-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { decodeEntry, decodeWire, type DecodedField } from './decoded.ts';

@@ -1,8 +1,8 @@
+/** These functions work out our part of a splice: what it adds to the channel, and how it pays its fee. */
 import { equals } from 'uint8arrays/equals';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { feeOf } from '../../../machines/channel/splice/fundings.ts';
 import { leastReplacementFeerate } from '../../../machines/channel/splice/negotiation-rules.ts';
-/** These functions work out our part of a splice: what it adds to the channel, and how it pays its fee. */
 import type { Contribution, OwnInput, Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { Output } from '../../../machines/interactive/construction.ts';
 import { COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';

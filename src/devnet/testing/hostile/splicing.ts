@@ -1,5 +1,5 @@
-import type { Transaction } from 'bitcoinjs-lib';
 /** Does the moves of a life that concern splices, those of the victim's owner as well as those of a neighbour. */
+import type { Transaction } from 'bitcoinjs-lib';
 import { confirmedSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { totalSat } from '../../../../machines/interactive/construction.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';

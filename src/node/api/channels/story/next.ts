@@ -1,3 +1,4 @@
+/** Words what a channel waits for after an entry, and until when. Each phrase follows "now". */
 import { matchesState, type StateValue } from 'xstate';
 import { awaitedAnswers } from '../../../../../machines/channel/awaited-answers.ts';
 import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
@@ -6,7 +7,6 @@ import {
   FUNDING_TIMEOUT_BLOCKS,
   OPENING_TIMEOUT_MS,
 } from '../../../../../machines/channel/deadlines.ts';
-/** Words what a channel waits for after an entry, and until when. Each phrase follows "now". */
 import { depthNeeded } from '../../../../../machines/channel/maturity.ts';
 import { listed } from '../../../../common/listed.ts';
 import { lifecycleOf } from '../../../../lightning/channels/live-channel.ts';

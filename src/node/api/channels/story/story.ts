@@ -1,5 +1,5 @@
-import { listed } from '../../../../common/listed.ts';
 /** Tells an entry of a channel's journal in one sentence: what happened, what can come next, and until when. */
+import { listed } from '../../../../common/listed.ts';
 import type { Moment } from '../../../../lightning/channels/moment.ts';
 import type { PendingOutput } from '../../closing/pending-view.ts';
 import { causeOf } from './cause.ts';
