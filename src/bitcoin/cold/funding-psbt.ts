@@ -7,6 +7,7 @@
  */
 import { payments, Psbt, script as bitcoinScript, Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
+import { REPLACEABLE } from '../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
@@ -27,8 +28,6 @@ export interface UnsignedPsbt {
   readonly feeSat: Sat;
 }
 
-/** Wallets signal by this sequence that they may replace a transaction (BIP 125). The next one does not signal it. */
-const REPLACEABLE = 0xffff_fffd;
 const FUNDING_SCRIPT_LENGTH = 34;
 /** These weights include the bytes for lengths. Fewer than 1 in 100 ECDSA signatures are shorter. */
 const TAPROOT_WITNESS_WEIGHT = 66;
