@@ -61,7 +61,11 @@ export class ColdMover {
     this.#cancelTimer = options.clock.setTimer(LOOK_INTERVAL_MS, () => this.look());
     if (!follower.isCurrent || this.#round !== undefined) return;
     this.#round = this.#follow(planner)
-      .catch((error: unknown) => options.logger.debug({ err: error }, 'the rule for cold storage was not looked at'))
+      .catch((error: unknown) => {
+        // A chain that is away has an alarm of its own. Any other error is a fault of this program.
+        const level = error instanceof RunnelError ? 'debug' : 'error';
+        options.logger[level]({ err: error }, 'the rule for cold storage was not looked at');
+      })
       .finally(() => (this.#round = undefined));
   }
 

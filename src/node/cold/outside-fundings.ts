@@ -155,9 +155,10 @@ export class OutsideFundings {
       await this.#repeat(txid);
     };
     for (const { txid } of this.all()) {
-      await this.#inOrder(() => look(txid)).catch((error: unknown) =>
-        options.logger.debug({ err: error, txid }, 'a funding by PSBT was not looked at, or not taken by the chain'),
-      );
+      await this.#inOrder(() => look(txid)).catch((error: unknown) => {
+        const level = error instanceof RunnelError ? 'debug' : 'error';
+        options.logger[level]({ err: error, txid }, 'a funding by PSBT was not looked at, or not taken by the chain');
+      });
     }
   }
 
