@@ -76,6 +76,9 @@ export interface NodeOptions {
   readonly channelPolicy: ChannelPolicy;
   /** The node takes payments of this much in flight although its coins could not claim them: see `FeeReserve`. */
   readonly maxUnbackedSat?: Sat;
+  /** The limits on the money at risk with one peer, and with all (default: see `riskLimits`). */
+  readonly maxPeerRiskSat?: Sat | undefined;
+  readonly maxRiskSat?: Sat | undefined;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
   /** The node buys inbound liquidity within these limits (default: `defaultBuying`). */

@@ -26,6 +26,7 @@ import type { Provider } from './liquidity/selling/provider.ts';
 import type { NetworkParts } from './network/create-network.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NwcConnections } from './nwc/connections.ts';
+import type { RiskAccount } from './risk/risk-account.ts';
 import type { PeerStreamParts } from './streams/create-peer-streams.ts';
 import type { StreamParts } from './streams/create-streams.ts';
 
@@ -34,6 +35,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly nodeId: NodeId;
   readonly dispatcher: Dispatcher;
   readonly gate: Gate;
+  readonly risk: RiskAccount;
   readonly doubts: Doubts;
   readonly splicer: Splicer;
   readonly spliceAlarms: SpliceAlarms;

@@ -32,6 +32,7 @@ import type { NodeParts } from './node-parts.ts';
 import { NwcConnections } from './nwc/connections.ts';
 import { createOffers } from './payments/create-offers.ts';
 import { createPayments } from './payments/create-payments.ts';
+import { RiskAccount } from './risk/risk-account.ts';
 import { createPeerStreams } from './streams/create-peer-streams.ts';
 import { createStreams, loadStreams, type StreamRows } from './streams/create-streams.ts';
 
@@ -54,6 +55,13 @@ export function createNode(given: NodeOptions): Node {
   const channels = createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
   const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed }, stopping.signal);
+  const risk: RiskAccount = new RiskAccount(options, {
+    ...channels,
+    ...chain,
+    blockHeight: () => chain.feed.height,
+    accepted: () => payments.acceptedHtlcs(),
+    purchases: () => parts.buyer.purchases.watched(),
+  });
   const isJit: Trust['expects'] = (peer, message) => parts.buyer.trust.expects(peer, message);
   const network = createNetwork(options, { nodeId, isJit, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
@@ -61,6 +69,7 @@ export function createNode(given: NodeOptions): Node {
   const tokens = new TokenStore(options);
   const payments = createPayments(options, {
     jit: (): Trust => parts.buyer.trust,
+    risk,
     nodeId,
     dispatcher,
     tokens,
@@ -89,6 +98,7 @@ export function createNode(given: NodeOptions): Node {
     nodeId,
     dispatcher,
     gate,
+    risk,
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
     splicer,
     spliceAlarms: new SpliceAlarms({

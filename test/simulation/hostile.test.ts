@@ -24,7 +24,7 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
   );
 
   it('names each seed in which a node loses a forward that it took without coins', async () => {
-    const careless = vi.spyOn(FeeReserve.prototype, 'admits').mockReturnValue(true);
+    const careless = vi.spyOn(FeeReserve.prototype, 'backing').mockReturnValue('backed');
     onTestFinished(() => careless.mockRestore());
     const printed = { out: '', err: '' };
     const status = await runCommandLine(['simulate', 'hostile', '--seed', '40', '--seeds', '2', '--keep-going'], {

@@ -60,8 +60,8 @@ export class Circuits {
     this.#load();
   }
 
-  get size(): number {
-    return this.#byIncoming.size;
+  get live(): ReadonlyMap<string, LiveCircuit> {
+    return this.#byIncoming;
   }
 
   get laneCounts(): LaneCounts {
@@ -248,12 +248,11 @@ export class Circuits {
     });
   }
 
-  /** Tells whether a pending splice leaves room for the circuit, beside the others that have asked the channel. */
+  /** Tells whether the limits on money at risk leave room for the circuit, beside the others that have asked a channel. */
   #mayForward(circuit: LiveCircuit, channelIndex: number): boolean {
-    return this.#options.directory.mayForward(channelIndex, circuit.actor.data.outgoing.amountMsat, () => {
-      const asked = [...this.#asking].filter((each) => each !== circuit).map(({ actor }) => actor.data.outgoing);
-      return asked.filter((each) => each.channelIndex === channelIndex).map(({ amountMsat }) => amountMsat);
-    });
+    return this.#options.directory.mayForward(channelIndex, circuit.actor.data, () =>
+      [...this.#asking].filter((each) => each !== circuit).map(({ actor }) => actor.data.outgoing),
+    );
   }
 
   #refuse(circuit: LiveCircuit): void {

@@ -1,3 +1,4 @@
+import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
@@ -63,10 +64,10 @@ export interface ChannelDirectory {
   /** Tells whether a channel is paused for a splice. HTLCs wait for that to end. */
   isPaused(channelIndex: number): boolean;
   /**
-   * Tells whether a forward stays within what a channel may carry while a splice is pending. `asked` returns the amounts
-   * of the forwards that are on their way to the channel.
+   * Tells whether a forward over this channel stays within the limits on money at risk. `asked` returns the other
+   * forwards that are on their way to a channel.
    */
-  mayForward(channelIndex: number, amountMsat: Msat, asked: () => readonly Msat[]): boolean;
+  mayForward(channelIndex: number, forward: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
   slots(channelIndex: number): number;
   /** Returns what the channel could send now if it had a free slot. */
@@ -81,7 +82,7 @@ export interface ChannelDirectory {
   /**
    * BOLT 2: whether a received HTLC must be neither forwarded nor accepted, whatever its onion says. That is so if its
    * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for an
-   * HTLC that the wallet's coins could not claim on chain, for one beyond the limit of a pending splice, and for every
+   * HTLC beyond the limits on money at risk, for one that takes the peer below its reserve after a splice, and for every
    * HTLC while the chain stands still.
    */
   isUnwelcome(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;

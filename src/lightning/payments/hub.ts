@@ -4,6 +4,7 @@ import type { Invoice } from '../../../protocols/invoice/invoice.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
+import type { AcceptedHtlc } from './accepted-htlcs.ts';
 import type { Spender } from './budget.ts';
 import type { DayLimits } from './budgets.ts';
 import type { PaymentsDesk } from './desk.ts';
@@ -302,6 +303,10 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   /** Makes the node keep received HTLCs on these terms. Only a node of a test mesh may be asked. */
   keepHtlcs(terms: KeepTerms): Promise<KeptHtlcs> {
     return this.#actors.command(() => this.#actors.keeper.set(terms));
+  }
+
+  acceptedHtlcs(): AcceptedHtlc[] {
+    return this.#actors.acceptedHtlcs();
   }
 
   /** Returns the expiry of the incoming HTLC for which a channel offered this one; undefined if it is no forward. */

@@ -84,8 +84,8 @@ export class Invoices {
     this.#load();
   }
 
-  get size(): number {
-    return this.#live.size;
+  get live(): ReadonlyMap<string, LiveInvoice> {
+    return this.#live;
   }
 
   /** Makes an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */

@@ -3,6 +3,7 @@ import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import type { Database } from '../../common/storage/database.ts';
+import { acceptedHtlcs, type AcceptedHtlc } from './accepted-htlcs.ts';
 import type { Spenders } from './budget.ts';
 import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
@@ -137,6 +138,10 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.keeper.stop();
   }
 
+  acceptedHtlcs(): AcceptedHtlc[] {
+    return acceptedHtlcs(this.#circuits.live.values(), this.invoices.live.values());
+  }
+
   upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
     return this.#circuits.upstreamExpiry({ channelIndex, id });
   }
@@ -208,7 +213,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
 
   /** Counts the actors in memory. */
   get liveActors(): { readonly payments: number; readonly invoices: number; readonly circuits: number } {
-    return { payments: this.payments.size, invoices: this.invoices.size, circuits: this.#circuits.size };
+    return { payments: this.payments.size, invoices: this.invoices.live.size, circuits: this.#circuits.live.size };
   }
 
   get laneCounts(): LaneCounts {

@@ -91,7 +91,7 @@ export function createChain(
     },
   });
   const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT } = options;
-  const reserve = new FeeReserve({ channels, wallet: () => wallet, chain, alarms, logger, maxUnbackedSat });
+  const reserve = new FeeReserve({ channels, wallet: () => wallet, chain, alarms, maxUnbackedSat });
   const wallet: Wallet = new Wallet({
     database,
     signer: signer.onchain,

@@ -4,17 +4,16 @@ import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import { isNearExposureLimit } from '../../../machines/channel/fee-exposure.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
-import { sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { ChannelDirectory, OwnChannel } from '../../lightning/payments/directory.ts';
 import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { channelsInto } from '../../lightning/routing/graph/channels-into.ts';
-import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { ChannelUpdates } from '../network/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
-import { awaitsSplice, exposedMsat, exposureMsat } from './splice-exposure.ts';
+import type { RiskAccount } from '../risk/risk-account.ts';
 
 export interface DirectoryOptions {
   readonly channels: ChannelManager;
@@ -22,7 +21,7 @@ export interface DirectoryOptions {
   readonly updates: ChannelUpdates;
   readonly graph: ChannelGraph;
   readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
-  readonly reserve: Pick<FeeReserve, 'admits' | 'maxUnbackedSat'>;
+  readonly risk: Pick<RiskAccount, 'mayAccept' | 'mayForward'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
@@ -96,11 +95,9 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     channels: () => [...channels.all()].flatMap(view),
     peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
     isPaused: (channelIndex) => channels.get(channelIndex)?.isPausedBriefly === true,
-    mayForward(channelIndex, amountMsat, asked) {
+    mayForward(channelIndex, forward, asked) {
       const channel = channels.get(channelIndex);
-      if (channel === undefined || !awaitsSplice(channel.data) || exposedMsat(channel, amountMsat) === 0n) return true;
-      const addedMsat = sumOf([amountMsat, ...asked()].map((each) => exposedMsat(channel, each)));
-      return exposureMsat(channel) + addedMsat <= toMsat(options.reserve.maxUnbackedSat);
+      return channel === undefined || options.risk.mayForward(channel, forward, asked);
     },
     slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
     freeMsat(channelIndex) {
@@ -123,8 +120,9 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       const channel = channels.get(channelIndex);
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
       if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
-      if (!options.reserve.admits(channel, htlc, isForward)) return true;
-      return exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat);
+      if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
+        return true;
+      return !options.risk.mayAccept(channel, htlc, isForward);
     },
     offeredHtlcs: (channelIndex) =>
       [...(channels.get(channelIndex)?.htlcs.rows() ?? [])]

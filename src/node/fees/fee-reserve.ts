@@ -9,10 +9,8 @@ import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { feeReserveSat, feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
-import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { exceedsSpliceExposure } from '../channels/splice-exposure.ts';
 
 /** A node whose coins could not claim them still takes payments of this much in flight, unless its owner says otherwise. */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
@@ -42,7 +40,6 @@ export interface FeeReserveOptions {
   readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat'>;
   readonly chain: Pick<Chain, 'feeratePerKw'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly logger: Pick<Logger, 'info'>;
   readonly maxUnbackedSat: Sat;
 }
 
@@ -52,6 +49,11 @@ interface InFlight {
   readonly weight: number;
 }
 
+const plus = (a: InFlight, b: InFlight): InFlight => ({
+  amountMsat: a.amountMsat + b.amountMsat,
+  weight: a.weight + b.weight,
+});
+
 /**
  * Knows how many coins the wallet must keep for channels that end on chain, and which HTLCs these coins could enforce.
  * With anchors a commitment pays little and an HTLC transaction nothing (BOLT 3, "HTLC-Timeout and HTLC-Success
@@ -60,8 +62,6 @@ interface InFlight {
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
   #feeratePerKw = LEAST_FEERATE_PER_KW;
-  /** A peer can cause refusals at will, so only the first one after each block is logged. */
-  #hasRefused = false;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
@@ -101,22 +101,26 @@ export class FeeReserve {
   /** Tells whether the coins could enforce one more payment of this amount, or the node would take it without them. */
   mayReceive(amountMsat: Msat): boolean {
     if (amountMsat <= toMsat(this.maxUnbackedSat)) return true;
-    return this.#admits(this.#inFlight(), { amountMsat, weight: CHANNEL_WEIGHT + RECEIVED_WEIGHT }, false);
+    return this.#covers(plus(this.#inFlight(), { amountMsat, weight: CHANNEL_WEIGHT + RECEIVED_WEIGHT }));
+  }
+
+  /** Tells whether the coins could not pay for the claims of all HTLCs in flight. */
+  isShort(): boolean {
+    return !this.#covers(this.#inFlight());
   }
 
   /**
-   * Tells whether a received HTLC may be forwarded or accepted. Dust is never claimed on chain, and has a limit of its own
-   * (`exceedsDustExposure`).
+   * Tells whether the coins could enforce a received HTLC, and if not, whether the node takes it without them. Dust is
+   * never claimed on chain, and so needs no coins.
    */
-  admits(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
-    if (!hasOutput(channel, htlc)) return true;
-    if (exceedsSpliceExposure(channel, htlc, this.maxUnbackedSat))
-      return this.#refuse(htlc, isForward, 'a channel carries at most channel.max_unbacked_sat during a splice');
-    const all = this.#inFlight();
-    const outgoing = isForward ? CHANNEL_WEIGHT : 0;
-    if (this.#admits(all, { amountMsat: 0n, weight: outgoing }, isForward)) return true;
+  backing(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): 'backed' | 'unbacked' | 'refused' {
+    if (!hasOutput(channel, htlc)) return 'backed';
+    const all = plus(this.#inFlight(), { amountMsat: 0n, weight: isForward ? CHANNEL_WEIGHT : 0 });
+    if (this.#covers(all)) return 'backed';
+    const isTolerated = ({ amountMsat }: InFlight): boolean => !isForward && amountMsat <= toMsat(this.maxUnbackedSat);
+    if (isTolerated(all)) return 'unbacked';
     // Of many HTLCs that come together, the first ones get the coins. Those that are being failed need none.
-    const others = { amountMsat: 0n, weight: outgoing };
+    const others = { amountMsat: 0n, weight: 0 };
     for (const { details, removal } of channel.htlcs.rows()) {
       const isFailed = removal !== undefined && removal.kind !== 'fulfilled';
       if (details.direction === 'offered' || !hasOutput(channel, details)) continue;
@@ -124,14 +128,14 @@ export class FeeReserve {
       others.amountMsat -= details.amountMsat;
       others.weight -= RECEIVED_WEIGHT;
     }
-    if (this.#admits(all, others, isForward)) return true;
-    return this.#refuse(htlc, isForward, 'the wallet has too few confirmed coins to claim it');
+    const first = plus(all, others);
+    if (this.#covers(first)) return 'backed';
+    return isTolerated(first) ? 'unbacked' : 'refused';
   }
 
   /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
   async update(): Promise<void> {
     const { chain, alarms, wallet } = this.#options;
-    this.#hasRefused = false;
     if (this.neededSat() > 0n) {
       // While the chain has no estimate, the last one counts.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
@@ -143,16 +147,8 @@ export class FeeReserve {
     alarms.raise('fee_reserve_low', 'wallet', { message });
   }
 
-  #refuse({ amountMsat }: HtlcDetails, isForward: boolean, reason: string): false {
-    if (!this.#hasRefused) this.#options.logger.info({ amountMsat, isForward }, `refused an HTLC, since ${reason}`);
-    this.#hasRefused = true;
-    return false;
-  }
-
-  #admits(all: InFlight, change: InFlight, isForward: boolean): boolean {
-    const then = { amountMsat: all.amountMsat + change.amountMsat, weight: all.weight + change.weight };
-    if (!isForward && then.amountMsat <= toMsat(this.maxUnbackedSat)) return true;
-    return this.#costSat(then) <= this.#options.wallet().availableForFeesSat();
+  #covers(inFlight: InFlight): boolean {
+    return this.#costSat(inFlight) <= this.#options.wallet().availableForFeesSat();
   }
 
   /** The budgets of the sweeper never pay more for HTLCs than they are worth. */

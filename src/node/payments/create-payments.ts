@@ -16,6 +16,7 @@ import type { ChannelParts } from '../channels/create-channels.ts';
 import { paymentEntry } from '../feed/feed-events.ts';
 import type { NetworkParts } from '../network/create-network.ts';
 import type { NodeOptions } from '../node-options.ts';
+import type { RiskAccount } from '../risk/risk-account.ts';
 import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from './payment-events.ts';
 
 type Earlier = {
@@ -25,8 +26,9 @@ type Earlier = {
   readonly streams: Streams;
   readonly moneyFeed: MoneyFeed;
   readonly jit: () => JitGate;
+  readonly risk: RiskAccount;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
-  Pick<ChainParts, 'feed' | 'alarms' | 'reserve' | 'wallet'> &
+  Pick<ChainParts, 'feed' | 'alarms' | 'wallet'> &
   Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
 
 /** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
@@ -79,7 +81,7 @@ export function createPayments(
     policies,
     feed,
     alarms,
-    reserve,
+    risk,
     wallet,
     router,
     peers,
@@ -107,7 +109,7 @@ export function createPayments(
       policies,
       updates,
       channelPolicy,
-      reserve,
+      risk,
       graph: gossip.store.graph,
       featuresOf(id) {
         const said = peers.features(id);

@@ -64,7 +64,6 @@ function nodeOf(bench: Bench): ChannelsNode {
       wallet: () => bench.wallet,
       chain: { feeratePerKw: async () => 1_000 },
       alarms: new Alarms({ logger: silentLog }),
-      logger: silentLog,
       maxUnbackedSat: DEFAULT_MAX_UNBACKED_SAT,
     }),
     gossip: { store: { alias: () => undefined } },

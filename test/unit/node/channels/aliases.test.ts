@@ -105,7 +105,7 @@ function directoryOf({ node }: Trio['bob']): ChannelDirectory {
     blockHeight: () => node.height,
     announceUnusable: () => {},
     isChainOld: () => false,
-    reserve: node.reserve,
+    risk: node.risk,
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
   };

@@ -23,7 +23,7 @@ function unwelcome(
     policies: {} as ForwardingPolicies,
     updates: {} as ChannelUpdates,
     channelPolicy: { maxDustHtlcExposureMsat },
-    reserve: { admits: () => true, maxUnbackedSat: 250_000n },
+    risk: { mayAccept: () => true, mayForward: () => true },
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,

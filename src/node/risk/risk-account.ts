@@ -1,0 +1,192 @@
+import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
+import type { Purchase } from '../../../machines/liquidity/purchase.ts';
+import { sumOf, toMsat, toSatCeil, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { AcceptedHtlc } from '../../lightning/payments/accepted-htlcs.ts';
+import {
+  awaitsSplice,
+  exceedsSpliceExposure,
+  exposedMsat,
+  exposureFault,
+  exposureMsat,
+} from '../channels/splice-exposure.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
+import type { NodeOptions } from '../node-options.ts';
+import { countedMsat, riskLimits, type LimitOptions, type RiskLimits } from './limits.ts';
+import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
+import { channelStakes, htlcStake, purchaseStakes, type Channels, type Stake, type Threat } from './stakes.ts';
+import { limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
+
+export interface RiskParts {
+  readonly channels: Channels;
+  readonly reserve: Pick<FeeReserve, 'backing' | 'isShort' | 'maxUnbackedSat'>;
+  readonly blockHeight: () => number;
+  readonly accepted: () => AcceptedHtlc[];
+  readonly purchases: () => readonly Purchase[];
+}
+
+export interface LimitedSum extends RiskSum {
+  /** The limit counts this much of the total. */
+  readonly countedSat: Sat;
+  readonly limitSat: Sat;
+}
+
+export interface RiskReport extends LimitedSum {
+  /** A forward is in the sums of both its peers, since either could take it. The node's sum has it once. */
+  readonly peers: ReadonlyMap<NodeId, LimitedSum>;
+}
+
+/**
+ * Knows what the node can lose if its peers cheat now, and decides whether it may risk more. Every feature that takes on
+ * risk asks here. The account stores nothing: it reads channels, forwards, invoices and purchases as they are in the
+ * present turn, so an amount counts until it is safe or lost.
+ */
+export class RiskAccount {
+  readonly #options: Pick<NodeOptions, 'channelPolicy' | 'logger'>;
+  readonly #parts: RiskParts;
+  readonly #limits: RiskLimits;
+  /** A peer can cause refusals at will, so only the first one after each block is logged. */
+  #refusedAtHeight: number | undefined;
+
+  constructor(options: LimitOptions & Pick<NodeOptions, 'logger'>, parts: RiskParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#limits = riskLimits(options);
+  }
+
+  /** Returns the most that the node loses if all peers cheat now, beside on-chain fees. */
+  totalSat(): Sat {
+    return riskSum(this.#stakes(this.#conditions())).totalSat;
+  }
+
+  /** Returns what each peer could take. Peers that could take nothing are left out. */
+  byPeer(): ReadonlyMap<NodeId, Sat> {
+    return new Map(Array.from(this.report().peers, ([peer, { totalSat }]) => [peer, totalSat]));
+  }
+
+  report(): RiskReport {
+    const sum = (stakes: readonly Stake[], peer?: NodeId): LimitedSum => {
+      const limit = peer === undefined ? this.#limits.node : this.#limits.peer;
+      const countedSat = toSatCeil(countedMsat(stakes, limit, peer));
+      return { ...riskSum(stakes, peer), countedSat, limitSat: limit.maxSat };
+    };
+    const all = this.#stakes(this.#conditions());
+    return { ...sum(all), peers: new Map(Array.from(stakesByPeer(all), ([peer, own]) => [peer, sum(own, peer)])) };
+  }
+
+  /** Tells whether a received HTLC may be accepted for an invoice or a forward. */
+  mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
+    const { reserve } = this.#parts;
+    const { id, amountMsat } = htlc;
+    if (exceedsSpliceExposure(channel, htlc, reserve.maxUnbackedSat))
+      return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
+    const backing = reserve.backing(channel, htlc, isForward);
+    if (backing === 'refused') return this.#refuse(amountMsat, 'the wallet has too few confirmed coins to claim it');
+    if (backing === 'backed' && this.#isOrdinary(channel, amountMsat)) return true;
+    return this.#admits(
+      channel,
+      { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat },
+      0n,
+    );
+  }
+
+  /** Tells whether a forward may leave over this channel. `asked` lists the others that are on their way to a channel. */
+  mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean {
+    const { amountMsat } = outgoing;
+    if (this.#isOrdinary(channel, amountMsat)) return true;
+    const others = asked();
+    if (awaitsSplice(channel.data) && exposedMsat(channel, amountMsat) > 0n) {
+      const added = [outgoing, ...others.filter(({ channelIndex }) => channelIndex === channel.index)];
+      const thenMsat = exposureMsat(channel) + sumOf(added.map((each) => exposedMsat(channel, each.amountMsat)));
+      if (thenMsat > toMsat(this.#parts.reserve.maxUnbackedSat)) return false;
+    }
+    const htlc = { incoming, valueMsat: amountMsat, outgoing: { ...outgoing, channelIndex: channel.index } };
+    return this.#admits(channel, htlc, amountMsat + sumOf(others.map((each) => each.amountMsat)));
+  }
+
+  /** Returns why no splice of the channel may begin now. */
+  spliceFault(channel: LiveChannel): string | undefined {
+    const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
+    if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
+    const conditions = this.#conditions();
+    const after = this.#stakes({ ...conditions, splicingIndex: channel.index });
+    return this.#excess(channel.nodeId, this.#stakes(conditions), after);
+  }
+
+  /** Returns why a peer's channel, which gives us `pushMsat`, may not be used before it confirms. */
+  zeroConfFault(peer: NodeId, pushMsat: Msat, isJit: boolean): string | undefined {
+    // A channel that could not receive the smallest amount is of no use before it confirms.
+    return this.#addedFault(pushMsat + 1n, { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity });
+  }
+
+  /** Returns why the node may not trust a provider with this much more until a channel has confirmed. */
+  purchaseFault(provider: NodeId, amountMsat: Msat): string | undefined {
+    return this.#addedFault(amountMsat, { peer: provider, part: 'purchases' });
+  }
+
+  #addedFault(amountMsat: Msat, threat: Threat): string | undefined {
+    const before = this.#stakes(this.#conditions());
+    return this.#excess(threat.peer, before, [...before, { amountMsat, threats: [threat] }]);
+  }
+
+  /** Tells whether no limit counts such an HTLC if the coins back it. Most are decided here. */
+  #isOrdinary({ data }: LiveChannel, amountMsat: Msat): boolean {
+    return partOfHtlc(data, amountMsat, this.#conditions(false)) === 'htlcs';
+  }
+
+  /**
+   * Checks an HTLC against the limits of a channel's peer and of the node. The channels' running sums give a bound, and
+   * single HTLCs are looked at only if that exceeds a limit. `unlistedMsat` is not in these sums yet.
+   */
+  #admits({ nodeId: peer }: LiveChannel, htlc: AcceptedHtlc, unlistedMsat: Msat): boolean {
+    const { channels, accepted } = this.#parts;
+    const conditions = this.#conditions();
+    if (this.#isFarFromLimits(peer, unlistedMsat, conditions)) return true;
+    const { channelIndex, id } = htlc.incoming;
+    const others = accepted().filter(({ incoming }) => incoming.id !== id || incoming.channelIndex !== channelIndex);
+    const before = this.#stakes(conditions, others);
+    const excess = this.#excess(peer, before, [...before, htlcStake(channels, htlc, conditions)]);
+    return excess === undefined || this.#refuse(htlc.incoming.amountMsat, excess);
+  }
+
+  #isFarFromLimits(peer: NodeId, unlistedMsat: Msat, conditions: Conditions): boolean {
+    const { channels, purchases } = this.#parts;
+    let peerMsat = unlistedMsat + sumOf(purchaseStakes(purchases()).map(({ amountMsat }) => amountMsat));
+    let nodeMsat = peerMsat;
+    for (const channel of channels.all()) {
+      const boundMsat = limitedBoundMsat(channel, conditions);
+      if (boundMsat === 0n) continue;
+      nodeMsat += boundMsat;
+      if (channel.nodeId === peer) peerMsat += boundMsat;
+    }
+    return peerMsat <= toMsat(this.#limits.peer.maxSat) && nodeMsat <= toMsat(this.#limits.node.maxSat);
+  }
+
+  /** Names the limit that a change exceeds. A change that adds nothing to a sum passes, however high that is. */
+  #excess(peer: NodeId, before: readonly Stake[], after: readonly Stake[]): string | undefined {
+    for (const whose of [peer, undefined]) {
+      const limit = whose === undefined ? this.#limits.node : this.#limits.peer;
+      const thenMsat = countedMsat(after, limit, whose);
+      if (thenMsat <= toMsat(limit.maxSat) || thenMsat <= countedMsat(before, limit, whose)) continue;
+      const who = whose === undefined ? 'all peers' : 'this peer';
+      return `${toSatCeil(thenMsat)} sat would be at risk with ${who}, and ${limit.setting} is ${limit.maxSat}`;
+    }
+    return undefined;
+  }
+
+  #stakes(conditions: Conditions, accepted: readonly AcceptedHtlc[] = this.#parts.accepted()): Stake[] {
+    return [...channelStakes(this.#parts.channels, accepted, conditions), ...purchaseStakes(this.#parts.purchases())];
+  }
+
+  #conditions(isReserveShort: boolean = this.#parts.reserve.isShort()): Conditions {
+    return { height: this.#parts.blockHeight(), policy: this.#options.channelPolicy, isReserveShort };
+  }
+
+  #refuse(amountMsat: Msat, reason: string): false {
+    const height = this.#parts.blockHeight();
+    if (this.#refusedAtHeight !== height) this.#options.logger.info({ amountMsat }, `refused an HTLC, since ${reason}`);
+    this.#refusedAtHeight = height;
+    return false;
+  }
+}
