@@ -1,11 +1,11 @@
 /** Tries Core Lightning's experimental LSPS2 in both roles. */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import type { Contact } from '../../scripts/bench/liquidity/ldk-node.ts';
 import type { Market, RunnelNode } from '../../scripts/bench/liquidity/market.ts';
-import { findBitcoind } from '../../src/devnet/cluster/bitcoind.ts';
 import { CLN_MAINNET_DELAYS } from '../../src/devnet/cluster/foreign/cln/launch.ts';
+import { findBitcoinCli } from '../../src/devnet/cluster/foreign/programs.ts';
 import { describeChain } from '../../src/devnet/cluster/foreign/shared-chain.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { CoreLightning } from '../harness/foreign/core-lightning.ts';
@@ -20,7 +20,7 @@ const suite = describe.skipIf(program === undefined || bitcoind === undefined);
 async function start(market: Market, name: string, extraArgs: readonly string[]): Promise<CoreLightning> {
   const { group, folder } = market;
   const { rpc, url, cookieFile } = market.chain;
-  const bitcoinCli = join(dirname(findBitcoind()!), 'bitcoin-cli');
+  const bitcoinCli = findBitcoinCli() ?? 'bitcoin-cli';
   const chain = await describeChain(rpc, { rpcPort: Number(new URL(url).port), cookieFile, bitcoinCli });
   const process = new ForeignProcess({ group, name, program: program!, folder, extraArgs });
   const node = await CoreLightning.start({ process, chain }, [...CLN_MAINNET_DELAYS, '--disable-plugin=cln-grpc']);

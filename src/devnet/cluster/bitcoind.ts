@@ -1,8 +1,7 @@
 /** Finds the machine's bitcoind, for a cluster's chain and for tests. */
-import { accessSync, constants } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { findNamedOrInstalled } from '../installed-programs.ts';
 
 /** Thrown when no bitcoind was found. The message says how to get one. */
 export class NoBitcoindError extends RunnelError {
@@ -20,14 +19,7 @@ export class NoBitcoindError extends RunnelError {
  * PATH.
  */
 export function findBitcoind(environment: NodeJS.ProcessEnv = process.env): string | undefined {
-  const named = environment.RUNNEL_BITCOIND;
-  if (named) return isExecutable(named) ? resolve(named) : undefined;
-  // The first folder is for the sources, the second for the compiled programs in dist/.
-  const installed = ['../../../', '../../../../'].map((up) =>
-    fileURLToPath(new URL(`${up}.bitcoind/bin/bitcoind`, import.meta.url)),
-  );
-  const onPath = (environment.PATH ?? '').split(delimiter).map((folder) => join(folder || '.', 'bitcoind'));
-  return [...installed, ...onPath].find(isExecutable);
+  return findNamedOrInstalled('RUNNEL_BITCOIND', 'bitcoind', environment);
 }
 
 export interface RegtestOptions {
@@ -62,13 +54,4 @@ export function regtestArguments({ folder, rpcPort, zmqPort }: RegtestOptions): 
 /** Returns the path where a regtest bitcoind writes its cookie. */
 export function regtestCookieFile(folder: string): string {
   return join(folder, 'regtest', '.cookie');
-}
-
-export function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

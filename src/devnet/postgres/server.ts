@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import pg from 'pg';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { freePorts } from '../cluster/ports.ts';
-import { findPostgres, NoPostgresError, runProgram, SERVER_USER } from './programs.ts';
+import { findPostgres, NoPostgresError, runProgram, SERVER_USER, type PostgresProgram } from './programs.ts';
 
 const USER = 'runnel';
 /** This script waits until its standard input closes, which also happens when this process is killed. */
@@ -129,7 +129,7 @@ export class PostgresServer {
     await once(this.#cleaner, 'exit');
   }
 
-  #run(program: string, ...args: string[]): Promise<void> {
+  #run(program: PostgresProgram, ...args: string[]): Promise<void> {
     return runProgram(join(this.#programs, program), ['-D', join(this.folder, 'data'), ...args]);
   }
 

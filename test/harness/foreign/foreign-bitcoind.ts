@@ -1,9 +1,10 @@
 /** Runnel and a foreign node share this bitcoind, which has all that any of them wants of it. */
 import { mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { findBitcoind, regtestArguments, regtestCookieFile } from '../../../src/devnet/cluster/bitcoind.ts';
 import { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import type { ForeignChain } from '../../../src/devnet/cluster/foreign/driver.ts';
+import { findBitcoinCli } from '../../../src/devnet/cluster/foreign/programs.ts';
 import { describeChain, sharingArguments } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
@@ -50,7 +51,7 @@ export async function startSharedBitcoind(group: ProcessGroup, folder: string): 
   const relay = (at: number): Promise<FeeRelay> =>
     FeeRelay.start({ port: at, chainUrl: chain.url, satPerKw: USUAL_SAT_PER_KW });
   const [runnelFees, foreignFees] = [await relay(runnelPort), await relay(foreignPort)];
-  const known = { rpcPort: foreignPort, cookieFile, bitcoinCli: join(dirname(program), 'bitcoin-cli') };
+  const known = { rpcPort: foreignPort, cookieFile, bitcoinCli: findBitcoinCli() ?? 'bitcoin-cli' };
   return {
     chain,
     ofRunnel: { chain: seenAt(runnelPort), fees: runnelFees },

@@ -7,12 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, onTestFinished, vi } from 'vitest';
 import { selfSigned } from '../../../src/daemon/self-signed.ts';
-import { findTool } from '../../../src/devnet/cluster/foreign/programs.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { findInstalled } from '../../../src/devnet/installed-programs.ts';
 
-const installed = join(import.meta.dirname, '../../../.nginx/bin/nginx');
 /** If the variable names a program that is missing, the tests fail, and are not skipped. */
-const program = process.env.RUNNEL_NGINX || (existsSync(installed) ? installed : findTool('nginx', undefined));
+const program = process.env.RUNNEL_NGINX || findInstalled('nginx');
 
 /** `describe` for tests with nginx: they are skipped, and say so, where there is none. */
 export function describeWithNginx(title: string, tests: () => void): void {

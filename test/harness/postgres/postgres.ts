@@ -2,21 +2,20 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { delimiter, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { vi } from 'vitest';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { findInstalled } from '../../../src/devnet/installed-programs.ts';
 import { canRun, findPostgres, SERVER_USER } from '../../../src/devnet/postgres/programs.ts';
 import type { PostgresServer } from '../../../src/devnet/postgres/server.ts';
 
 export { PostgresServer } from '../../../src/devnet/postgres/server.ts';
 
-/** In CI the tests with PostgreSQL cannot be skipped. */
-export const hasPostgres = process.env.CI === 'true' || findPostgres() !== undefined;
+/** If a variable names programs that are missing, the tests fail, and are not skipped. */
+export const hasPostgres = Boolean(process.env.RUNNEL_POSTGRES_BIN) || findPostgres() !== undefined;
 
-const pgbouncer = [resolve('.pgbouncer/bin'), ...(process.env.PATH ?? '').split(delimiter)]
-  .map((folder) => join(folder, 'pgbouncer'))
-  .find(canRun);
-export const hasPgBouncer = hasPostgres && (process.env.CI === 'true' || pgbouncer !== undefined);
+const pgbouncer = process.env.RUNNEL_PGBOUNCER || findInstalled('pgbouncer', process.env, canRun);
+export const hasPgBouncer = hasPostgres && pgbouncer !== undefined;
 
 /** Starts a PgBouncer that gives each transaction any of its connections. `through` turns a URL of the server into its own. */
 export async function startPgBouncer(server: PostgresServer) {

@@ -1,14 +1,13 @@
 /** Real Tor processes. None of them knows the public network: it has no network at all, or only authorities of its own. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, vi } from 'vitest';
-import { findTool } from '../../../src/devnet/cluster/foreign/programs.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import { findInstalled, findTool } from '../../../src/devnet/installed-programs.ts';
 
-const installed = join(import.meta.dirname, '../../../.tor/bin/tor');
-const program = existsSync(installed) ? installed : findTool('tor', undefined);
+const program = findInstalled('tor');
 
 /** `describe` for tests with Tor: they are skipped, and say so, where there is none. */
 export function describeWithTor(title: string, tests: () => void): void {
@@ -85,13 +84,15 @@ export interface PrivateNetwork {
 
 /** Starts a Tor network on loopback, of authorities that are also its relays. It has no exit. */
 export async function startPrivateNetwork(folder: string, count = 5): Promise<PrivateNetwork> {
+  const gencert = findTool('tor-gencert', program);
+  if (gencert === undefined) throw new Error(`there is no tor-gencert beside ${program}: run ./scripts/install-tor`);
   const [socksPort = 0, controlPort = 0, ...ports] = await freePorts(2 + 2 * count);
   const authorities = Array.from({ length: count }, (_, index) => {
     const [home, name, orPort, dirPort] = [join(folder, `relay${index}`), `relay${index}`, ports.pop(), ports.pop()];
     const keys = join(home, 'keys');
     mkdirSync(keys, { recursive: true, mode: 0o700 });
     const args = ['--create-identity-key', '--passphrase-fd', '0', '-a', `127.0.0.1:${dirPort}`];
-    execFileSync(findTool('tor-gencert', program)!, args, { cwd: keys, input: '\n', stdio: 'pipe' });
+    execFileSync(gencert, args, { cwd: keys, input: '\n', stdio: 'pipe' });
     askTor('--list-fingerprint', '--ORPort', `127.0.0.1:${orPort}`, '--DataDirectory', home, '--Nickname', name);
     const identity = /^fingerprint (\w+)/m.exec(readFileSync(join(keys, 'authority_certificate'), 'utf8'))![1];
     const fingerprint = readFileSync(join(home, 'fingerprint'), 'utf8').trim().split(' ')[1];

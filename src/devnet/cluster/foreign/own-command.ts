@@ -1,8 +1,8 @@
 /** Writes the script that runs an implementation's own command line, such as `lncli`, for one node. */
 import { join } from 'node:path';
+import { findTool } from '../../installed-programs.ts';
 import { writeScript } from '../script.ts';
 import type { Launch } from './driver.ts';
-import { findTool } from './programs.ts';
 
 export const ownCommandPath = (dataDir: string): string => join(dataDir, 'cli');
 

@@ -1,7 +1,7 @@
 /** Finds the programs of other implementations on this machine. Runnel installs none of them. */
-import { delimiter, dirname, join, resolve } from 'node:path';
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { findBitcoind, isExecutable } from '../bitcoind.ts';
+import { findNamedOrInstalled, findTool } from '../../installed-programs.ts';
+import { findBitcoind } from '../bitcoind.ts';
 import { implementationTitles, type Implementation } from '../choices.ts';
 
 export const programs: Readonly<Record<Implementation, { name: string; variable: string; source: string }>> = {
@@ -20,16 +20,7 @@ export class NoProgramError extends RunnelError {
 /** Returns the program that the implementation's variable names, or else the one on the PATH. */
 export function findProgram(implementation: Implementation, environment = process.env): string | undefined {
   const { name, variable } = programs[implementation];
-  const named = environment[variable];
-  if (named) return isExecutable(named) ? resolve(named) : undefined;
-  return findTool(name, undefined, environment);
-}
-
-/** Returns a tool that comes with a program, such as `lncli`: the one beside that program, or else one on the PATH. */
-export function findTool(name: string, program: string | undefined, environment = process.env): string | undefined {
-  const path = (environment.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
-  const folders = program === undefined ? path : [dirname(program), ...path];
-  return folders.map((folder) => resolve(join(folder, name))).find(isExecutable);
+  return findNamedOrInstalled(variable, name, environment);
 }
 
 /** Core Lightning asks bitcoind through this program. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { chainFor } from '../../../../../src/devnet/cluster/foreign/mixed.ts';
 import { implementationList } from '../../../../../src/devnet/cluster/foreign/option.ts';
-import { assertPrograms, findProgram, findTool } from '../../../../../src/devnet/cluster/foreign/programs.ts';
+import { assertPrograms, findProgram } from '../../../../../src/devnet/cluster/foreign/programs.ts';
 import { layoutOf } from '../../../../../src/devnet/cluster/layout.ts';
 import { topologyOf } from '../../../../../src/devnet/topology/topology.ts';
 
@@ -58,12 +58,6 @@ describe('the programs of other implementations', () => {
     expect(findProgram('lnd', { PATH })).toBe(onPath);
     expect(findProgram('lnd', { PATH, RUNNEL_LND: named })).toBe(named);
     expect(findProgram('eclair', { PATH })).toBeUndefined();
-  });
-
-  it('have the tools that lie beside them', () => {
-    program('path', 'lncli');
-    const beside = program('own', 'lncli');
-    expect(findTool('lncli', named, { PATH })).toBe(beside);
   });
 
   it('are each named if they are missing, with what to do', () => {
