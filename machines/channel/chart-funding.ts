@@ -15,7 +15,7 @@ const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 const proposal = [
   { guard: and([isResponder, 'breaksRule']), actions: answerViolation },
   { guard: and([isResponder, 'declinesSplice']), target: at('aborting'), actions: 'sendAbort' },
-  { guard: isResponder, target: at('negotiating.constructing'), actions: 'acceptSplice' },
+  { guard: isResponder, target: at('negotiating.checking'), actions: 'noteProposal' },
 ] as const;
 
 /** These events count while no attempt is under way. */
@@ -53,6 +53,7 @@ const acceptance = [refuse, { target: 'constructing', actions: 'beginConstructio
 const construct = { actions: 'construct' } as const;
 const abortNegotiation = { target: at('aborting'), actions: 'abortNegotiation' } as const;
 const abortUnsigned = { target: at('aborting'), actions: 'abortUnsigned' } as const;
+const abortIfFaulty = { guard: or(['isConstructionFaulty', 'isSpliceConfirmed']), ...abortNegotiation } as const;
 
 /**
  * This node may forget an attempt as long as it has not signed the transaction (BOLT 2, "The tx_abort Message"). It does
@@ -139,17 +140,28 @@ export const funding = channelSetup.createStateConfig({
             '(BOLT 2, "The splice_ack Message")',
           on: { splice_ack: acceptance, tx_ack_rbf: acceptance },
         },
+        checking: {
+          description:
+            'The peer has proposed a splice, or added a coin to it. The node has to compare that with its settings and ' +
+            'with the chain before it answers. ' +
+            '(BOLT 2, "The splice_ack Message")',
+          always: [{ guard: not('checksSplices'), target: 'constructing', actions: 'answerChecked' }, abortIfFaulty],
+          on: {
+            spliceApproved: { guard: 'isApprovalDue', target: 'constructing', actions: 'answerChecked' },
+            abortSplice: abortNegotiation,
+          },
+        },
         constructing: {
           description:
             'Both sides build the transaction, which has a chart of its own. A replacement is given up if a block ' +
             'takes an earlier attempt. ' +
             '(BOLT 2, "Splice Transaction Construction")',
-          always: [
-            { guard: or(['isConstructionFaulty', 'isSpliceConfirmed']), ...abortNegotiation },
-            { guard: 'isConstructed', target: at('signing'), actions: 'commitToSplice' },
-          ],
+          always: [abortIfFaulty, { guard: 'isConstructed', target: at('signing'), actions: 'commitToSplice' }],
           on: {
-            tx_add_input: construct,
+            tx_add_input: [
+              { guard: and(['checksSplices', 'bringsCoin']), target: 'checking', actions: 'noteCoin' },
+              construct,
+            ],
             tx_add_output: construct,
             tx_remove_input: construct,
             tx_remove_output: construct,

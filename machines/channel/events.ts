@@ -5,7 +5,7 @@ import type { OutputHtlc } from '../onchain/output.ts';
 import type { PromptAnswer } from './awaited-answers.ts';
 import type { ChannelFailure, FoundSplice, Funding } from './data.ts';
 import type { ChannelFeature } from './features.ts';
-import type { SpliceRequest } from './splice/splice-data.ts';
+import type { SpliceCheck, SpliceRequest } from './splice/splice-data.ts';
 
 /**
  * These events come to a channel from outside. Its journal holds them and no others, since the rest follows from them.
@@ -70,6 +70,8 @@ export type ExternalChannelEvent =
   /** The channel has been paused for a minute. */
   | { readonly type: 'quiescenceTimedOut' }
   | SpliceCommand
+  /** The node has compared the peer's splice with its settings and with the chain, and has found nothing against it. */
+  | ({ readonly type: 'spliceApproved' } & SpliceCheck)
   /** The node gives up the attempt to splice, if it has not signed the transaction yet. */
   | { readonly type: 'abortSplice'; readonly reason: string }
   | SpliceDepth

@@ -17,6 +17,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     channelPolicy: channelPolicy(config, isLight),
     maxUnbackedSat: config.channel.maxUnbackedSat,
     zeroConfPeers: config.channel.zeroConfPeers,
+    splicePeers: config.channel.splicePeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
     buying: config.liquidity,
     ...(config.provider.capitalSat > 0n && { selling: config.provider }),

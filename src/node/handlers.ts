@@ -94,6 +94,7 @@ function channelChanged(
   opener.changed(channel);
   accepter.changed(channel);
   parts.splicer.changed(channel, before);
+  parts.spliceChecker.changed(channel);
   if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
   parts.doubts.changed(channel);
   endings.changed(channel);
@@ -253,7 +254,6 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     storage: parts.peerStorage,
     onReestablish: (channel, message, turn) => parts.doubts.heard(channel, message, turn),
     onShutdown: (channel, turn) => closeToCold(parts, channel, turn),
-    onSpliceInit: (channel, turn) => parts.splicer.proposed(channel, turn),
     onPeer(nodeId, isUp) {
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });

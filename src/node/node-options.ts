@@ -81,6 +81,8 @@ export interface NodeOptions {
   readonly maxRiskSat?: Sat | undefined;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
+  /** Only these peers may begin a splice (default: all). */
+  readonly splicePeers?: readonly NodeId[] | undefined;
   /** The node buys inbound liquidity within these limits (default: `defaultBuying`). */
   readonly buying?: BuyingSettings;
   /** The node sells channels on these terms (default: it sells none). */

@@ -13,6 +13,7 @@ import { createTowers } from './chain/create-towers.ts';
 import { SpliceAlarms } from './chain/splice-alarms.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { Doubts } from './channels/doubts.ts';
+import { SpliceChecker } from './channels/splice-checker.ts';
 import { Splicer } from './channels/splicer.ts';
 import { ColdMover } from './cold/cold-mover.ts';
 import { OutsideFundings } from './cold/outside-fundings.ts';
@@ -101,6 +102,7 @@ export function createNode(given: NodeOptions): Node {
     risk,
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
     splicer,
+    spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher }),
     spliceAlarms: new SpliceAlarms({
       ...channels,
       ...chain,

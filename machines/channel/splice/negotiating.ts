@@ -1,11 +1,12 @@
 import { compare } from 'uint8arrays/compare';
 import { equals } from 'uint8arrays/equals';
 import { maxOf } from '../../../protocols/units.ts';
-import type { Message } from '../../../protocols/wire/messages.ts';
+import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
 import {
   addedBy,
   newConstruction,
+  spentBy,
   totalSat,
   unsignedTransaction,
   type Construction,
@@ -22,6 +23,7 @@ import { channelIdOf, fundingOf, negotiated, type ChannelContext, type Step } fr
 import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import { printable } from '../ending.ts';
+import { checksSplices } from './confirmable.ts';
 import { splicesOf } from './fundings.ts';
 import { contributionIn, feerateIn, type Acceptance, type Proposal } from './negotiation-rules.ts';
 import { lastSplice, signedOnSplice } from './signing.ts';
@@ -29,6 +31,7 @@ import type { Contribution, Splice, SpliceConstruction, SpliceRequest } from './
 
 /** This node adds nothing to a splice that the peer begins. */
 const NOTHING: Contribution = { amountSat: 0n, inputs: [], outputs: [] };
+const EMPTY = new Uint8Array();
 
 const send = (message: Message): ChannelEffect => ({ type: 'send', message });
 
@@ -64,17 +67,38 @@ export function propose({ data }: ChannelContext): Step {
   return { effects: [send(message)] };
 }
 
-/** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
-export function accept({ data }: ChannelContext, message: Proposal): Step {
-  const channelId = channelIdOf(data);
-  // Core Lightning refuses a tx_ack_rbf without a contribution.
-  const answer: Acceptance =
-    message.type === 'splice_init'
-      ? { type: 'splice_ack', channelId, fundingContributionSatoshis: 0n, fundingPubkey: data.local.fundingPubkey }
-      : { type: 'tx_ack_rbf', channelId, fundingOutputContribution: 0n };
+/** Notes the peer's proposal, and does not answer yet. */
+export function noteProposal({ data }: ChannelContext, message: Proposal): Step {
   const { locktime } = message;
   const own = { contribution: NOTHING, previousTransactions: [], feeratePerKw: feerateIn(message), locktime };
-  return { ...begin(data, own, message), effects: [send(answer)] };
+  return begin(data, own, message);
+}
+
+/** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
+function accept({ data, environment: { policy } }: ChannelContext): Step {
+  const common = { channelId: channelIdOf(data), ...(checksSplices(policy) && { requireConfirmedInputs: EMPTY }) };
+  // Core Lightning refuses a tx_ack_rbf without a contribution.
+  const answer: Acceptance =
+    data.splices === undefined
+      ? { type: 'splice_ack', fundingContributionSatoshis: 0n, fundingPubkey: data.local.fundingPubkey, ...common }
+      : { type: 'tx_ack_rbf', fundingOutputContribution: 0n, ...common };
+  return { effects: [send(answer)] };
+}
+
+/** Takes an input of the peer, and holds the answer back. That is `tx_complete`, since this node adds nothing. */
+export function noteCoin(context: ChannelContext, message: MessageOf<'tx_add_input'>): Step {
+  const next = construct(context, message).data?.spliceConstruction;
+  const spent = next && spentBy(next.data, message);
+  const coin = spent && { txid: spent.txid, outputIndex: spent.outputIndex };
+  return { data: { spliceConstruction: next && { ...next, coin } } };
+}
+
+/** Sends the answer that has waited for the node's check. */
+export function answerChecked(context: ChannelContext): Step {
+  const { coin, ...spliceConstruction } = constructionOf(context.data);
+  if (coin === undefined) return accept(context);
+  const answer = send({ type: 'tx_complete', channelId: channelIdOf(context.data) });
+  return { data: { spliceConstruction }, effects: [answer] };
 }
 
 /** Begins to build the transaction, since the peer has accepted. */

@@ -14,6 +14,7 @@ import type { ChannelData } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
 import { LARGE_CHANNEL_SATOSHIS } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
+import { checksSplices, transactionFault } from './confirmable.ts';
 import { confirmedSplice, reserveFor, spliceNamed, splicesOf } from './fundings.ts';
 import type { SpliceRequest } from './splice-data.ts';
 
@@ -158,12 +159,14 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const { spliceConstruction, spliceRequest, splices }: ChannelData = channel.data;
   if (spliceConstruction === undefined) return undefined;
   const { state, data: built } = spliceConstruction;
-  if (state !== 'complete') return built.failure;
+  const fault = built.failure ?? (checksSplices(channel.environment.policy) ? transactionFault(built) : undefined);
+  if (state !== 'complete' || fault !== undefined) return fault;
   const amounts = { local: spliceRequest?.contribution.amountSat ?? 0n, remote: built.remoteContributionSat };
   const hasOutputs = (side: Side): boolean =>
     addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
-  // With an input of its own the peer could keep the splice out of every block, and our coins in it.
-  if ((spliceRequest?.contribution.inputs.length ?? 0) > 0 && addedBy(built, 'remote').inputs.length > 0)
+  // Only journals of earlier editions come here with an input of the peer in our splice.
+  const hasCoins = built.isInitiator && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
+  if (hasCoins && addedBy(built, 'remote').inputs.length > 0)
     return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
   const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
   const lastFeeSat = splices?.at(-1)?.feeSat ?? 0n;

@@ -31,6 +31,13 @@ export interface SpliceConstruction {
   readonly remoteFundingPubkey: Uint8Array;
   readonly state: InteractiveState;
   readonly data: Construction;
+  /** The peer has just added this input, and the node has still to look it up. */
+  readonly coin?: Funding | undefined;
+}
+
+/** The node checks the terms of the peer's splice first, and then each coin as it is added. */
+export interface SpliceCheck extends Pick<SpliceRequest, 'feeratePerKw' | 'locktime'> {
+  readonly coin?: Funding | undefined;
 }
 
 /** The peer has sent these in tx_signatures: one witness for each of its inputs, and its signature for the shared one. */

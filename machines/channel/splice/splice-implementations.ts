@@ -5,6 +5,7 @@ import type { ChannelEvent } from '../events.ts';
 import { always, step, tell } from '../stepping.ts';
 import { waitingRemovals } from '../updates.ts';
 import { collectCommitment, isBatchIncomplete, startsBatch } from './batches.ts';
+import { checksSplices, isDue } from './confirmable.ts';
 import { confirmedSplice, knowsSplicing, lockedSplice, splicesOf } from './fundings.ts';
 import * as locking from './locking.ts';
 import * as negotiating from './negotiating.ts';
@@ -23,6 +24,12 @@ export const spliceGuards = {
     event.type === 'splice' && requestFault(context, event) === undefined,
   declinesSplice: ({ context, event }: Arguments) =>
     (event.type === 'splice_init' || event.type === 'tx_init_rbf') && proposalFault(context, event) !== undefined,
+  checksSplices: ({ context }: Arguments) => checksSplices(context.environment.policy),
+  bringsCoin: ({ context: { data }, event }: Arguments) =>
+    event.type === 'tx_add_input' &&
+    event.sharedInputTxid === undefined &&
+    data.spliceConstruction?.data.isInitiator === false,
+  isApprovalDue: ({ context, event }: Arguments) => event.type === 'spliceApproved' && isDue(context.data, event),
   isConstructionFaulty: ({ context }: Arguments) => constructionFault(context) !== undefined,
   isConstructed: ({ context }: Arguments) => context.data.spliceConstruction?.state === 'complete',
   signsFirst: ({ context }: Arguments) => signing.lastSplice(context.data).signsFirst,
@@ -97,7 +104,9 @@ export const spliceActions = {
   endQuiescence: tell(() => ({ type: 'resumed' })),
   sendHeldRemovals: always((context) => ({ effects: waitingRemovals(context) })),
   proposeSplice: always(negotiating.propose),
-  acceptSplice: step(['splice_init', 'tx_init_rbf'], negotiating.accept),
+  noteProposal: step(['splice_init', 'tx_init_rbf'], negotiating.noteProposal),
+  noteCoin: step('tx_add_input', negotiating.noteCoin),
+  answerChecked: always(negotiating.answerChecked),
   beginConstruction: step(['splice_ack', 'tx_ack_rbf'], negotiating.beginConstruction),
   construct: step(
     ['tx_add_input', 'tx_add_output', 'tx_remove_input', 'tx_remove_output', 'tx_complete'],

@@ -217,13 +217,21 @@ function fromText(key: ConfigKey, text: string): unknown {
   return text;
 }
 
+/** The word `none` stands for an empty list, which a variable cannot give otherwise. */
+function isNone(value: unknown): boolean {
+  const [first, ...others] = [value].flat();
+  return typeof first === 'string' && first.trim().toLowerCase() === 'none' && others.length === 0;
+}
+
 function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> {
   const config: Record<string, unknown> = {};
   for (const {
     path: [first = '', second],
     name,
+    type,
   } of configKeys) {
-    const value = entries.get(name)?.value;
+    const given = entries.get(name)?.value;
+    const value = type === 'list' && isNone(given) ? [] : given;
     if (second === undefined) config[first] = value;
     else config[first] = { ...(config[first] as object | undefined), [second]: value };
   }

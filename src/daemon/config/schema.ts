@@ -251,6 +251,9 @@ export const configSchema = z.strictObject({
         .describe(
           'Node ids of peers whose channels are used before they confirm; such a peer can take back what it pays',
         ),
+      splicePeers: list(nodeId, 256, '<node id>')
+        .optional()
+        .describe('Node ids of the only peers that may splice their channels, or none (default: all peers may)'),
       // BOLT 2, "The open_channel Message": a dust_limit_satoshis below 354 is refused.
       dustLimitSat: amount(354n, 100_000n)
         .default(354n)

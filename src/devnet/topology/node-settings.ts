@@ -37,7 +37,7 @@ function table<Shape extends Record<string, z.ZodType>>(what: string, shape: Sha
 
 const { color, legacyClose, policy, jamming, routing, channel, liquidity, provider } = configSchema.shape;
 const { followIntervalSeconds, followBurst, ...ofOneChannel } = policy.shape;
-const { zeroConfPeers: _needsNodeIds, ...terms } = channel.shape;
+const { zeroConfPeers: _needsNodeIds, splicePeers: _needsThemToo, ...terms } = channel.shape;
 const { providers: _alsoNeedsNodeIds, ...buying } = liquidity.shape;
 
 function checkFollowing({ followMinPpm, followMaxPpm }: Given<Config['policy']>, context: z.RefinementCtx): void {

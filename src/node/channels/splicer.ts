@@ -19,7 +19,6 @@ import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
@@ -131,13 +130,6 @@ export class Splicer {
       this.#calls.delete(channelIndex);
       this.#release(channels.get(channelIndex) ?? channel);
     }
-  }
-
-  /** Declines the peer's splice if the channel's HTLCs are too large for one. The channel is quiescent. */
-  proposed(channel: LiveChannel, turn: Turn): void {
-    const reason = exposureFault(channel, this.#options.reserve.maxUnbackedSat);
-    if (reason !== undefined)
-      turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'abortSplice', reason } });
   }
 
   /** Must be called when an attempt has ended before this node signed it. */

@@ -38,8 +38,6 @@ export interface PeerRouterOptions {
   readonly onReestablish?: Doubts['heard'];
   /** Called just before a channel gets the peer's `shutdown`. */
   readonly onShutdown?: (channel: LiveChannel, turn: Turn) => void;
-  /** Called just after a channel has got the peer's `splice_init`. */
-  readonly onSpliceInit?: (channel: LiveChannel, turn: Turn) => void;
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
@@ -152,7 +150,6 @@ export class PeerRouter implements PeerHandlers {
         if (message.type === 'channel_reestablish') this.#options.onReestablish?.(channel, message, turn);
         if (message.type === 'shutdown') this.#options.onShutdown?.(channel, turn);
         turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'message', message }, bytes });
-        if (message.type === 'splice_init') this.#options.onSpliceInit?.(channel, turn);
       } else if (message.type !== 'error' && message.type !== 'warning') {
         this.#refuseUnknown(nodeId, channelId, turn);
       }

@@ -5,7 +5,7 @@ import type { JournalEntry, JournalEvent } from '../../lightning/channels/journa
 import { channelData, channelSnapshot, features, htlcRemoval, outputHtlc, policy, secretStore } from './data-schema.ts';
 import { AuditError } from './errors.ts';
 import { amount, bytes, count, message, object, script, text, timeMs, transaction } from './field-schema.ts';
-import { foundSpliceFields, requestFields } from './splice-schema.ts';
+import { checkFields, foundSpliceFields, requestFields } from './splice-schema.ts';
 
 type Type = JournalEvent['type'];
 type EventOf<T extends Type> = Extract<JournalEvent, { readonly type: T }>;
@@ -77,6 +77,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   quiesce: event('quiesce', {}),
   quiescenceTimedOut: event('quiescenceTimedOut', {}),
   splice: event('splice', requestFields),
+  spliceApproved: event('spliceApproved', checkFields),
   abortSplice: event('abortSplice', { reason: text }),
   spliceDepth: event('spliceDepth', { txid: bytes(32), depth: count, blockHeight: count, transactionIndex: count }),
   spliceFound: event('spliceFound', { ...foundSpliceFields, depth: count }),

@@ -1,5 +1,6 @@
 /** Describes the form of a channel's splices in an audit file. */
 import { z } from 'zod';
+import type { Funding } from '../../../machines/channel/data.ts';
 import { MAX_BATCH_SIZE } from '../../../machines/channel/splice/batches.ts';
 import { MAX_ABORTED_SPLICES, MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-rules.ts';
 import type {
@@ -77,6 +78,9 @@ export const requestFields = {
   feeratePerKw: count,
   locktime: u32,
 };
+
+const coin = object<Funding>({ txid: hash, outputIndex: u32 }).optional();
+export const checkFields = { feeratePerKw: count, locktime: u32, coin };
 
 const addition = z.union([
   object<MessageOf<'tx_add_input'>>({
@@ -175,6 +179,7 @@ export const spliceFields = {
     remoteFundingPubkey: point,
     state: z.enum(['agreed', 'theirTurn', 'theirLastTurn', 'complete', 'failed']),
     data: construction,
+    coin,
   }).optional(),
   splices: splices.optional(),
   abortedSplices: z.array(abortedSplice).min(1).max(MAX_ABORTED_SPLICES).optional(),

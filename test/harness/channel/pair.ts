@@ -15,6 +15,7 @@ import type { AddHtlcCommand, ExternalChannelEvent, FundingDepth } from '../../.
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/recovering.ts';
 import { localCommitment } from '../../../machines/channel/requests.ts';
+import { dueCheck } from '../../../machines/channel/splice/confirmable.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
@@ -44,6 +45,8 @@ export interface PairOptions {
 
 /** One side of a channel: its machine with a real signer, and everything that it asked for, in order. */
 export class Party {
+  /** The party stands in for a node that finds nothing against the peer's splices. */
+  approvesSplices = true;
   readonly name: 'alice' | 'bob';
   readonly signer: Signer;
   readonly policy: ChannelPolicy;
@@ -120,6 +123,7 @@ export class Party {
   /** Throws what the machine threw, if it did: it never should. */
   send(event: ExternalChannelEvent): void {
     const before = this.effects.length;
+    const wasChecking = this.state('funding') === 'negotiating.checking';
     let fault: { readonly error: unknown } | undefined;
     const subscription = this.actor.subscribe({ error: (error) => void (fault = { error }) });
     this.actor.send(event);
@@ -129,6 +133,8 @@ export class Party {
       const message = wireMessage(effect, this.data, this.keys);
       if (message !== undefined) this.outbox.push(encodeMessage(message));
     }
+    const isChecking = !wasChecking && this.state('funding') === 'negotiating.checking';
+    if (isChecking && this.approvesSplices) this.send({ type: 'spliceApproved', ...dueCheck(this.data)! });
   }
 
   /** The effects of one type since the start. */

@@ -134,6 +134,12 @@ export const scenes: Readonly<Record<string, () => Scene>> = {
   'paused.responder': () => splicing('bob', 'alice splice_init'),
   'negotiating.requested': () => splicing('alice', 'alice stfu'),
   'negotiating.proposed': () => splicing('alice', 'alice splice_init'),
+  'negotiating.checking': () =>
+    splicing('bob', 'alice splice_init', (pair) => {
+      pair.bob.approvesSplices = false;
+      pair.deliverOne(pair.alice);
+      pair.bob.approvesSplices = true;
+    }),
   'negotiating.constructing, initiator': () => splicing('alice', 'alice tx_add_input'),
   'negotiating.constructing, responder': () => splicing('bob', 'alice tx_add_input'),
   'signing.awaitingCommitment': () => splicing('alice', 'bob commitment_signed'),

@@ -42,6 +42,20 @@ describe('the configuration', () => {
     ]);
   });
 
+  it('takes all peers, some or none for splices, by flag, variable or file', () => {
+    const peers = (sources = {}) => loadConfig({ dataDir, ...sources }).config.channel.splicePeers;
+    const byFlag = (text: string) => peers(parseFlags(['--datadir', dataDir, '--channel-splice-peers', text]));
+    expect([peers(), byFlag(PEER), byFlag('none'), byFlag('')]).toEqual([undefined, [PEER], [], []]);
+    expect(peers({ environment: { RUNNEL_CHANNEL_SPLICE_PEERS: 'None' } })).toEqual([]);
+    for (const value of ['[]', '"none"', '["none"]']) {
+      toml(`[channel]\nsplice_peers = ${value}`);
+      expect(peers()).toEqual([]);
+    }
+    expect(problems({ flags: { 'channel.splice_peers': `none,${PEER}` } })).toEqual([
+      expect.stringMatching(/^channel.splice_peers .* got "none"/),
+    ]);
+  });
+
   it('joins the lists of a flag that is repeated, and takes the last value of any other flag', () => {
     const peers = ['--chain-peers', '127.0.0.1:1, 127.0.0.1:2', '--chain-peers', '', '--chain-peers=127.0.0.1:3'];
     const flags = parseFlags(['--datadir', dataDir, ...peers, '--listen', '', '--alias', 'a', '--alias', 'b']);

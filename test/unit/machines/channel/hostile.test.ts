@@ -84,6 +84,7 @@ normal, may be spliced                        w  w  w  w  .  +  w  w  w  +  +  +
 paused.responder                              w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  +  w  W  w  w  w  w  w  w  w  t  W  +
 negotiating.requested                         w  w  w  w  .  +  w  w  w  +  +  +  +  W  W  w  w  +  x  .  +  w  w  w  w  w  w  w  w  w  w  t  W  +
 negotiating.proposed                          w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  +  w  W  w  w  w  w  w  w  t  W  +
+negotiating.checking                          w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  +
 negotiating.constructing, initiator           w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  w  w  w  t  t  t  t  +  w  t  W  +
 negotiating.constructing, responder           w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  w  w  w  +  +  t  t  t  w  t  W  +
 signing.awaitingCommitment                    w  w  w  w  .  +  w  w  w  w  w  w  w  w  t  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  .

@@ -184,6 +184,26 @@ describe('an initiator that lies', () => {
   });
 });
 
+describe("a channel that waits for its node's check", () => {
+  it('takes no approval of other terms or of another coin', () => {
+    const pair = before('alice splice_init');
+    const { alice, bob } = pair;
+    bob.approvesSplices = false;
+    const terms = { type: 'spliceApproved', feeratePerKw: 1_000, locktime: 120 } as const;
+    pair.settle();
+    bob.send({ ...terms, locktime: 119 });
+    expect(typesIn(bob)).toEqual([]);
+    bob.send(terms);
+    pair.settle();
+    const { txid } = alice.data.spliceRequest!.contribution.inputs[0]!;
+    for (const coin of [undefined, { txid, outputIndex: 1 }]) bob.send({ ...terms, coin });
+    expect([bob.state('funding'), typesIn(bob)]).toEqual(['negotiating.checking', []]);
+    bob.send({ ...terms, coin: { txid, outputIndex: 0 } });
+    pair.settle();
+    expect(bob.state('funding')).toBe('pending');
+  });
+});
+
 describe('the other side of a splice', () => {
   it('cannot count the shared input as its own', () => {
     const pair = splicingPair();
@@ -195,12 +215,15 @@ describe('the other side of a splice', () => {
     expect(complaintsOf(alice)).toEqual([expect.stringContaining('from the initiator only')]);
   });
 
-  it('cannot add an output that this node would pay for', () => {
-    const pair = before('bob tx_complete');
-    pair.bob.outbox = [];
-    hear(pair.alice, { type: 'tx_add_output', serialId: 1n, sats: 400n, script: ELSEWHERE });
-    for (let turn = 0; turn < 3; turn++) hear(pair.alice, { type: 'tx_complete' });
-    expect(complaintsOf(pair.alice)).toEqual([expect.stringContaining('for your part, got -400')]);
+  it.each([
+    { type: 'tx_add_output', sats: 400n, script: ELSEWHERE },
+    { type: 'tx_add_input', prevtx: payingTo(ELSEWHERE), prevtxVout: 0, sequence: 0 },
+  ])('cannot add anything to a splice in or out ($type)', (addition) => {
+    for (const amountSat of [100_000n, -100_000n]) {
+      const { alice } = before('bob tx_complete', amountSat);
+      hear(alice, { serialId: 1n, ...addition });
+      expect(complaintsOf(alice)).toEqual([expect.stringContaining('no input and no output of yours')]);
+    }
   });
 
   it('cannot claim a contribution that it does not bring', () => {

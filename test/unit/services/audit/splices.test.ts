@@ -97,6 +97,7 @@ describe('a channel with three splices', () => {
       }
     }
     expect([...states].sort()).toEqual([
+      'negotiating:checking',
       'negotiating:constructing',
       'negotiating:proposed',
       'negotiating:requested',

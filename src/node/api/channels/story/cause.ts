@@ -108,6 +108,8 @@ export function causeOf(scene: Scene): string | undefined {
       return 'the time for quiescence ran out';
     case 'splice':
       return requestWords(scene, event);
+    case 'spliceApproved':
+      return `this node found nothing against ${event.coin === undefined ? 'the terms' : 'an input'} of the splice`;
     case 'abortSplice':
       return 'this node chose to give up the splice';
     case 'spliceDepth':

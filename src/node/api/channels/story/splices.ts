@@ -120,6 +120,7 @@ export function attemptNext({ after, peer }: Scene): string | undefined {
   const duties: readonly (readonly [StateValue, string])[] = [
     [{ negotiating: 'requested' }, 'the channel must become quiescent for the splice'],
     [{ negotiating: 'proposed' }, `${peer} must accept it or abort`],
+    [{ negotiating: 'checking' }, 'we must check the splice against our settings and the chain'],
     [{ negotiating: 'constructing' }, `${peer} must add to the transaction or say that it is complete`],
     [
       { signing: 'awaitingCommitment' },
