@@ -85,6 +85,7 @@ export function createNode(given: NodeOptions): Node {
   const peerStreams = createPeerStreams(options, { dispatcher, ...streams, ...channels, ...chain, ...network });
   const rates = new Rates(options, chain.alarms, stopping.signal);
   const splicer = new Splicer({
+    risk,
     ...channels,
     ...chain,
     ...network,
@@ -102,7 +103,7 @@ export function createNode(given: NodeOptions): Node {
     risk,
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
     splicer,
-    spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher }),
+    spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk }),
     spliceAlarms: new SpliceAlarms({
       ...channels,
       ...chain,

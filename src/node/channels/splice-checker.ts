@@ -15,14 +15,13 @@ import type { Logger } from '../../common/logging.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { FeeReserve } from '../fees/fee-reserve.ts';
 import { estimateFor } from '../fees/feerates.ts';
-import { exposureFault } from './splice-exposure.ts';
+import type { RiskAccount } from '../risk/risk-account.ts';
 
 export interface SpliceCheckerOptions {
   readonly channels: Pick<ChannelManager, 'get'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
-  readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
+  readonly risk: Pick<RiskAccount, 'spliceFault'>;
   readonly chain: Chain;
   readonly logger: Pick<Logger, 'debug'>;
   /** Only these peers may splice. Without a list, all may. */
@@ -55,7 +54,7 @@ export class SpliceChecker {
   }
 
   async #answer(channel: LiveChannel, construction: SpliceConstruction, check: SpliceCheck): Promise<void> {
-    const { channels, dispatcher, logger } = this.#options;
+    const { channels, dispatcher, risk, logger } = this.#options;
     const { index: channelIndex } = channel;
     const chainFault =
       this.#peerFault(channel) ??
@@ -66,7 +65,7 @@ export class SpliceChecker {
     await dispatcher.inTurn((turn) => {
       const present = channels.get(channelIndex);
       if (present?.data.spliceConstruction !== construction) return;
-      const reason = chainFault ?? this.#exposureFault(present);
+      const reason = chainFault ?? (check.coin === undefined ? risk.spliceFault(present) : undefined);
       const event =
         reason === undefined
           ? ({ type: 'spliceApproved', ...check } as const)
@@ -78,13 +77,6 @@ export class SpliceChecker {
   #peerFault({ nodeId }: LiveChannel): Fault {
     if (this.#options.splicePeers?.includes(nodeId) !== false) return undefined;
     return 'this node takes splices only from the peers in its setting channel.splice_peers: ask its owner to add you';
-  }
-
-  /** A replacement adds no risk to the splice that is pending. */
-  #exposureFault(channel: LiveChannel): Fault {
-    return channel.data.splices === undefined
-      ? exposureFault(channel, this.#options.reserve.maxUnbackedSat)
-      : undefined;
   }
 
   async #chainFault(channel: LiveChannel, check: SpliceCheck): Promise<Fault> {

@@ -22,8 +22,7 @@ import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
-import type { FeeReserve } from '../fees/fee-reserve.ts';
-import { exposureFault } from './splice-exposure.ts';
+import type { RiskAccount } from '../risk/risk-account.ts';
 import { leastFeerateAfter, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
 import { whyNotReplaceable } from './splice-progress.ts';
 
@@ -53,7 +52,7 @@ export class SpliceError extends RunnelError {
 export interface SplicerOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn' | 'submit'>;
-  readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
+  readonly risk: Pick<RiskAccount, 'spliceFault'>;
   readonly clock: Clock;
   readonly peers: Pick<PeerManager, 'features'>;
   readonly wallet: Wallet;
@@ -202,9 +201,8 @@ export class Splicer {
       others.some((other) => other.amountSat === amountSat && equals(other.script, script));
     if (contribution.outputs.some(isPending))
       throw refused('a pending splice of another channel pays the same amount to that address: change one of the two');
-    const exposure = exposureFault(channel, this.#options.reserve.maxUnbackedSat);
-    if (exposure !== undefined && data.splices === undefined)
-      throw refused(`${exposure}, or raise channel.max_unbacked_sat`);
+    const exposure = this.#options.risk.spliceFault(channel);
+    if (exposure !== undefined) throw refused(exposure);
     const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
     if (fault !== undefined) throw refused(fault);
   }

@@ -105,13 +105,16 @@ export class RiskAccount {
     return this.#admits(channel, htlc, amountMsat + sumOf(others.map((each) => each.amountMsat)));
   }
 
-  /** Returns why no splice of the channel may begin now. */
+  /** Returns why no splice of the channel may begin now. The replacement of a pending one adds no risk. */
   spliceFault(channel: LiveChannel): string | undefined {
+    if (channel.data.splices !== undefined) return undefined;
     const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
     if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
     const conditions = this.#conditions();
-    const after = this.#stakes({ ...conditions, splicingIndex: channel.index });
-    return this.#excess(channel.nodeId, this.#stakes(conditions), after);
+    // The row has the peer's proposal already while it is being checked.
+    const stakesIf = (isSplicing: boolean): Stake[] =>
+      this.#stakes({ ...conditions, assumed: { channelIndex: channel.index, isSplicing } });
+    return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
   }
 
   /** Returns why a peer's channel, which gives us `pushMsat`, may not be used before it confirms. */

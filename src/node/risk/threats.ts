@@ -24,8 +24,8 @@ export interface Conditions {
   readonly policy: ChannelPolicy;
   /** The coins could not pay for the claims of all HTLCs. */
   readonly isReserveShort: boolean;
-  /** The channel with this index counts as being spliced. */
-  readonly splicingIndex?: number;
+  /** The channel with this index counts as being spliced, or as not, whatever its row says. */
+  readonly assumed?: { readonly channelIndex: number; readonly isSplicing: boolean };
 }
 
 /**
@@ -50,7 +50,8 @@ export const dustLimitMsat = ({ local, remote }: ChannelData): Msat =>
 /** Returns the part for the channel's HTLCs above dust. */
 function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   if (isFundingUnsafe(data, conditions)) return 'fundings';
-  const isSplicing = data.channelIndex === conditions.splicingIndex || awaitsSplice(data);
+  const { assumed } = conditions;
+  const isSplicing = assumed?.channelIndex === data.channelIndex ? assumed.isSplicing : awaitsSplice(data);
   if (isSplicing && data.fundingSpend === undefined) return 'splices';
   return conditions.isReserveShort ? 'unbacked' : 'htlcs';
 }
