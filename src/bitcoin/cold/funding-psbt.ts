@@ -5,7 +5,7 @@
  * in the place of those. So the owner sees no funding address before the peers have signed, and a draft that is
  * broadcast by mistake is only a deposit.
  */
-import { payments, Psbt, script as bitcoinScript, Transaction } from 'bitcoinjs-lib';
+import { opcodes, payments, Psbt, script as bitcoinScript, Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { REPLACEABLE } from '../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
@@ -35,6 +35,8 @@ const SIGNATURE_WEIGHT = 72;
 const KEY_WEIGHT = 34;
 /** Only these signatures cover all inputs and outputs (BIP 143 and BIP 341). */
 const COMPLETE_SIGHASHES = [Transaction.SIGHASH_DEFAULT, Transaction.SIGHASH_ALL];
+/** A sequence with this bit sets no relative lock (BIP 68). */
+const NO_RELATIVE_LOCK = 0x8000_0000;
 const MALLEABLE = 'another sighash type than ALL, so others could change the txid';
 
 export const psbtError = (message: string): RunnelError => new RunnelError('invalid_psbt', message);
@@ -115,13 +117,17 @@ function multisigThreshold(witnessScript: Uint8Array | undefined): number | unde
 
 /**
  * Returns the draft with these scripts at their places. The result does not signal replacement, so that wallets do not
- * offer one: no commitment would spend its funding outputs.
+ * offer one: no commitment would spend its funding outputs. Only a relative lock that an input's script may need stays.
  */
 export function withFundings(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
   const { data } = parse(draft.bytes);
   // `Psbt` has no method that changes an output, but it writes this transaction.
   const { tx } = data.globalMap.unsignedTx as unknown as { readonly tx: Transaction };
-  for (const input of tx.ins) if (input.sequence === REPLACEABLE) input.sequence = REPLACEABLE + 1;
+  for (const [place, input] of tx.ins.entries()) {
+    const isLock = input.sequence < NO_RELATIVE_LOCK && mayCheckSequence(data.inputs[place], draft.coins[place]);
+    // Every sequence up to this one signals replacement (BIP 125), also a coin's age (BIP 326).
+    if (input.sequence <= REPLACEABLE && !isLock) input.sequence = REPLACEABLE + 1;
+  }
   for (const [place, output] of tx.outs.entries()) {
     const script = scripts.get(place);
     if (script === undefined) continue;
@@ -129,6 +135,14 @@ export function withFundings(draft: UnsignedPsbt, scripts: ReadonlyMap<number, U
     data.outputs[place] = {};
   }
   return readUnsigned(data.toBuffer());
+}
+
+/** Tells whether a coin's script has `OP_CHECKSEQUENCEVERIFY` (BIP 112), or is P2WSH and the PSBT does not show it. */
+function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, coin: OutsideCoin | undefined): boolean {
+  const { witnessScript, tapLeafScript = [] } = input ?? {};
+  if (witnessScript === undefined && coin?.script[0] === 0) return coin.script.length === FUNDING_SCRIPT_LENGTH;
+  const scripts = witnessScript === undefined ? tapLeafScript.map(({ script }) => script) : [witnessScript];
+  return scripts.some((script) => bitcoinScript.decompile(script)?.includes(opcodes.OP_CHECKSEQUENCEVERIFY) ?? true);
 }
 
 /** Returns the transaction of a PSBT without its signatures, or the transaction that the bytes are. */
