@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Replaceable } from './records.ts';
 import type { PayingChild } from './types.ts';
@@ -70,6 +70,25 @@ export class BumpStore {
     );
     const own = child && this.ownTransaction(child.txid);
     return child && own && { txid: child.txid, feeSat: own.feeSat, weight: own.weight };
+  }
+
+  /**
+   * Returns the fees of the children that were made only to pay for this transaction, in a block or not. Such a child
+   * has one output, which pays its fee, and was made before a block held its parent.
+   */
+  childFeeSat(txid: DisplayTxid): Sat {
+    const rows = this.#database.all<{ raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(
+      `SELECT DISTINCT t.raw, t.fee_sat, p.block_height AS parent_height FROM wallet_inputs i
+       JOIN wallet_transactions t ON t.txid = i.txid JOIN wallet_transactions p ON p.txid = i.spent_txid
+       JOIN wallet_replaceable r ON r.txid = t.txid
+       WHERE i.spent_txid = ? AND t.conflict_height IS NULL AND t.raw IS NOT NULL AND r.fee_output = 0 AND r.sends_all = 0`,
+      txid,
+    );
+    const children = rows.filter(({ raw, parent_height: parentHeight }) => {
+      const { outs, locktime } = Transaction.fromBuffer(raw);
+      return outs.length === 1 && locktime < (parentHeight ?? Infinity);
+    });
+    return sumOf(children.map((row) => row.fee_sat));
   }
 
   replaceable(txid: DisplayTxid): Replaceable | undefined {

@@ -1,10 +1,17 @@
 import { COINBASE_MATURITY } from '../../../machines/channel/maturity.ts';
-import type { Coin } from './records.ts';
+import type { Coin, Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance } from './types.ts';
 
 /** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
 const MAX_UNCONFIRMED_CHAIN = 25;
+
+/** Returns the coins that are not among `taken`. */
+export function without<T extends Outpoint>(coins: readonly T[], taken: readonly Outpoint[]): T[] {
+  const keyOf = ({ txid, outputIndex }: Outpoint): string => `${txid}:${outputIndex}`;
+  const keys = new Set(taken.map(keyOf));
+  return coins.filter((coin) => !keys.has(keyOf(coin)));
+}
 
 /** The wallet's unspent outputs, and which of them can be spent for what. */
 export class Coins {

@@ -2,19 +2,29 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { maxOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { maxOf, sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
+import { BudgetExceededError } from '../sweep/errors.ts';
 import type { FundedInputs, FundsRequest, SplitRequest } from '../sweep/sweep-wallet.ts';
 import type { AddressBook } from './address-book.ts';
 import type { BumpStore, OwnTransaction } from './bump-store.ts';
-import { CHANGE_DUST_SAT, dustLimit, feeFor, INPUT_WEIGHT, transactionWeight, type Payment } from './coin-selection.ts';
+import {
+  CHANGE_DUST_SAT,
+  dustLimit,
+  feeFor,
+  INPUT_WEIGHT,
+  largestFirst,
+  transactionWeight,
+  type Payment,
+} from './coin-selection.ts';
 import type { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { selectFunds } from './funds.ts';
 import type { Outpoint, Replaceable } from './records.ts';
+import type { ReserveRule } from './reserve-rule.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction, REPLACEABLE, signInputs, type SpendableCoin } from './transaction-builder.ts';
-import type { FeeBump, PaidTransaction } from './types.ts';
+import type { FeeBump, PaidTransaction, Urgency, WaitingPackage } from './types.ts';
 
 /**
  * These texts say why the fee of a transaction cannot be raised if it has no output for a child to spend, and what to
@@ -30,6 +40,7 @@ export interface FeeBumperOptions {
   readonly store: WalletStore;
   readonly bumps: BumpStore;
   readonly coins: Coins;
+  readonly reserve: ReserveRule;
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
   readonly addFunds: (request: FundsRequest) => FundedInputs;
@@ -58,19 +69,52 @@ export class FeeBumper {
     this.#options = options;
   }
 
-  bump(txid: DisplayTxid, feeratePerKw: number): MadeBump {
+  bump(txid: DisplayTxid, feeratePerKw: number, urgency: Urgency | undefined): MadeBump {
+    const { addresses, reserve } = this.#options;
+    const bump = this.#bump(txid, feeratePerKw, urgency === undefined);
+    if (urgency === undefined) {
+      const change = bump.transaction.outs.filter(({ script }) => addresses.pathOf(script) !== undefined);
+      reserve.checkBump(bump.transaction, sumOf(change.map(({ value }) => value)));
+    } else if (bump.feeSat > urgency.budgetSat) throw new BudgetExceededError(bump.feeSat, urgency.budgetSat);
+    return bump;
+  }
+
+  /** Returns undefined unless the transaction is all the wallet's own, and waits for a block. */
+  waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
+    const { store } = this.#options;
+    const isWaiting = (each: DisplayTxid): boolean => {
+      const known = store.transaction(each);
+      return known !== undefined && known.blockHeight === undefined && !known.conflicted;
+    };
+    const own = isWaiting(txid) ? this.#paid(txid) : undefined;
+    if (own === undefined) return undefined;
+    const feerates = [txid, ...store.descendants(txid).filter(isWaiting)].flatMap((each) => {
+      const paid = this.#paid(each);
+      return paid === undefined ? [] : Math.min(feerateOf([paid]), feerateOf([paid, ...this.#ancestors(each)]));
+    });
+    const all = [own, ...this.#ancestors(txid)];
+    const weight = all.reduce((sum, paid) => sum + paid.weight, 0);
+    return { weight, feeSat: sumOf(all.map(({ feeSat }) => feeSat)), feeratePerKw: Math.max(...feerates) };
+  }
+
+  /** Unless the owner asks, a withdrawal keeps its txid if its change can pay for a child. */
+  #bump(txid: DisplayTxid, feeratePerKw: number, isByOwner: boolean): MadeBump {
     const own = this.#waiting(txid);
     const { bumps, coins } = this.#options;
     const replaceable = bumps.replaceable(txid);
     const children = bumps.children(txid);
-    if (replaceable !== undefined && children.length === 0) {
+    const isClose = this.#options.waitingClose(txid) !== undefined;
+    const [free] = largestFirst((isClose ? coins.free() : coins.ownChange()).filter((coin) => coin.txid === txid));
+    const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
+    if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
       // A channel that is being opened may spend the change. After a replacement its funding could never confirm.
       if (coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
       return this.#replace({ ...own, txid, replaceable, coins: this.#coinsOf(own.transaction) }, feeratePerKw);
     }
-    const isClose = this.#options.waitingClose(txid) !== undefined;
-    const [free] = (isClose ? coins.free() : coins.ownChange()).filter((coin) => coin.txid === txid);
+    // A second child would pay for the transaction once more, beside the first.
+    const paying = children.find((child) => this.#onlyPays(child));
+    if (paying !== undefined) return this.#bump(paying, feeratePerKw, isByOwner);
     if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
     // A higher fee of the child pays for its parent as well.
     const [child] = children;
@@ -78,7 +122,7 @@ export class FeeBumper {
       const why = `the change of ${txid} is spent by ${child}, which has inputs of others, as a splice has`;
       throw new WalletError('not_bumpable', `${why}: raise the fee of that one, which pays for both`, { txid, child });
     }
-    if (child !== undefined) return this.bump(child, feeratePerKw);
+    if (child !== undefined) return this.#bump(child, feeratePerKw, isByOwner);
     throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
   }
 
@@ -101,6 +145,13 @@ export class FeeBumper {
     const spent = { ...coin, ...output, script: addresses.scriptAt(output) };
     const transaction = buildTransaction([spent], outputs, store.tip().height ?? 0, signer);
     return { transaction, feeSat: output.amountSat - valueOf(transaction) };
+  }
+
+  /** Tells whether a transaction does nothing but pay for its parent, and can be replaced. */
+  #onlyPays(txid: DisplayTxid): boolean {
+    const { bumps, coins } = this.#options;
+    const isOneOutput = bumps.replaceable(txid) !== undefined && this.#paid(txid)?.transaction.outs.length === 1;
+    return isOneOutput && coins.free().some((coin) => coin.txid === txid);
   }
 
   #waiting(txid: DisplayTxid): OwnTransaction {
@@ -134,7 +185,8 @@ export class FeeBumper {
   /** Makes a child that spends the change and pays for its parent. */
   #child(parent: OwnTransaction, change: Outpoint & { readonly amountSat: Sat }, feerate: number): MadeBump {
     const parents = [parent, ...this.#ancestors(change.txid)];
-    const missingSat = missingOf(parents, feerate);
+    // Ancestors that pay more get into a block by themselves, and so do not help the parent.
+    const missingSat = maxOf(missingOf(parents, feerate), missingOf([parent], feerate));
     if (missingSat <= 0n) throw tooLow(change.txid, feerateOf(parents) + 1);
     const input = { ...change, sequence: REPLACEABLE, weight: INPUT_WEIGHT };
     const { transaction, feeSat } = this.#options.addFunds({
@@ -181,7 +233,11 @@ export class FeeBumper {
 
   #replacement(old: Old, feeratePerKw: number): Replacement {
     const { transaction, txid, replaceable } = old;
-    const missingSat = missingOf(this.#ancestors(txid), feeratePerKw);
+    const ancestors = this.#ancestors(txid);
+    const missingSat = ancestors.reduce(
+      (most, ancestor) => maxOf(most, missingOf([ancestor], feeratePerKw)),
+      missingOf(ancestors, feeratePerKw),
+    );
     const extraFeeSat = missingSat > 0n ? missingSat : 0n;
     const payments = transaction.outs.map(({ script, value }) => ({ script, amountSat: value }));
     const paying = replaceable.feeOutput === undefined ? undefined : payments[replaceable.feeOutput];

@@ -52,11 +52,14 @@ export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): stri
 }
 
 /** The error of a payment that would use the reserve. `sendableSat` can be paid without it. */
-export function reserveError(reserveSat: Sat, sendableSat: Sat): WalletError {
+export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = false): WalletError {
+  const advice = hasChange
+    ? 'deposit more, or wait until a block holds the change of earlier transactions,'
+    : 'deposit more';
   return new WalletError(
     'fee_reserve',
     `the wallet keeps ${reserveSat} sat to pay fees when channels close (10,000 sat for each up to 100,000 sat, or what the HTLCs in flight need): ` +
-      `${sendableSat > 0n ? `at most ${sendableSat} sat` : 'nothing'} can be sent now; deposit more to send more`,
+      `${sendableSat > 0n ? `at most ${sendableSat} sat` : 'nothing'} can be sent now; ${advice} to send more`,
     { reserveSat, sendableSat },
   );
 }

@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
-import { sumOf as total, type Sat } from '../../../protocols/units.ts';
+import { maxOf, sumOf as total, type Sat } from '../../../protocols/units.ts';
 import { feerateProblem } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressBook } from './address-book.ts';
@@ -10,20 +10,23 @@ import {
   feeFor,
   largestFirst,
   maxInputs,
+  netSat,
   P2WPKH_SCRIPT_LENGTH,
   transactionWeight,
   selectAll,
   selectCoins,
   sumOf,
+  worthyCoins,
   type Payment,
   type Selection,
 } from './coin-selection.ts';
-import type { Coins } from './coins.ts';
+import { without, type Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
-import { RESERVE_PER_CHANNEL_SAT, reserveCoins, reserveError, worthForFees } from './fee-reserve.ts';
+import { RESERVE_PER_CHANNEL_SAT, reserveCoins, reserveError } from './fee-reserve.ts';
 import { selectMerge, withSendable } from './many-coins.ts';
 import type { Coin } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
+import type { ReserveRule } from './reserve-rule.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
 import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
@@ -34,8 +37,7 @@ export interface SpenderOptions {
   readonly coins: Coins;
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
-  readonly reserveSat: () => Sat;
-  readonly reserveFeeratePerKw: () => number;
+  readonly reserve: ReserveRule;
 }
 
 /** Makes the payments of users and the fundings of channels. It runs within the caller's database transaction. */
@@ -46,18 +48,18 @@ export class Spender {
     this.#options = options;
   }
 
-  fund({ outputs, feeratePerKw, reference }: FundingRequest): FundedTransaction {
+  fund({ outputs, feeratePerKw, needsChange = false, reference }: FundingRequest): FundedTransaction {
     if (outputs.length === 0) throw new WalletError('invalid_amount', 'expected at least one output');
     this.#check(outputs, feeratePerKw, reference);
     const scripts = outputs.map(({ script }) => script);
-    const selection = this.#namingSendable(scripts, feeratePerKw, () => this.#sparingReserve(outputs, feeratePerKw));
-    this.#checkReserve(outputs, selection);
+    const selection = this.#namingSendable(scripts, feeratePerKw, () => {
+      const usual = this.#sparingReserve(outputs, feeratePerKw);
+      return needsChange && usual.changeSat === 0n ? this.#withChange(outputs, feeratePerKw) : usual;
+    });
+    const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
     const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw);
     // The fee for more outputs must come from what the reserve does not need.
-    if (
-      this.#leftSat(selection) - feeSat < this.#options.reserveSat() ||
-      selection.changeSat < 2n * feeSat + total(amountsSat)
-    )
+    if (spareSat < feeSat || selection.changeSat < 2n * feeSat + total(amountsSat))
       return this.#complete(outputs, selection, reference);
     const paid = { ...selection, feeSat: selection.feeSat + feeSat, changeSat: selection.changeSat - feeSat };
     return this.#complete(outputs, paid, reference, amountsSat);
@@ -65,10 +67,10 @@ export class Spender {
 
   sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
     this.#check([], feeratePerKw, reference);
-    const { coins, reserveSat } = this.#options;
-    const confirmed = coins.confirmed();
-    const missingSat = reserveSat() - this.#worth(coins.ownChange());
-    const keptSat = missingSat <= 0n ? 0n : missingSat < CHANGE_DUST_SAT ? CHANGE_DUST_SAT : missingSat;
+    const confirmed = this.#options.coins.confirmed();
+    // No confirmed coin stays, so the change holds the whole reserve.
+    const reserveSat = this.#options.reserve.neededSat();
+    const keptSat = reserveSat === 0n ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
     const selection = this.#namingSendable([script], feeratePerKw, () =>
       this.#selectAll(confirmed, script, feeratePerKw, keptSat),
     );
@@ -81,8 +83,8 @@ export class Spender {
 
   merge(request: MergeRequest): Merge {
     this.#check([], request.feeratePerKw, request.reference);
-    const { coins, reserveSat } = this.#options;
-    const selection = selectMerge(coins.confirmed(), request, reserveSat());
+    const { coins, reserve } = this.#options;
+    const selection = selectMerge(coins.confirmed(), request, reserve.neededSat());
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
@@ -92,8 +94,8 @@ export class Spender {
       return select();
     } catch (error) {
       if (!(error instanceof WalletError) || error.code !== 'transaction_too_large') throw error;
-      const { coins, reserveSat } = this.#options;
-      throw withSendable(error, coins.confirmed(), scripts, feeratePerKw, reserveSat() - sumOf(coins.ownChange()));
+      const { coins, reserve } = this.#options;
+      throw withSendable(error, coins.confirmed(), scripts, feeratePerKw, reserve.neededSat());
     }
   }
 
@@ -104,7 +106,7 @@ export class Spender {
       if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
       // This throws if the coins do not suffice even without the reserve. If they do, the reserve is the reason.
       selectAll(coins, script, feerate, 0n);
-      throw reserveError(this.#options.reserveSat(), 0n);
+      throw reserveError(this.#options.reserve.neededSat(), 0n);
     }
   }
 
@@ -130,18 +132,28 @@ export class Spender {
   /** Chooses coins so that the reserve stays confirmed, if that is possible. Change pays no fee before a block holds it. */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number): Selection {
     const confirmed = this.#options.coins.confirmed();
-    const reserveSat = this.#options.reserveSat();
+    const { reserve } = this.#options;
+    const reserveSat = reserve.neededSat();
     const usual = this.#select(confirmed, outputs, feeratePerKw);
-    if (this.#worth(without(confirmed, usual.coins)) >= reserveSat) return usual;
+    if (reserve.worthSat(without(confirmed, usual.coins)) >= reserveSat) return usual;
     const kept: Coin[] = [];
     for (const coin of largestFirst(confirmed).reverse())
-      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.#worth(kept) < reserveSat) kept.push(coin);
+      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && reserve.worthSat(kept) < reserveSat) kept.push(coin);
     try {
       return this.#select(without(confirmed, kept), outputs, feeratePerKw);
     } catch (error) {
       if (error instanceof WalletError) return usual;
       throw error;
     }
+  }
+
+  /** Chooses coins as if the least change were one more payment. */
+  #withChange(outputs: readonly Payment[], feeratePerKw: number): Selection {
+    const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: CHANGE_DUST_SAT };
+    const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw);
+    const lengths = outputs.map(({ script }) => script.length);
+    const leftSat = netSat(coins, lengths, feeratePerKw);
+    return { coins, feeSat: sumOf(coins) - leftSat, changeSat: leftSat - sumOf(outputs) };
   }
 
   #select(confirmed: readonly Coin[], outputs: readonly Payment[], feeratePerKw: number): Selection {
@@ -153,13 +165,20 @@ export class Spender {
     }
   }
 
-  /** Counts the change as part of the reserve. Until a block holds it, the owner is warned and the node forwards less. */
-  #checkReserve(outputs: readonly Payment[], selection: Selection): void {
-    const reserveSat = this.#options.reserveSat();
-    const leftSat = this.#leftSat(selection);
-    if (leftSat >= reserveSat) return;
-    const sendableSat = sumOf(outputs) - (reserveSat - leftSat);
-    throw reserveError(reserveSat, sendableSat > 0n ? sendableSat : 0n);
+  /** Returns what a selection leaves beyond the reserve. Throws `WalletError` `fee_reserve` if it leaves less. */
+  #spareSat(outputs: readonly Payment[], selection: Selection, feeratePerKw: number): Sat {
+    const { coins, reserve } = this.#options;
+    const reserveSat = reserve.neededSat();
+    const spareSat = reserve.leftSat({ ...selection, feeratePerKw }) - reserveSat;
+    if (spareSat >= 0n) return spareSat;
+    const lengths = outputs.map(({ script }) => script.length);
+    const isWithChange = selection.coins.some(({ blockHeight }) => blockHeight === undefined);
+    const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
+    // Where the change would wait for a slower transaction, only the confirmed coins can be sent.
+    const sendableSat = countsChange
+      ? sumOf(outputs) + spareSat
+      : netSat(worthyCoins(coins.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
+    throw reserveError(reserveSat, maxOf(sendableSat, 0n), coins.ownChange().length > 0);
   }
 
   /** Returns the coins that a selection leaves alone, in a block or not. */
@@ -168,17 +187,9 @@ export class Spender {
     return without([...coins.confirmed(), ...coins.ownChange()], selection.coins);
   }
 
-  #leftSat(selection: Selection): Sat {
-    return this.#worth([...this.#untouched(selection), { amountSat: selection.changeSat }]);
-  }
-
-  #worth(coins: readonly { readonly amountSat: Sat }[]): Sat {
-    return worthForFees(coins, this.#options.reserveFeeratePerKw());
-  }
-
   /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */
   #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number) {
-    const amountsSat = reserveCoins(this.#options.reserveSat(), selection.changeSat, this.#untouched(selection));
+    const amountsSat = reserveCoins(this.#options.reserve.neededSat(), selection.changeSat, this.#untouched(selection));
     const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
     const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
     const count = selection.coins.length;
@@ -222,12 +233,6 @@ export class Spender {
 export function checkFeerate(feeratePerKw: number): void {
   const problem = feerateProblem(feeratePerKw);
   if (problem !== undefined) throw new WalletError('invalid_feerate', problem, { feeratePerKw });
-}
-
-function without(coins: readonly Coin[], taken: readonly Coin[]): Coin[] {
-  const keyOf = ({ txid, outputIndex }: Coin): string => `${txid}:${outputIndex}`;
-  const keys = new Set(taken.map(keyOf));
-  return coins.filter((coin) => !keys.has(keyOf(coin)));
 }
 
 /** Returns the index of each payment's output. Equal payments get different ones. */

@@ -58,6 +58,8 @@ export interface FundedTransaction {
 export interface FundingRequest {
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
+  /** The transaction must have change, so that a child can raise its fee. */
+  readonly needsChange?: boolean;
   /** Names the reservation. No other present reservation may have the same name. */
   readonly reference: string;
 }
@@ -89,6 +91,19 @@ export interface PaidTransaction {
   readonly feeSat: Sat;
 }
 
+/** A deadline depends on the transaction whose fee is raised. The bump may use the whole reserve, up to its budget. */
+export interface Urgency {
+  readonly budgetSat: Sat;
+}
+
+/** A transaction of the wallet that waits for a block, together with its unconfirmed ancestors. */
+export interface WaitingPackage {
+  readonly weight: number;
+  readonly feeSat: Sat;
+  /** Miners get this feerate for the transaction, with the help of its best descendant. */
+  readonly feeratePerKw: number;
+}
+
 /** The recorded transaction that raises another one's fee, ready to be broadcast. */
 export interface FeeBump {
   /**
@@ -113,6 +128,8 @@ export interface WalletOptions {
   readonly gapLimit?: number;
   /** The amount that payments leave for the fees of channels. The default is 0. */
   readonly reserveSat?: () => Sat;
+  /** The part of the reserve that the HTLCs in flight need, without those of one channel. The default is 0. */
+  readonly htlcNeedSat?: (exceptChannelIndex?: number) => Sat;
   /** The feerate that the reserve is made for. The default is 0, at which every coin counts. */
   readonly reserveFeeratePerKw?: () => number;
   /**

@@ -13,7 +13,6 @@ import { BumpStore } from './bump-store.ts';
 import { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
-import { worthForFees } from './fee-reserve.ts';
 import { withFunds } from './funds.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
@@ -21,6 +20,7 @@ import { Parents } from './parents.ts';
 import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
 import { WalletReports } from './reports.ts';
 import { ReservationStore } from './reservation-store.ts';
+import { ReserveRule } from './reserve-rule.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { SpendingKeys } from './spending-keys.ts';
 import { WalletStore } from './store.ts';
@@ -36,6 +36,8 @@ import type {
   PayingChild,
   SendRequest,
   UnspentCoin,
+  Urgency,
+  WaitingPackage,
   WalletBalance,
   WalletOptions,
 } from './types.ts';
@@ -68,27 +70,16 @@ export class Wallet implements SweepWallet {
   readonly #coins: Coins;
   readonly #spender: Spender;
   readonly #bumper: FeeBumper;
-  readonly #reserveSat: () => Sat;
-  readonly #reserveFeeratePerKw: () => number;
-  /** Each HTLC asks what is available for fees, so the answer is kept until the next write. */
-  #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
+  readonly reserve: ReserveRule;
   readonly history: WalletHistory;
   readonly reports: WalletReports;
   readonly parents: Parents;
   readonly spendingKeys: SpendingKeys;
   readonly cold: ColdAddresses;
 
-  constructor({
-    database,
-    signer,
-    network,
-    gapLimit = 20,
-    reserveSat = () => 0n,
-    reserveFeeratePerKw = () => 0,
-    waitingCloses = () => [],
-    cold,
-  }: WalletOptions) {
+  constructor(options: WalletOptions) {
+    const { database, signer, network, gapLimit = 20, waitingCloses = () => [], cold } = options;
     this.#database = database;
     this.#store = new WalletStore(database);
     this.history = new WalletHistory(database);
@@ -101,10 +92,9 @@ export class Wallet implements SweepWallet {
     this.#addresses = new AddressBook(new AddressStore(database), signer, this.#network, gapLimit);
     this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses, this.parents);
     this.#coins = new Coins(this.#store);
-    this.#reserveSat = reserveSat;
-    this.#reserveFeeratePerKw = reserveFeeratePerKw;
-    const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer };
-    this.#spender = new Spender({ ...parts, reservations: this.#reservations, reserveSat, reserveFeeratePerKw });
+    const reserve = (this.reserve = new ReserveRule(this.#coins, this.#bumps, options));
+    const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer, reserve };
+    this.#spender = new Spender({ ...parts, reservations: this.#reservations });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
     this.#bumper = new FeeBumper({
       ...parts,
@@ -192,6 +182,15 @@ export class Wallet implements SweepWallet {
     return this.#bumps.payingChild(txid, blockHeight);
   }
 
+  /** Returns what the wallet's children have paid, or offer to pay, for one of its transactions. */
+  childFeeSat(txid: DisplayTxid): Sat {
+    return this.#bumps.childFeeSat(txid);
+  }
+
+  waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
+    return this.#bumper.waitingPackage(txid);
+  }
+
   /** Returns the height of the last block that the wallet has seen. */
   tipHeight(): number | undefined {
     return this.#store.tip().height;
@@ -206,14 +205,11 @@ export class Wallet implements SweepWallet {
    * alarm is due.
    */
   feeReserve(): FeeReserve {
-    return { neededSat: this.#reserveSat(), availableSat: this.availableForFeesSat() };
+    return { neededSat: this.reserve.neededSat(), availableSat: this.availableForFeesSat() };
   }
 
   availableForFeesSat(): Sat {
-    const feeratePerKw = this.#reserveFeeratePerKw();
-    if (this.#available?.feeratePerKw !== feeratePerKw)
-      this.#available = { feeratePerKw, amountSat: worthForFees(this.#coins.confirmed(), feeratePerKw) };
-    return this.#available.amountSat;
+    return this.reserve.availableSat();
   }
 
   listUnspent(): UnspentCoin[] {
@@ -269,7 +265,7 @@ export class Wallet implements SweepWallet {
     try {
       return rehearse(this.#database, work);
     } finally {
-      this.#available = undefined;
+      this.reserve.coinsChanged();
     }
   }
 
@@ -341,20 +337,20 @@ export class Wallet implements SweepWallet {
    *
    * A withdrawal is replaced: its change pays, and more confirmed coins if that does not suffice. Any other
    * transaction, such as the funding of a channel, gets a child that spends its change. The mutual close of a channel
-   * gets a child that spends its payment to this wallet. The fee reserve may be used.
+   * gets a child that spends its payment to this wallet. `ReserveRule.checkBump` limits what it takes of the reserve.
    *
    * The new transaction is recorded. The caller must broadcast it together with those that it spends, since the mempool
    * may have dropped them.
    *
    * Throws `WalletError` `unknown_transaction`, `not_bumpable`, `fee_too_low` (details `leastFeeratePerKw`),
-   * `invalid_feerate`, `insufficient_funds`, `transaction_too_large`.
+   * `invalid_feerate`, `insufficient_funds`, `fee_reserve`, `transaction_too_large`, and `BudgetExceededError`.
    */
-  bumpTransaction(txid: DisplayTxid, feeratePerKw: number): FeeBump {
+  bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency?: Urgency): FeeBump {
     checkFeerate(feeratePerKw);
     return this.#write(() => {
       const close = this.#waitingClose(txid);
       if (close !== undefined) this.#ledger.addUnconfirmed(close.transaction);
-      const bump = this.#bumper.bump(txid, feeratePerKw);
+      const bump = this.#bumper.bump(txid, feeratePerKw, urgency);
       if (bump.replaced !== undefined) this.#ledger.removeUnconfirmed(bump.bumpedTxid);
       this.#ledger.addUnconfirmed(bump.transaction);
       this.#bumps.setReplaceable(bump.txid, bump.replaceable);
@@ -392,7 +388,7 @@ export class Wallet implements SweepWallet {
   }
 
   #write<T>(work: () => T): T {
-    this.#available = undefined;
+    this.reserve.coinsChanged();
     return atomically(this.#database, work);
   }
 }

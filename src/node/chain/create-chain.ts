@@ -98,6 +98,7 @@ export function createChain(
     network: chainName,
     gapLimit: options.addressGap ?? 100,
     reserveSat: () => reserve.neededSat(),
+    htlcNeedSat: (exceptChannelIndex) => reserve.htlcNeedSat(exceptChannelIndex),
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
     cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },

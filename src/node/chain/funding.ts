@@ -51,6 +51,13 @@ const referenceOf = (channels: Iterable<number>): string => ['channel', ...chann
 const channelsOf = (reference: string): number[] =>
   /^channel(-\d+)+$/.test(reference) ? reference.split('-').slice(1).map(Number) : [];
 
+/**
+ * HTLCs may come to depend on our unconfirmed zero-conf funding, and only a child can raise its fee. So that funding needs
+ * change, and so does each later one, which may spend that change.
+ */
+const needsChange = (channels: FundingOptions['channels']): boolean =>
+  [...channels.all()].some(({ data, isConfirmed }) => data.isOpener && data.isZeroConf === true && !isConfirmed);
+
 /** Makes funding transactions for channels, and offers transactions to the chain until a block holds them. */
 export class Funding {
   readonly #options: FundingOptions;
@@ -79,6 +86,7 @@ export class Funding {
       const { transaction, outputIndexes } = wallet.fundTransaction({
         outputs,
         feeratePerKw: Math.max(...outputs.map(({ feeratePerKw }) => feeratePerKw)),
+        needsChange: needsChange(this.#options.channels),
         reference: referenceOf(requests.keys()),
       });
       const made = { type: 'fundingReady', transaction: transaction.toBuffer(), txid: transaction.getHash() } as const;

@@ -84,7 +84,12 @@ export class FeeReserve {
     const binding = [...this.#options.channels.all()].filter(
       ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener),
     );
-    return maxOf(feeReserveSat(binding.length), this.#costSat(this.#inFlight()));
+    return maxOf(feeReserveSat(binding.length), this.htlcNeedSat());
+  }
+
+  /** Returns what the claims of the HTLCs in flight may cost, without those of one channel. */
+  htlcNeedSat(exceptChannelIndex?: number): Sat {
+    return this.#costSat(this.#inFlight(exceptChannelIndex));
   }
 
   /** Returns the amount of the received HTLCs that only a transaction could enforce. */
@@ -156,10 +161,10 @@ export class FeeReserve {
     return minOf(feeOf(weight, this.#feeratePerKw), toSatFloor(amountMsat));
   }
 
-  #inFlight(): InFlight {
+  #inFlight(exceptChannelIndex?: number): InFlight {
     const all = { amountMsat: 0n, weight: 0 };
-    for (const { data, htlcs } of this.#options.channels.all()) {
-      if (htlcs.size === 0) continue;
+    for (const { index, data, htlcs } of this.#options.channels.all()) {
+      if (htlcs.size === 0 || index === exceptChannelIndex) continue;
       // The rows of HTLCs stay as they were when a block took the commitment. From then on the outputs tell what is open.
       const sums = data.fundingSpend === undefined ? htlcSums(data, htlcs, 'local') : data.outputs.flatMap(sumsOf);
       let hasOutputs = false;

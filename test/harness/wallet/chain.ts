@@ -13,6 +13,7 @@ export interface WalletChainOptions {
   /** A wallet of its own for each. */
   readonly seed?: number;
   readonly reserveSat?: () => bigint;
+  readonly htlcNeedSat?: () => bigint;
   readonly gapLimit?: number;
   readonly waitingCloses?: () => readonly PaidTransaction[];
 }
@@ -40,7 +41,7 @@ export class WalletChain {
   }
 
   #open(database = this.database): Wallet {
-    const { seed = 1, reserveSat, waitingCloses, gapLimit = 10 } = this.#options;
+    const { seed = 1, reserveSat, htlcNeedSat, waitingCloses, gapLimit = 10 } = this.#options;
     const signer = createSigner(new Uint8Array(64).fill(seed), 'regtest').onchain;
     return new Wallet({
       database,
@@ -48,6 +49,7 @@ export class WalletChain {
       network: 'regtest',
       gapLimit,
       ...(reserveSat && { reserveSat }),
+      ...(htlcNeedSat && { htlcNeedSat }),
       ...(waitingCloses && { waitingCloses }),
     });
   }

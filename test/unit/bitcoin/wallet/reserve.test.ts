@@ -81,11 +81,49 @@ describe('the reserve for the fees of channels', () => {
     expect(pay(wallet, 'all').changeSat).toBe(0n);
   });
 
-  it('counts change that waits for a block, so that it need not be kept twice', () => {
+  it('is kept by a withdrawal of everything, whatever change waits for a block', () => {
     const { rig, wallet } = rigOf(1, 100_000n, 20_000n);
     rig.send(pay(wallet, 50_000n).transaction);
     expect(wallet.feeReserve().availableSat).toBe(20_000n);
-    expect(pay(wallet, 'all')).toMatchObject({ changeSat: 0n });
+    expect(pay(wallet, 'all')).toMatchObject({ changeSat: 10_000n });
+  });
+
+  it('counts change that confirms no later than the payment, so that it need not be kept twice', () => {
+    const { rig, wallet } = rigOf(1, 100_000n, 20_000n);
+    rig.send(pay(wallet, 50_000n).transaction);
+    pay(wallet, 55_000n);
+    expect(wallet.feeReserve().availableSat).toBe(0n);
+  });
+
+  it('is not left to the change of a slower transaction', () => {
+    const { rig, wallet } = rigOf(1, 100_000n, 20_000n);
+    rig.send(pay(wallet, 50_000n, 253).transaction);
+    // This needs the confirmed coin and the waiting change, so its own change would wait for the slow transaction.
+    const refused = failure(() => pay(wallet, 55_000n));
+    expect(refused).toMatchObject({ code: 'fee_reserve' });
+    expect(refused.message).toContain('wait until a block holds the change');
+    pay(wallet, refused.details.sendableSat as bigint);
+    expect(wallet.feeReserve().availableSat).toBe(20_000n);
+  });
+
+  it('lets a wallet with one coin open two channels before a block comes', () => {
+    const { rig, wallet, state } = rigOf(1, 1_000_000n);
+    rig.send(open(wallet, 400_000n).transaction);
+    state.channels = 2;
+    rig.send(open(wallet, 550_000n).transaction);
+    rig.mine();
+    expect(feeReserveWarning(wallet.feeReserve())).toBeUndefined();
+  });
+
+  it('is not added to a fee bump while HTLCs may need it, unless a deadline depends on that bump', () => {
+    const rig = new WalletChain({ reserveSat: () => 20_000n, htlcNeedSat: () => 20_000n });
+    const { wallet } = rig;
+    rig.deposit(100_000n, 20_000n);
+    const sent = pay(wallet, 99_000n);
+    wallet.recordWithdrawal(sent, false);
+    expect(failure(() => wallet.bumpTransaction(sent.txid, 10_000)).code).toBe('fee_reserve');
+    expect(wallet.feeReserve().availableSat).toBe(20_000n);
+    expect(wallet.bumpTransaction(sent.txid, 10_000, { budgetSat: 15_000n }).feeSat).toBeGreaterThan(5_000n);
   });
 
   it('warns when there is less in confirmed coins, which fees are paid with', () => {
@@ -102,5 +140,30 @@ describe('the reserve for the fees of channels', () => {
     );
     rig.mine();
     expect(feeReserveWarning(wallet.feeReserve())).toBeUndefined();
+  });
+});
+
+describe('a funding that a child may have to pay for', () => {
+  it('has change although one coin fits its amount', () => {
+    const { wallet } = rigOf(1, 100_000n, 50_000n);
+    const request = { outputs: [{ script: channelScript, amountSat: 99_400n }], feeratePerKw: 1_000, reference: 'a' };
+    expect(wallet.rehearse(() => wallet.fundTransaction(request)).changeSat).toBe(0n);
+    const { transaction, changeSat, feeSat } = wallet.fundTransaction({ ...request, needsChange: true });
+    expect(changeSat).toBeGreaterThan(0n);
+    expect(transaction.outs.reduce((sum, { value }) => sum + value, feeSat)).toBe(150_000n);
+  });
+
+  it('is paid for by one child, however many coins its change has', () => {
+    const { rig, wallet } = rigOf(1, 1_000_000n);
+    const { transaction, txid } = open(wallet, 400_000n);
+    rig.send(transaction);
+    expect([transaction.outs.length, wallet.childFeeSat(txid)]).toEqual([4, 0n]);
+    expect(wallet.bumpTransaction(txid, 3_000).kind).toBe('child');
+    const second = wallet.bumpTransaction(txid, 6_000);
+    expect(second.kind).toBe('replacement');
+    expect(wallet.waitingPackage(txid)?.feeratePerKw).toBeGreaterThanOrEqual(6_000);
+    rig.send(second.transaction);
+    rig.mine();
+    expect([wallet.childFeeSat(txid), wallet.waitingPackage(txid)]).toEqual([second.feeSat, undefined]);
   });
 });

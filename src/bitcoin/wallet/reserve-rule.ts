@@ -1,0 +1,108 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { displayTxid } from '../../../protocols/hex.ts';
+import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import type { BumpStore } from './bump-store.ts';
+import { feeFor } from './coin-selection.ts';
+import { without, type Coins } from './coins.ts';
+import { WalletError } from './errors.ts';
+import { worthForFees } from './fee-reserve.ts';
+import type { Outpoint } from './records.ts';
+import type { WalletOptions } from './types.ts';
+
+/** What a new transaction does to the wallet's coins. */
+export interface Spending {
+  readonly coins: readonly Outpoint[];
+  /** The transaction pays this back to the wallet. */
+  readonly changeSat: Sat;
+  readonly feeratePerKw: number;
+}
+
+type ReserveOptions = Pick<WalletOptions, 'reserveSat' | 'reserveFeeratePerKw' | 'htlcNeedSat'>;
+
+/**
+ * Decides what a transaction of the wallet leaves of the fee reserve. Every payment, funding and splice is judged by
+ * `leftSat`, and every fee bump by `checkBump`.
+ *
+ * The reserve is confirmed coins. A transaction that takes such coins must leave enough coins that are confirmed at the
+ * latest when it is. Its own change is among these, so a wallet with one coin can pay. The change of a transaction that
+ * pays a lower feerate is not, since that one may wait for weeks or be in no mempool.
+ */
+export class ReserveRule {
+  readonly #coins: Coins;
+  readonly #bumps: BumpStore;
+  readonly #options: ReserveOptions;
+  /** Each HTLC asks what is available for fees, so the answer is kept until the next write. */
+  #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
+
+  constructor(coins: Coins, bumps: BumpStore, options: ReserveOptions) {
+    this.#coins = coins;
+    this.#bumps = bumps;
+    this.#options = options;
+  }
+
+  neededSat(): Sat {
+    return this.#options.reserveSat?.() ?? 0n;
+  }
+
+  /** Returns the part of the reserve that the HTLCs in flight need, without those of one channel. */
+  htlcNeedSat(exceptChannelIndex?: number): Sat {
+    return this.#options.htlcNeedSat?.(exceptChannelIndex) ?? 0n;
+  }
+
+  /** Returns what the free confirmed coins can pay in fees. */
+  availableSat(): Sat {
+    const feeratePerKw = this.#feeratePerKw;
+    if (this.#available?.feeratePerKw !== feeratePerKw)
+      this.#available = { feeratePerKw, amountSat: this.worthSat(this.#coins.confirmed()) };
+    return this.#available.amountSat;
+  }
+
+  /** Must be called whenever the wallet's coins may change. */
+  coinsChanged(): void {
+    this.#available = undefined;
+  }
+
+  worthSat(coins: readonly { readonly amountSat: Sat }[]): Sat {
+    return worthForFees(coins, this.#feeratePerKw);
+  }
+
+  /** Returns what counts for the reserve after the transaction. */
+  leftSat({ coins, changeSat, feeratePerKw }: Spending): Sat {
+    const confirmed = this.#coins.confirmed();
+    const left = without(confirmed, coins);
+    // A transaction that takes no confirmed coin leaves the reserve no later than it was.
+    const isTimely = ({ txid }: Outpoint): boolean =>
+      left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
+    const change = without(this.#coins.ownChange(), coins).filter(isTimely);
+    const own = without(coins, confirmed).every(isTimely) ? [{ amountSat: changeSat }] : [];
+    return this.worthSat([...left, ...change, ...own]);
+  }
+
+  /**
+   * Throws `WalletError` `fee_reserve` if a fee bump adds confirmed coins that HTLCs in flight may need. A bump may use the
+   * rest of the reserve, and its own change: the transaction that it pays for may be what holds the reserve up.
+   */
+  checkBump({ ins }: Transaction, changeSat: Sat): void {
+    const coins = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
+    const confirmed = this.#coins.confirmed();
+    const left = without(confirmed, coins);
+    if (left.length === confirmed.length) return;
+    const reserveSat = this.htlcNeedSat();
+    const leftSat = this.worthSat([...left, { amountSat: changeSat }]);
+    if (leftSat >= reserveSat) return;
+    const message = `this fee would leave ${leftSat} of the ${reserveSat} sat that the HTLCs in flight may need for their claims: name a lower feerate, deposit more, or wait until they have ended`;
+    throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
+  }
+
+  get #feeratePerKw(): number {
+    return this.#options.reserveFeeratePerKw?.() ?? 0;
+  }
+
+  /** Tells whether miners take a waiting transaction no later than one with this feerate. */
+  #confirmsBy(txid: DisplayTxid, feeratePerKw: number): boolean {
+    return [txid, ...this.#bumps.unconfirmedAncestors(txid)].every((each) => {
+      const paid = this.#bumps.ownTransaction(each);
+      return paid !== undefined && paid.feeSat >= feeFor(paid.weight, feeratePerKw);
+    });
+  }
+}
