@@ -10,6 +10,8 @@ import type { OutputHtlc, OutputRow } from './output.ts';
 /** Returns the expiry of the incoming HTLC for which this node offered the one with this id; undefined for its own payments. */
 export type UpstreamExpiryOf = (offeredId: bigint) => number | undefined;
 
+export type ChannelHtlcs = Pick<ChannelContext, 'data' | 'htlcs'>;
+
 /** A transaction may take this many blocks to confirm. */
 const BLOCKS_TO_CONFIRM = 12;
 
@@ -29,7 +31,7 @@ export function outputDeadline(
 
 /** Returns the deadline that an HTLC sets for its commitment, which gets the first half of the blocks that both have. */
 export function commitmentDeadline(
-  context: ChannelContext,
+  context: ChannelHtlcs,
   htlc: OutputHtlc,
   upstreamExpiryOf: UpstreamExpiryOf,
 ): number | undefined {
@@ -37,6 +39,17 @@ export function commitmentDeadline(
   if (direction === 'received') return isFulfilled(context, htlc) ? cltvExpiry - FULFILMENT_BLOCKS / 2 : undefined;
   const start = cltvExpiry + GRACE_BLOCKS;
   const end = isFulfilled(context, htlc) ? undefined : timeoutDeadline(start, upstreamExpiryOf(id));
+  return end && Math.ceil((start + end) / 2);
+}
+
+/** Returns the deadline that an HTLC sets for an unconfirmed funding, which gets the first half of the commitment's blocks. */
+export function fundingDeadline(
+  context: ChannelHtlcs,
+  htlc: OutputHtlc,
+  upstreamExpiryOf: UpstreamExpiryOf,
+): number | undefined {
+  const start = htlc.cltvExpiry + (htlc.direction === 'received' ? -FULFILMENT_BLOCKS : GRACE_BLOCKS);
+  const end = commitmentDeadline(context, htlc, upstreamExpiryOf);
   return end && Math.ceil((start + end) / 2);
 }
 
@@ -51,5 +64,5 @@ function timeoutDeadline(start: number, upstreamExpiry: number | undefined): num
   return Math.max(upstreamExpiry - FULFILMENT_BLOCKS, usual);
 }
 
-const isFulfilled = ({ htlcs }: ChannelContext, { direction, id }: OutputHtlc): boolean =>
+const isFulfilled = ({ htlcs }: ChannelHtlcs, { direction, id }: OutputHtlc): boolean =>
   htlcs.get(direction, id)?.removal?.kind === 'fulfilled';

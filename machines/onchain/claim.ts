@@ -104,14 +104,29 @@ export interface CommitmentBump {
   readonly ownTxid: DisplayTxid;
   readonly feeSat: Sat;
   /** The commitment spends this splice, which waits for a block too. So the child pays for both. */
-  readonly splice?: { readonly weight: number; readonly feeSat: Sat };
+  readonly splice?: {
+    readonly weight: number;
+    readonly feeSat: Sat;
+    /** The peer has begun the splice, or has added to it. */
+    readonly hasPeerPart: boolean;
+  };
+  /** The commitment and its child must replace transactions in the mempool that pay this fee together. */
+  readonly displacedSat?: Sat;
   /** Undefined where the commitment has no anchor of ours. Then it pays us nothing. */
   readonly anchor: Claim | undefined;
   /** All our money in the commitment, HTLCs included. Its confirmation may cost a part of this. */
   readonly ownSat: Sat;
+  /** This part of `ownSat` is in HTLCs that we have received and not fulfilled. The node pays nothing for it by itself. */
+  readonly unearnedSat?: Sat;
   /** This amount is lost if the commitment confirms after the deadline. Haste may cost a part of it. */
   readonly valueAtStakeSat: Sat;
   /** So many HTLC transactions with a deadline follow the commitment, and the wallet must pay for them too. */
   readonly numHtlcTransactions: number;
   readonly deadline: number | undefined;
+}
+
+/** This amount may be lost unless a block below the deadline holds a transaction. */
+export interface Stake {
+  readonly deadline: number;
+  readonly valueAtStakeSat: Sat;
 }

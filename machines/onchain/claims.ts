@@ -10,8 +10,14 @@ import { ANCHOR_SAT } from '../commitment/fees.ts';
 import { deriveRevocationPublicKey } from '../commitment/keys.ts';
 import { anchorScript, p2wsh } from '../commitment/scripts.ts';
 import type { HtlcDetails } from '../htlc/htlc.machine.ts';
-import { commitmentDeadline, outputDeadline, type UpstreamExpiryOf } from './claim-deadlines.ts';
-import { REPLACEABLE, type Claim, type ClaimWitness, type CommitmentBump } from './claim.ts';
+import {
+  commitmentDeadline,
+  fundingDeadline,
+  outputDeadline,
+  type ChannelHtlcs,
+  type UpstreamExpiryOf,
+} from './claim-deadlines.ts';
+import { REPLACEABLE, type Claim, type ClaimWitness, type CommitmentBump, type Stake } from './claim.ts';
 import type { OutputRow } from './output.ts';
 
 /** Returns the outputs of an ended channel that this node may take now. Their charts are in `claimable`. */
@@ -55,14 +61,27 @@ export function bumpOf(
     feeSat: commitment.outs.reduce((left, { value }) => left - value, context.data.fundingSatoshis),
     anchor: theirAnchor ?? anchorIn(own, witnessScript),
     ownSat: sumOf(htlcs) + (toLocal?.amountSat ?? 0n),
+    unearnedSat: sumOf(
+      htlcs.filter(({ direction }, index) => direction === 'received' && deadlines[index] === undefined),
+    ),
     valueAtStakeSat: sumOf(htlcs.filter((_, index) => deadlines[index] !== undefined)),
     numHtlcTransactions: isOurs ? known.length : 0,
     deadline: known.length === 0 ? undefined : Math.min(...known),
   };
 }
 
+/** Returns by when a block must hold the channel's funding, and what is lost otherwise. Undefined if nothing is. */
+export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamExpiryOf): Stake | undefined {
+  const htlcs = [...context.htlcs.rows()].flatMap(({ details }) => {
+    const deadline = hasOutput(context, details) ? fundingDeadline(context, details, upstreamExpiryOf) : undefined;
+    return deadline === undefined ? [] : { deadline, amountMsat: details.amountMsat };
+  });
+  if (htlcs.length === 0) return undefined;
+  return { deadline: Math.min(...htlcs.map(({ deadline }) => deadline)), valueAtStakeSat: sumOf(htlcs) };
+}
+
 /** Tells whether the HTLC is large enough for an output in the commitment of either side. */
-function hasOutput({ data }: ChannelContext, { amountMsat }: HtlcDetails): boolean {
+function hasOutput({ data }: ChannelHtlcs, { amountMsat }: HtlcDetails): boolean {
   const { local, remote } = negotiated(data);
   return toSatFloor(amountMsat) >= minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
 }

@@ -102,18 +102,25 @@ describe('a force close while a splice is being signed', () => {
     },
   );
 
-  it('meets the deadline of an HTLC if the peer broadcasts the splice and keeps its signatures', async () => {
-    const pair = await setUp();
-    const { mesh, opener, accepter, accepterHolds } = pair;
-    const paymentHash = await hold(pair, opener, accepterHolds, HTLC_MSAT);
-    opener.loses = (type) => type === 'tx_signatures';
-    const made = await splice(mesh, opener, accepter, SPLICE_IN);
-    expect(channelOf(accepter, opener).value.funding).toEqual({ signing: 'signedFirst' });
-    await expectClaimInTime(pair, await fulfillAlone(pair, paymentHash));
-    expect(isConfirmed(pair, made)).toBe(true);
-    await expectCleanEnd(pair);
-    expect(statuses(opener)).toEqual([`${HTLC_MSAT} succeeded`]);
-  });
+  // The node replaces a cheap splice, and pays for one that lacks little.
+  it.each([
+    [1_000, false],
+    [4_900, true],
+  ])(
+    'meets the deadline of an HTLC if the peer broadcasts a splice at %d sat/kw and keeps its signatures',
+    async (feeratePerKw, confirms) => {
+      const pair = await setUp();
+      const { mesh, opener, accepter, accepterHolds } = pair;
+      const paymentHash = await hold(pair, opener, accepterHolds, HTLC_MSAT);
+      opener.loses = (type) => type === 'tx_signatures';
+      const made = await splice(mesh, opener, accepter, { ...SPLICE_IN, feeratePerKw });
+      expect(channelOf(accepter, opener).value.funding).toEqual({ signing: 'signedFirst' });
+      await expectClaimInTime(pair, await fulfillAlone(pair, paymentHash));
+      expect(isConfirmed(pair, made)).toBe(confirms);
+      await expectCleanEnd(pair);
+      expect(statuses(opener)).toEqual([`${HTLC_MSAT} succeeded`]);
+    },
+  );
 });
 
 describe('a force close with a splice in the mempool', () => {

@@ -3,14 +3,14 @@ import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import { BudgetExceededError } from './errors.ts';
-import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
+import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import { costSat, type Job } from './job.ts';
+import { mustWait } from './kept-coins.ts';
 import { byPriority, jobOfSweep, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
-import { isFundedByWallet } from './worth.ts';
 
 /** A job for which the free coins cannot pay this feerate. */
 export interface Shortage {
@@ -91,20 +91,8 @@ export class CoinSupply {
     this.#split({ coin, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
   }
 
-  /**
-   * Tells whether a job without a deadline must leave the wallet alone. It must while the free coins are less than what
-   * urgent jobs have at stake: fees that it has offered are lost to them, since a replacement has to pay those too.
-   */
-  mustWait(job: Job, { claims, parents, height }: Round): boolean {
-    if (!job.isFunded || job.deadline !== undefined) return false;
-    const stakes = [...claims].map(([key, { claim }]) => {
-      const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
-      // A claim that is long overdue must not hold up the others for ever.
-      if (Math.abs(left) > URGENT_BLOCKS) return 0n;
-      return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
-    });
-    const stakeSat = sumOf(stakes);
-    return stakeSat > 0n && this.#options.wallet.balance().confirmedSat < stakeSat;
+  mustWait(job: Job, round: Round): boolean {
+    return mustWait(this.#options.wallet, job, round);
   }
 
   #heldSat(sweep: Sweep | undefined): Sat {

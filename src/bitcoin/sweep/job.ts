@@ -1,8 +1,9 @@
 import { claimTransactionWeight, pairedOutputs } from '../../../machines/onchain/claim-transaction.ts';
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
+import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
 import { budgetSat, type FeerateLimits, feeOf, feerateOf } from './fee-policy.ts';
-import { earliest } from './grouping.ts';
+import { earliest, isUrgent } from './grouping.ts';
 import type { ChannelClaim } from './sweep.ts';
 import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
 
@@ -64,13 +65,21 @@ function withLeastBudget(job: Job): Job {
   return { ...funded, budgetSat: minOf(leastSat(funded), worthSat(job)) };
 }
 
+/**
+ * Returns the most that the node pays for what a peer has put between our commitment and a block. That is nothing until
+ * a deadline is near, and then a part of what depends on the deadline. Our balance can wait, and does not count.
+ */
+export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
+  isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
+
 /** Returns the job that pays for a commitment through its anchor. */
-export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump): Job {
+export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, height: number): Job {
+  const { ownSat, unearnedSat = 0n, splice } = parent;
   return {
     claims: [anchor],
     parent,
     deadline: parent.deadline,
-    budgetSat: budgetSat(parent.ownSat, false),
+    budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : budgetSat(ownSat - unearnedSat, false),
     hasteBudgetSat: budgetSat(parent.valueAtStakeSat, false),
     isFunded: true,
   };
@@ -108,6 +117,30 @@ function ancestorsOf({ commitment, feeSat, splice }: CommitmentBump): { weight: 
 /** Returns the feerate that miners get for a commitment, together with a child of this fee and weight. */
 export const parentFeerate = (parent: CommitmentBump, feeSat: Sat = 0n, weight = 0): number =>
   Math.min(...ancestorsOf(parent).map((each) => feerateOf(feeSat + each.feeSat, weight + each.weight)));
+
+/**
+ * Returns the least feerate at which a commitment and its child replace their rivals (BIP 125, rules 3 and 4). Returns 0
+ * if there are none, or if the commitment replaces them by itself. Bitcoin Core also demands that the child raises the
+ * commitment's feerate.
+ */
+export function displacingFeerate(job: Job): number {
+  if (job.parent?.displacedSat === undefined) return 0;
+  const { commitment, feeSat, displacedSat } = job.parent;
+  if (feeSat >= displacedSat + feeOf(commitment.weight(), INCREMENTAL_FEERATE_PER_KW)) return 0;
+  const feerate = feerateOf(displacedSat, commitment.weight() + jobWeight(job));
+  return Math.max(feerate, parentFeerate(job.parent)) + INCREMENTAL_FEERATE_PER_KW;
+}
+
+/** Tells whether the job pays at this feerate for a peer's splice, or to replace what the mempool holds. */
+export function paysForObstacle(job: Job, feeratePerKw: number): boolean {
+  const splice = job.parent?.splice;
+  const isSlow = splice?.hasPeerPart === true && splice.feeSat < feeOf(splice.weight, feeratePerKw);
+  return isSlow || displacingFeerate(job) >= feeratePerKw;
+}
+
+/** Tells whether the job's commitment gets into a block at this feerate without a child. */
+export const needsNoChild = (job: Job, feeratePerKw: number): boolean =>
+  job.parent !== undefined && parentFeerate(job.parent) >= feeratePerKw && displacingFeerate(job) === 0;
 
 /** Returns the budgets as feerates. */
 export function budgetFeerates(job: Job): FeerateLimits {

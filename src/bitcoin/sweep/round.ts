@@ -37,10 +37,10 @@ function judged(each: ChannelClaim, height: number): ChannelClaim {
   return isLastChance ? { ...each, claim: { ...claim, isLastChance } } : each;
 }
 
-export function jobOf(claims: readonly ChannelClaim[], { parents }: Round): Job {
+export function jobOf(claims: readonly ChannelClaim[], { parents, height }: Round): Job {
   const [first] = claims;
   const parent = first === undefined ? undefined : parents.get(outpointKey(first.claim.outpoint));
-  return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent);
+  return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent, height);
 }
 
 /** Returns the job that a transaction does. */

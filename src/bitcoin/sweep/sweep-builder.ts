@@ -12,13 +12,13 @@ import { remainderSat } from '../../../machines/onchain/claim.ts';
 import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
-import { followingSat, type Job, parentGapSat } from './job.ts';
+import { displacingFeerate, type Job, parentGapSat } from './job.ts';
+import { checkKeptCoins } from './kept-coins.ts';
 import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
 
@@ -58,10 +58,11 @@ export class SweepBuilder {
    * Throws `BudgetExceededError`; `WalletError` `insufficient_funds`; `CommitmentError` `wrong_preimage` and
    * `KeysError` `commitment_revoked` if a claim cannot be signed.
    */
-  build(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
+  build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
+    const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
     const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
-    this.#leaveCoins(followingSat(job, feeratePerKw), built.feeSat);
+    if (job.isFunded) checkKeptCoins(this.#wallet, job, feeratePerKw, built.feeSat);
     const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
       const sighash = claimSighash(built.transaction, index, claim, sighashes);
@@ -70,19 +71,6 @@ export class SweepBuilder {
     }
     if (job.isFunded) this.#wallet.signInputs(built.transaction);
     return built;
-  }
-
-  /**
-   * Our commitment is of no use in a block if nothing is left for its HTLC transactions. So its child leaves them what they
-   * need, or half of the wallet.
-   */
-  #leaveCoins(wantedSat: Sat, feeSat: Sat): void {
-    if (wantedSat === 0n) return;
-    const availableSat = this.#wallet.balance().confirmedSat;
-    const neededSat = feeSat + minOf(wantedSat, availableSat / 2n);
-    if (neededSat <= availableSat) return;
-    const message = `the commitment and its HTLC transactions need ${feeSat + wantedSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
-    throw new WalletError('insufficient_funds', message, { neededSat, availableSat });
   }
 
   /** Builds a transaction whose claims pay its fee. */

@@ -22,6 +22,7 @@ import {
   effectiveFeerate,
   type Job,
   largerHalf,
+  needsNoChild,
   parentFeerate,
   worthSat,
 } from './job.ts';
@@ -104,8 +105,8 @@ export class SweepPlanner {
   }
 
   /** Returns the key of the anchor through which the last round paid for our commitment with this txid. */
-  anchorOf(txid: DisplayTxid): string | undefined {
-    return [...(this.#round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
+  anchorOf(txid: DisplayTxid, round = this.#round): string | undefined {
+    return [...(round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
   }
 
   /** Returns the chain's refusal of the transaction of this name, unless it only lost against another penalty. */
@@ -137,7 +138,7 @@ export class SweepPlanner {
     const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
     const anchors = free.flatMap(([key, anchor]) => {
       const parent = parents.get(key);
-      return parent === undefined ? [] : [anchorJob(anchor, parent)];
+      return parent === undefined ? [] : [anchorJob(anchor, parent, height)];
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
     const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];
@@ -147,20 +148,20 @@ export class SweepPlanner {
   }
 
   /**
-   * Raises a fee at the owner's request, up to all that depends on the transaction. It may be a transaction of the last
+   * Raises a fee at the owner's request, up to all that depends on the transaction. It may be a transaction of the
    * round or a commitment that waited in it. Returns undefined if the txid is neither. Throws `FeeTooLowError` and what
    * `SweepBuilder.build` throws.
    */
-  raise(txid: DisplayTxid, feeratePerKw: number): RaisedFee | undefined {
-    const raising = this.#raising(txid, feeratePerKw);
+  raise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaisedFee | undefined {
+    const raising = this.#raising(txid, feeratePerKw, round);
     if (raising === undefined) return undefined;
-    const { job, round, replaced } = raising;
+    const { job, replaced } = raising;
     return { sweep: this.#build(job, feeratePerKw, round, replaced), replaced };
   }
 
   /** Returns the fee that `raise` would pay, and all that depends on the transaction. Throws as `raise` does. */
-  estimateRaise(txid: DisplayTxid, feeratePerKw: number): RaiseEstimate | undefined {
-    const raising = this.#raising(txid, feeratePerKw);
+  estimateRaise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaiseEstimate | undefined {
+    const raising = this.#raising(txid, feeratePerKw, round);
     if (raising === undefined) return undefined;
     const { job, replaced } = raising;
     const { book, builder } = this.#options;
@@ -169,18 +170,17 @@ export class SweepPlanner {
   }
 
   /** Returns the job that a higher fee at the owner's request is for. */
-  #raising(txid: DisplayTxid, feeratePerKw: number) {
-    const round = this.#round;
+  #raising(txid: DisplayTxid, feeratePerKw: number, round: Round) {
     const { book } = this.#options;
-    const anchor = this.anchorOf(txid);
+    const anchor = this.anchorOf(txid, round);
     const replaced = anchor === undefined ? book.active().find((sweep) => sweep.txid === txid) : book.takerOf(anchor);
     const keys = replaced?.claimed.map(({ key }) => key) ?? (anchor === undefined ? [] : [anchor]);
-    const claims = keys.flatMap((key) => round?.claims.get(key) ?? []);
-    if (round === undefined || claims.length === 0) return undefined;
+    const claims = keys.flatMap((key) => round.claims.get(key) ?? []);
+    if (claims.length === 0) return undefined;
     const job = jobOf(claims, round);
-    const paid = replaced?.feeratePerKw ?? (job.parent === undefined ? 0 : parentFeerate(job.parent));
+    const paid = replaced?.feeratePerKw ?? (job.parent && needsNoChild(job, 0) ? parentFeerate(job.parent) : 0);
     if (feeratePerKw <= paid) throw new FeeTooLowError(txid, paid + INCREMENTAL_FEERATE_PER_KW);
-    return { job: { ...job, budgetSat: worthSat(job) }, round, replaced };
+    return { job: { ...job, budgetSat: worthSat(job) }, replaced };
   }
 
   /**
@@ -253,7 +253,7 @@ export class SweepPlanner {
     this.#watchBudget(job, round);
     if (parent !== undefined) {
       const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';
-      if (!isRefused && parentFeerate(parent) >= wanted) return;
+      if (!isRefused && needsNoChild(job, wanted)) return;
     } else if (wanted < leastFeerate(round.estimates)) {
       this.#postpone(job);
       return;

@@ -2,6 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
 import type { Outpoint } from '../wallet/records.ts';
+import type { FeeBump, Urgency, WaitingPackage } from '../wallet/types.ts';
 
 /** An input that does not belong to the wallet: a channel's output, which the channel's keys sign. */
 export interface ForeignInput {
@@ -77,6 +78,12 @@ export interface SweepWallet {
   addFunds(request: FundsRequest): FundedInputs;
   /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
+  readonly reserve: {
+    /** Returns what the free confirmed coins can pay in fees. */
+    availableSat(): Sat;
+    /** Returns what the HTLCs in flight may need for their claims, without those of one channel. */
+    htlcNeedSat(exceptChannelIndex?: number): Sat;
+  };
   balance(): { readonly confirmedSat: Sat };
   /** Returns the unconfirmed coins that nobody else can take back. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
@@ -102,6 +109,12 @@ export interface SweepWallet {
    * transaction is in a block or unknown.
    */
   abandonTransaction(txid: DisplayTxid): void;
+  /** Returns undefined unless the transaction is all the wallet's own, and waits for a block. */
+  waitingPackage(txid: DisplayTxid): WaitingPackage | undefined;
+  /** Makes and records a child that pays for a transaction of the wallet, or replaces that child. */
+  bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency: Urgency): FeeBump;
+  undoBump(bump: FeeBump): void;
+  unconfirmedTransactions(): Transaction[];
   /** Abandons a transaction that the wallet counts on, unless another one builds on it. */
   abandonUnlessSpent(txid: DisplayTxid): void;
 }

@@ -1,5 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import type { Claim, CommitmentBump, Outpoint } from '../../../machines/onchain/claim.ts';
+import type { Claim, CommitmentBump, Outpoint, Stake } from '../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
@@ -21,6 +21,14 @@ export interface ChannelBump {
   readonly bump: CommitmentBump;
   /** A light node pays for two rival commitments in turns. This is the one whose turn it is not. */
   readonly other?: CommitmentBump;
+  /** `bump` follows the mempool. This is our own commitment on the locked funding, which could replace what is there. */
+  readonly replacement?: CommitmentBump;
+}
+
+/** HTLCs of a channel depend on our own funding, which waits for a block. */
+export interface FundingBump extends Stake {
+  readonly channelIndex: number;
+  readonly txid: DisplayTxid;
 }
 
 /** All claims and commitments at a height. The sweeper stops work on whatever a newer request leaves out. */
@@ -30,6 +38,7 @@ export interface SweepRequest {
   readonly claims: readonly ChannelClaim[];
   /** The commitments that wait for a block. */
   readonly bumps: readonly ChannelBump[];
+  readonly fundings?: readonly FundingBump[];
 }
 
 /** A transaction of the sweeper, as it is stored. */

@@ -8,15 +8,19 @@ import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
 import { CoinSupply } from './coin-supply.ts';
-import { feerateOf } from './fee-policy.ts';
+import { type FeeEstimates, feerateOf, leastFeerate } from './fee-policy.ts';
 import { FeeSource } from './fee-source.ts';
+import { FundingPayer } from './funding-payer.ts';
 import { isUrgent } from './grouping.ts';
+import { parentFeerate } from './job.ts';
+import { type Round, roundOf } from './round.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
 import { type RaisedFee, type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
 import { type ChannelBump, outpointKey, type SweepRequest } from './sweep.ts';
+import { WayChooser } from './way-chooser.ts';
 
-export type { ChannelBump, ChannelClaim, SweepRequest } from './sweep.ts';
+export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './sweep.ts';
 
 export interface SweeperOptions extends SweepBuilderOptions {
   readonly database: Database;
@@ -50,8 +54,6 @@ const PATIENCE_BLOCKS = 6;
 const URGENT_PATIENCE_BLOCKS = 2;
 /** The number of blocks until an alarm: two days. A transaction without a deadline pays for a block within one day. */
 const CONFIRMATION_BLOCKS = 288;
-/** Bitcoin Core 31 has no CPFP carve-out, and gives this reason for a child that exceeds the limits of a cluster. */
-const FULL_CLUSTER = 'too-large-cluster';
 
 /**
  * Turns claims into transactions and gets these into blocks (BOLT 5). With each block it groups, funds, signs, stores
@@ -67,14 +69,14 @@ export class Sweeper {
   readonly #planner: SweepPlanner;
   readonly #broadcaster: Broadcaster;
   readonly #alarms: RoundAlarms;
-  /** The commitment of each channel that the mempool holds with as many descendants as it allows. */
-  readonly #full = new Map<number, DisplayTxid>();
+  readonly #ways: WayChooser;
+  readonly #fundings: FundingPayer | undefined;
   #next: SweepRequest | undefined;
   /**
    * The request of the last round, once its transactions are made. An older request may name outputs that a block has
    * taken.
    */
-  #last: SweepRequest | undefined;
+  #last: { readonly request: SweepRequest; readonly estimates: FeeEstimates } | undefined;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
@@ -84,6 +86,9 @@ export class Sweeper {
     this.#book = new SweepBook(database, wallet);
     this.#broadcaster = new Broadcaster(chain, logger);
     this.#alarms = new RoundAlarms(alarms);
+    const isLight = (): boolean => chain.light !== undefined;
+    this.#ways = new WayChooser({ book: this.#book, broadcaster: this.#broadcaster, isLight });
+    this.#fundings = wallet && new FundingPayer({ wallet, chain, alarms: this.#alarms, logger });
     this.#planner = new SweepPlanner({
       book: this.#book,
       builder: new SweepBuilder({ wallet, sign }),
@@ -115,12 +120,13 @@ export class Sweeper {
   ): Promise<(RaisedFee & { readonly refusal: string | undefined }) | undefined> {
     // A round that still runs would offer the transaction that is replaced here.
     while (this.#running !== undefined) await this.#running;
-    const raised = this.#last && this.#planner.raise(txid, feeratePerKw);
-    if (this.#last === undefined || raised === undefined) return undefined;
-    const request = this.#last;
+    if (this.#last === undefined) return undefined;
+    const { request, estimates } = this.#last;
+    const raised = this.#planner.raise(txid, feeratePerKw, this.#askedRound(request, estimates, txid, feeratePerKw));
+    if (raised === undefined) return undefined;
     const key = raised.sweep.claimed[0]?.key ?? '';
     await this.update(request);
-    const rejection = this.#broadcaster.rejectionOf(key);
+    const rejection = this.#ways.refusalOf(raised.sweep.txid) ?? this.#broadcaster.rejectionOf(key);
     await this.#raiseOther(request, key, feeratePerKw);
     // Whether the new transaction is relayed is not known yet.
     return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
@@ -129,7 +135,9 @@ export class Sweeper {
   /** Says what `raiseFee` would cost. Returns undefined and throws as that does. */
   async estimateRaise(txid: DisplayTxid, feeratePerKw: number): Promise<RaiseEstimate | undefined> {
     while (this.#running !== undefined) await this.#running;
-    return this.#last && this.#planner.estimateRaise(txid, feeratePerKw);
+    if (this.#last === undefined) return undefined;
+    const { request, estimates } = this.#last;
+    return this.#planner.estimateRaise(txid, feeratePerKw, this.#askedRound(request, estimates, txid, feeratePerKw));
   }
 
   /**
@@ -144,11 +152,6 @@ export class Sweeper {
     return { txid, feeratePerKw, feeSat, firstHeight };
   }
 
-  /** Whether the mempool takes no child of ours for this commitment. Only a rival commitment can then help. */
-  isFull(channelIndex: number, txid: DisplayTxid): boolean {
-    return this.#full.get(channelIndex) === txid;
-  }
-
   /** Whether the output is not taken for now, since that would cost more than it is worth. */
   isPostponed(outpoint: Outpoint): boolean {
     return this.#planner.isPostponed(outpointKey(outpoint));
@@ -160,24 +163,30 @@ export class Sweeper {
     await this.#running;
   }
 
+  /** Returns a round in which the commitment with this txid takes the way that is cheapest at the owner's feerate. */
+  #askedRound(request: SweepRequest, estimates: FeeEstimates, txid: DisplayTxid, feeratePerKw: number): Round {
+    return roundOf(this.#ways.choose(request, estimates, { txid, feeratePerKw }), estimates);
+  }
+
   /**
    * If the anchor of this key is of a commitment that takes turns with another, offers that one at this feerate too,
-   * since miners may have either. A newer request ends the attempt.
+   * since miners may have either. A newer request ends the attempt. The owner has seen no estimate for
+   * that one, so it must not be on a peer's splice.
    */
   async #raiseOther(request: SweepRequest, key: string, feeratePerKw: number): Promise<void> {
     const due = request.bumps.find(({ bump: { anchor } }) => anchor && outpointKey(anchor.outpoint) === key);
-    if (due?.other === undefined) return;
+    if (due?.other === undefined || due.other.splice?.hasPeerPart === true) return;
     const { channelIndex, other: bump } = due;
     const swapped = { ...request, bumps: request.bumps.map((each) => (each === due ? { channelIndex, bump } : each)) };
-    if (this.#last === request) await this.update(swapped);
-    if (this.#last !== swapped) return;
+    if (this.#last?.request === request) await this.update(swapped);
+    if (this.#last?.request !== swapped) return;
     try {
-      this.#planner.raise(bump.ownTxid, feeratePerKw);
+      this.#planner.raise(bump.ownTxid, feeratePerKw, roundOf(swapped, this.#last.estimates));
     } catch (error) {
       this.#logger.warn({ err: error, txid: bump.commitment.getId() }, "a rival commitment's fee was not raised");
     }
     await this.update(swapped);
-    if (this.#last === swapped) await this.update(request);
+    if (this.#last?.request === swapped) await this.update(request);
   }
 
   async #run(): Promise<void> {
@@ -201,18 +210,24 @@ export class Sweeper {
 
   async #round(request: SweepRequest): Promise<void> {
     this.#last = undefined;
-    if (request.claims.length === 0 && request.bumps.length === 0 && this.#book.isEmpty) return this.#alarms.settle();
-    const estimates = await this.#fees.estimates(request.height);
+    const { height, claims, bumps, fundings = [] } = request;
+    this.#fundings?.keepOnly(fundings);
+    if (claims.length + bumps.length + fundings.length === 0 && this.#book.isEmpty) return this.#alarms.settle();
+    const estimates = await this.#fees.estimates(height);
     if (estimates === undefined || this.#isStopped || this.#next !== undefined) return;
-    this.#planner.plan(request, estimates);
-    this.#last = request;
+    const chosen = this.#ways.choose(request, estimates);
+    this.#planner.plan(chosen, estimates);
+    this.#last = { request, estimates };
     // While the chain is away, nobody knows whether it would still refuse the transactions.
-    if (await this.#offer(request)) this.#alarms.settle();
+    if (!(await this.#offer(chosen, estimates))) return;
+    if (this.#ways.review(request, chosen)) this.#next ??= request;
+    await this.#fundings?.pay(fundings, height, estimates, () => this.#isStopped);
+    this.#alarms.settle();
   }
 
   /** Returns false if the chain is away. */
-  async #offer({ height, bumps }: SweepRequest): Promise<boolean> {
-    const offers = this.#offers(bumps, height);
+  async #offer({ height, bumps }: SweepRequest, estimates: FeeEstimates): Promise<boolean> {
+    const offers = this.#offers(bumps, height, estimates);
     this.#watchConfirmations(height);
     const names = new Set(offers.flatMap(({ transactions }) => transactions.map(({ name }) => name)));
     this.#broadcaster.keepOnly((name) => names.has(name));
@@ -222,16 +237,11 @@ export class Sweeper {
       if (this.#isStopped || !(await this.#broadcaster.offer(transactions, height))) return false;
       for (const { name } of transactions) this.#alarm(name, channelIndex, height, isUrgent);
     }
-    for (const { channelIndex, bump } of bumps) {
-      const rejection = bump.anchor && this.#broadcaster.rejectionOf(outpointKey(bump.anchor.outpoint));
-      const txid = bump.commitment.getId();
-      if (txid !== bump.ownTxid && rejection?.reason.includes(FULL_CLUSTER)) this.#full.set(channelIndex, txid);
-    }
     return true;
   }
 
   /** Returns everything that waits for a block: first the commitments with the children that pay for them. */
-  #offers(bumps: readonly ChannelBump[], height: number): ToOffer[] {
+  #offers(bumps: readonly ChannelBump[], height: number, estimates: FeeEstimates): ToOffer[] {
     const children = new Set<string>();
     const offers = bumps.map(({ channelIndex, bump }): ToOffer => {
       const { commitment, isInMempool, anchor, deadline } = bump;
@@ -239,10 +249,12 @@ export class Sweeper {
       const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
       const child = this.#book.takerOf(key);
       if (child !== undefined) children.add(child.txid);
+      // A commitment on a splice that no block takes gains nothing, and makes that splice harder to replace.
+      const isHeldBack = bump.splice !== undefined && !child && parentFeerate(bump) < leastFeerate(estimates);
       // The peer may have given the commitment all the descendants that it can have. bitcoind then takes one more child,
       // but not as part of a package (the CPFP carve-out).
       const transactions = [
-        ...(isInMempool ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
+        ...(isInMempool || isHeldBack ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
         ...(child === undefined
           ? []
           : [{ name: key, transaction: child.transaction, feeratePerKw: child.feeratePerKw }]),

@@ -1,24 +1,23 @@
-import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isStuck } from '../../../machines/channel/simple-closes.ts';
-import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
-import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
+import type { Claim } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
-import type { ChannelBump, ChannelClaim, Sweeper, SweepRequest } from '../../bitcoin/sweep/sweeper.ts';
+import type { ChannelBump, ChannelClaim, FundingBump, Sweeper, SweepRequest } from '../../bitcoin/sweep/sweeper.ts';
 import { isPenalty } from '../../bitcoin/sweep/worth.ts';
 import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { likelyInMempool, MempoolView, watchedInMempool, type WaitingSplice } from './mempool-view.ts';
+import { commitmentBump, fundingBump } from './channel-bumps.ts';
+import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
 const PATIENCE_BLOCKS = 6;
@@ -43,7 +42,7 @@ export interface EndingsOptions {
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
   /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
   readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
-  readonly sweeper: Pick<Sweeper, 'update' | 'isFull'>;
+  readonly sweeper: Pick<Sweeper, 'update'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
@@ -95,7 +94,8 @@ const frozen: (typeof alarming)[string] = {
 };
 
 /**
- * Gives the sweeper what ending channels may claim, and the commitments that wait for a block. This happens after each
+ * Gives the sweeper what ending channels may claim, and the commitments and fundings that wait for a block.
+ * This happens after each
  * block and after each turn that changed such a channel. Nothing is remembered here: all of it follows from the
  * channels on disk and from the mempool.
  */
@@ -178,56 +178,30 @@ export class Endings {
   #request(mempool: MempoolView): SweepRequest {
     const claims: ChannelClaim[] = [];
     const bumps: ChannelBump[] = [];
-    for (const channel of this.#ending()) {
+    const fundings: FundingBump[] = [];
+    const { chain, channels, blockHeight, streamClaims } = this.#options;
+    const height = blockHeight();
+    for (const channel of channels.all()) {
       const { index: channelIndex } = channel;
       const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
       try {
+        const funding = fundingBump(channel, upstreamExpiryOf);
+        if (funding !== undefined) fundings.push(funding);
+        if (!isEnding(channel)) continue;
         // With the preimage nothing is at stake in such an HTLC any more, so outbidding the peer would only pay miners.
         const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
         const ours = channel
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const [bump, other] = this.#bumps(channel, mempool, upstreamExpiryOf);
-        if (bump !== undefined) bumps.push({ channelIndex, bump, ...(other && { other }) });
+        const bump = commitmentBump(channel, mempool, upstreamExpiryOf, chain.light && height);
+        if (bump !== undefined) bumps.push(bump);
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
         this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
       }
     }
-    return { height: this.#options.blockHeight(), claims: [...claims, ...this.#options.streamClaims()], bumps };
-  }
-
-  /**
-   * Returns the commitments to pay for, given what the mempool showed. The first is due.
-   *
-   * A splice in the mempool keeps our commitment out, and no package can replace one that has two descendants. So the
-   * node pays for the splice and for a commitment that spends it.
-   */
-  #bumps(channel: LiveChannel, mempool: MempoolView, expiryOf: UpstreamExpiryOf): CommitmentBump[] {
-    const { chain, sweeper, blockHeight } = this.#options;
-    const bumpOn = (on: WaitingSplice | undefined, inMempool: Transaction | undefined): CommitmentBump[] => {
-      const bump = channel.bumpBeside(inMempool, expiryOf, on?.splice);
-      if (bump === undefined || on === undefined) return bump === undefined ? [] : [bump];
-      const splice = { weight: on.weight, feeSat: on.splice.feeSat };
-      return [{ ...bump, ownTxid: channel.bump?.ownTxid ?? bump.ownTxid, splice }];
-    };
-    const splice = mempool.waitingSplice(channel);
-    if (chain.light === undefined) {
-      const [waiting] = mempool.endings(channel, splice?.splice);
-      const isFull = waiting !== undefined && sweeper.isFull(channel.index, waiting.getId());
-      return bumpOn(splice, isFull ? undefined : waiting);
-    }
-    // A Bitcoin peer may show a transaction that no miner has, and nobody says whether the child of a real one is taken.
-    // So the peer's commitments and ours take turns, block by block, and each is offered together with its child.
-    const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
-      const spends = mempool.endings(channel, on?.splice);
-      const rivals = spends.length > 0 ? channel.rivalTxids : [];
-      const shown = spends.find((spend) => rivals.includes(spend.getId()));
-      return [...(shown === undefined ? [] : bumpOn(on, shown)), ...bumpOn(on, undefined)];
-    });
-    const due = blockHeight() % Math.max(1, turns.length);
-    return [...turns.slice(due), ...turns.slice(0, due)].map((bump) => ({ ...bump, isInMempool: false }));
+    return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
