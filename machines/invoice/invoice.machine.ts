@@ -1,4 +1,4 @@
-import { not, setup, type StateValueFrom } from 'xstate';
+import { not, or, setup, type StateValueFrom } from 'xstate';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
@@ -69,6 +69,7 @@ export const invoiceMachine = setup({
     isTooLate: ({ context, event }) =>
       (event.type === 'partArrived' || event.type === 'blockHeight' || event.type === 'settle') &&
       context.data.parts.some((part) => isTooLate(part, event.blockHeight)),
+    isLost: ({ event }) => 'isLost' in event && event.isLost === true,
     isPart: ({ context, event }) =>
       event.type === 'htlcEnded' && context.data.parts.some((part) => isSame(part, event.htlc)),
     isLastPart: ({ context, event }) =>
@@ -173,7 +174,7 @@ export const invoiceMachine = setup({
         partArrived: [
           { guard: 'isUnacceptable', actions: 'rejectPart' },
           { guard: 'contradictsTotal', target: 'open', actions: 'failSetWithPart' },
-          { guard: 'isTooLate', target: 'open', actions: 'failSetWithPart' },
+          { guard: or(['isTooLate', 'isLost']), target: 'open', actions: 'failSetWithPart' },
           { guard: 'completesHeldSet', target: 'held', actions: 'holdAll' },
           { guard: 'completesSet', target: 'settling', actions: 'takeAll' },
           { actions: 'holdPart' },
@@ -185,7 +186,7 @@ export const invoiceMachine = setup({
           { actions: 'reportUnexpected' },
         ],
         mppTimeout: { target: 'open', actions: 'giveUpSet' },
-        blockHeight: { guard: 'isTooLate', target: 'open', actions: 'failSet' },
+        blockHeight: { guard: or(['isTooLate', 'isLost']), target: 'open', actions: 'failSet' },
         expire: {},
         cancel: { target: 'cancelled', actions: 'failSet' },
       },
@@ -193,15 +194,15 @@ export const invoiceMachine = setup({
     held: {
       description:
         'The whole amount has arrived for a hold invoice. The owner settles or cancels it. This node cancels it before ' +
-        'the first part comes too near its expiry, or when a part is gone. ' +
+        'the first part comes too near its expiry, or when a part is gone or cannot be claimed on chain. ' +
         '(BOLT 2, "`cltv_expiry_delta` Selection")',
       on: {
         settle: [
-          { guard: 'isTooLate', target: 'cancelled', actions: 'failSet' },
+          { guard: or(['isTooLate', 'isLost']), target: 'cancelled', actions: 'failSet' },
           { target: 'settling', actions: 'takeHeld' },
         ],
         cancel: { target: 'cancelled', actions: 'failSet' },
-        blockHeight: { guard: 'isTooLate', target: 'cancelled', actions: 'failSet' },
+        blockHeight: { guard: or(['isTooLate', 'isLost']), target: 'cancelled', actions: 'failSet' },
         htlcReceived: {},
         htlcEnded: [{ guard: 'isPart', target: 'cancelled', actions: 'failOthers' }, { actions: 'reportUnexpected' }],
         mppTimeout: {},

@@ -45,7 +45,13 @@ export interface InvoiceData {
   readonly paidAtMs: number | undefined;
 }
 
-export interface PartArrived {
+/** With each event that could take a payment, the hub says whether the parts that are held can still be claimed. */
+interface HeldParts {
+  /** See `isSetLost`. */
+  readonly isLost?: boolean;
+}
+
+export interface PartArrived extends HeldParts {
   readonly type: 'partArrived';
   readonly part: InvoicePart;
   readonly amtToForwardMsat: Msat;
@@ -65,11 +71,11 @@ export type InvoiceEvent =
   /** The HTLC is gone for good. `isPaid` tells whether this node got its amount. */
   | { readonly type: 'htlcEnded'; readonly htlc: HtlcLocation; readonly isPaid: boolean }
   | { readonly type: 'mppTimeout' }
-  | { readonly type: 'blockHeight'; readonly blockHeight: number }
+  | (HeldParts & { readonly type: 'blockHeight'; readonly blockHeight: number })
   | { readonly type: 'expire' }
   | { readonly type: 'cancel'; readonly blockHeight: number }
   /** The owner takes the payment that is held. The hub has its preimage. */
-  | { readonly type: 'settle'; readonly blockHeight: number; readonly nowMs: number };
+  | (HeldParts & { readonly type: 'settle'; readonly blockHeight: number; readonly nowMs: number });
 
 /** An invoice wants these things done. The payment hub adds the preimage, and the secrets that make error packets. */
 export type InvoiceEffect =

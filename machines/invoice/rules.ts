@@ -3,6 +3,7 @@ import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { PaymentData } from '../../protocols/onion/payload.ts';
 import { maxOf, sumOf, type Msat } from '../../protocols/units.ts';
 import { FULFILMENT_BLOCKS } from '../channel/deadlines.ts';
+import type { HtlcLoss } from '../channel/lost-htlcs.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 
 /** After the first part the others may take this long (BOLT 4, "Basic Multi-Part Payments"). */
@@ -70,6 +71,14 @@ export function completesSet({ parts }: InvoiceData, event: PartArrived): boolea
  */
 export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
   part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_TAKE;
+
+/**
+ * Tells whether held parts must not be taken, because the invoice would count as paid with money that is lost. The owner
+ * of a complete hold invoice may have delivered already. So one part counts for the whole only once a block confirms its
+ * loss: otherwise the payer could cancel at any moment, by failing the channel of one tiny part.
+ */
+export const isSetLost = (losses: readonly (HtlcLoss | undefined)[], isComplete: boolean): boolean =>
+  losses.includes('confirmed') || (losses.includes('unconfirmed') && !(isComplete && losses.includes(undefined)));
 
 /** Returns the first block height at which it is too late to take one of these parts. */
 export const lateHeightOf = (parts: readonly InvoicePart[]): number =>

@@ -1,4 +1,6 @@
+import type { HtlcLoss } from '../../../machines/channel/lost-htlcs.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
@@ -86,6 +88,8 @@ export interface ChannelDirectory {
    * HTLC while the chain stands still.
    */
   isUnwelcome(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
+  /** Tells whether the end of its channel has taken the amount of a received HTLC from this node, preimage or not. */
+  lossOf(htlc: HtlcLocation): HtlcLoss | undefined;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */
   offeredHtlcs(channelIndex: number): readonly HtlcDetails[];
 }

@@ -26,7 +26,7 @@ import {
 import { invoiceChange, type MoneyListener } from './money-changes.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
-import { chainOld, notAccepted, preimageFor } from './settling.ts';
+import { chainOld, isLost, lossNotice, notAccepted, preimageFor } from './settling.ts';
 import { Timers } from './timers.ts';
 import type { Upstream } from './upstream.ts';
 
@@ -145,8 +145,9 @@ export class Invoices {
         throw new PaymentError('invoice_of_another', 'this token has not made the hold invoice, and gives no preimage');
       if (directory.isChainOld()) throw chainOld();
       invoice.preimage = preimage;
-      this.#send(invoice, { type: 'settle', blockHeight: directory.blockHeight(), nowMs: clock.now() });
-      // The chart cancels instead if the first part is too near its expiry by now.
+      const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];
+      this.#send(invoice, { type: 'settle', blockHeight, nowMs, isLost: isLost(invoice, directory) });
+      // The chart cancels instead if the payment is lost, or its first part is too near its expiry by now.
       if (!isPaid(invoice)) throw notAccepted(storedInvoice(invoice));
     }
     return invoiceRecord(storedInvoice(invoice));
@@ -197,6 +198,7 @@ export class Invoices {
       outgoingCltvValue,
       payment: paymentData,
       deduction: extraFeeMsat === undefined ? undefined : { extraFeeMsat, allowedMsat: allowed() },
+      isLost: isLost(invoice, directory),
       blockHeight,
       nowMs: clock.now(),
     });
@@ -221,7 +223,8 @@ export class Invoices {
   blockHeight(blockHeight: number): void {
     for (const invoice of this.#live.values()) {
       const { state } = invoice.actor;
-      if (state === 'collecting' || state === 'held') this.#send(invoice, { type: 'blockHeight', blockHeight });
+      if (state !== 'collecting' && state !== 'held') continue;
+      this.#send(invoice, { type: 'blockHeight', blockHeight, isLost: isLost(invoice, this.#options.directory) });
     }
   }
 
@@ -332,17 +335,7 @@ export class Invoices {
     presentTurn.afterCommit(() => {
       const { isChanged: isRefused, state, data } = invoice.actor;
       const lostMsat = beforeMsat - (data.receivedMsat ?? 0n);
-      if (lostMsat > 0n) {
-        const reason = 'an HTLC that was taken for an invoice was given back to its payer on chain';
-        publish({
-          type: 'loss',
-          key: `invoice/${invoice.key}`,
-          isCertain: true,
-          paymentHash,
-          amountMsat: lostMsat,
-          reason,
-        });
-      }
+      if (lostMsat > 0n) publish(lossNotice(invoice, lostMsat));
       if (isRefused || (state === before && lostMsat <= 0n)) return;
       if (before === 'settling' && state !== before) onSettled(paymentHash);
       // The states `settling` and `paid` have one status, and a shop that gets its event twice may deliver twice.

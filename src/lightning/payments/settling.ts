@@ -1,9 +1,13 @@
 import { equals } from 'uint8arrays';
+import { isSetLost } from '../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
 import { statusOf } from './invoice-record.ts';
 import { hashKey, type StoredInvoice } from './invoice-store.ts';
-import type { InvoiceStatus } from './records.ts';
+import type { LiveInvoice } from './live-invoice.ts';
+import type { InvoiceStatus, PaymentsNotice } from './records.ts';
 
 /**
  * Returns the preimage with which the owner settles an invoice: the one given, or else the one that this node kept
@@ -23,12 +27,28 @@ export function preimageFor({ data, preimage }: StoredInvoice, given: Uint8Array
   return known;
 }
 
+/** Tells whether the end of a channel has made the parts that an invoice holds unfit to be taken. */
+export const isLost = ({ actor }: LiveInvoice, directory: Pick<ChannelDirectory, 'lossOf'>): boolean =>
+  isSetLost(
+    actor.data.parts.map((part) => directory.lossOf(part)),
+    actor.state === 'held',
+  );
+
+export const lossNotice = ({ key, actor }: LiveInvoice, amountMsat: Msat): PaymentsNotice => ({
+  type: 'loss',
+  key: `invoice/${key}`,
+  isCertain: true,
+  paymentHash: actor.data.paymentHash,
+  amountMsat,
+  reason: 'an HTLC that was taken for an invoice was given back to its payer on chain',
+});
+
 const WHY: Readonly<Record<InvoiceStatus, string>> = {
   open: 'not all of the payment is there yet',
   accepted: 'only a hold invoice is settled by its owner; this one takes its payment by itself',
   paid: 'it is paid',
   expired: 'it has expired, and nobody has paid it',
-  canceled: 'it is canceled, and what was held went back to the payer',
+  canceled: 'it is canceled, and what was held went back to the payer or was lost in a force close: do not deliver',
 };
 
 /** Makes the error for an invoice without a payment to take. */

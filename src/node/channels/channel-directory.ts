@@ -2,6 +2,7 @@ import { affordableMsat, isFull, spendableMsat } from '../../../machines/channel
 import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/dust.ts';
 import { isNearExposureLimit } from '../../../machines/channel/fee-exposure.ts';
+import { lossOf } from '../../../machines/channel/lost-htlcs.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
 import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
@@ -123,6 +124,10 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
         return true;
       return !options.risk.mayAccept(channel, htlc, isForward);
+    },
+    lossOf({ channelIndex, id }) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined ? 'confirmed' : lossOf(channel, id);
     },
     offeredHtlcs: (channelIndex) =>
       [...(channels.get(channelIndex)?.htlcs.rows() ?? [])]

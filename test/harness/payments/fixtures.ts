@@ -221,6 +221,7 @@ export class FakeNode {
     return {
       blockHeight: () => this.net.height - this.blocksBehind,
       isChainOld: () => this.isChainOld,
+      lossOf: () => undefined,
       byShortChannelId: (scid) => {
         const end = [...this.channels.ends.values()].find((candidate) => candidate.scid === scid);
         return end && ownChannel(end);
