@@ -177,6 +177,19 @@ describe('the fee reserve', () => {
     expect(forwarder.node.wallet.feeReserve().availableSat).toBeLessThan(1_005_000n);
   });
 
+  it('is confirmed after a withdrawal of everything, although an earlier one has left the mempool', async () => {
+    const { mesh, forwarder, other } = await openLine('stuck change', withCoins(2_000_000n, 1_000_000n));
+    const api = nodeApi(forwarder.node);
+    await mesh.outcome(api.withdraw({ address: addressOf(other), amountSat: 100_000n, feeratePerKw: 253 }));
+    await mesh.chain.setFees({ mempoolMinimum: 5_000, estimate: 12_500 });
+    await mineAbove(mesh, 12_000);
+    expect(mesh.chain.embedded.mempool.size).toBe(0);
+    await mesh.outcome(api.withdraw({ address: addressOf(other), all: true }));
+    await mineAbove(mesh, 12_000);
+    const { confirmedSat, reservedForFeesSat } = (await api.balance({})).onchain;
+    expect([confirmedSat, reservedForFeesSat]).toEqual([30_000n, 30_000n]);
+  });
+
   it('comes to lie in several coins, and stays confirmed through the next withdrawal', async () => {
     const { mesh, forwarder, other } = await openLine('several', withCoins(2_000_000n));
     const api = nodeApi(forwarder.node);
