@@ -5,6 +5,7 @@ import { isNearExposureLimit } from '../../../machines/channel/fee-exposure.ts';
 import { lossOf } from '../../../machines/channel/lost-htlcs.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/short-ids.ts';
+import { breaksPeerReserve, receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
 import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
@@ -21,7 +22,7 @@ export interface DirectoryOptions {
   readonly policies: ForwardingPolicies;
   readonly updates: ChannelUpdates;
   readonly graph: ChannelGraph;
-  readonly channelPolicy: Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
+  readonly channelPolicy: ChannelPolicy;
   readonly risk: Pick<RiskAccount, 'mayAccept' | 'mayForward'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
@@ -62,7 +63,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isAnnounced: channel.value.announcement === 'announced',
         receivableMsat:
-          lifecycle === 'normal' && channel.isFunded ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n,
+          lifecycle === 'normal' && channel.isFunded ? receivableMsat(negotiated(data), htlcs, channelPolicy) : 0n,
         inbound:
           shortChannelId === undefined
             ? undefined
@@ -123,6 +124,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
       if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
         return true;
+      if (breaksPeerReserve(negotiated(channel.data), channel.htlcs, htlc, channelPolicy)) return true;
       return !options.risk.mayAccept(channel, htlc, isForward);
     },
     lossOf({ channelIndex, id }) {

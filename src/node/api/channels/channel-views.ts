@@ -4,6 +4,7 @@ import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../mach
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
 import { depthNeeded } from '../../../../machines/channel/maturity.ts';
+import { receivableMsat as receivableOf } from '../../../../machines/channel/splice/peer-reserve.ts';
 import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
@@ -71,7 +72,8 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
   const alias = aliasOf(node, nodeId);
   const splice = spliceView(node, snapshot);
-  const receivableMsat = isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'remote') : 0n;
+  const receivableMsat =
+    isNormal && !lacksFunding ? receivableOf(negotiated(data), htlcs, node.options.channelPolicy) : 0n;
   const reason = data.failure === undefined ? error : failureWords(data.failure);
   return {
     channelId: hexOf(channelIdOf(data)),

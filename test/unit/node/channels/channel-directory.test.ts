@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
 import type { Lifecycle } from '../../../../src/lightning/channels/live-channel.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
@@ -22,7 +23,7 @@ function unwelcome(
     channels: channels as unknown as ChannelManager,
     policies: {} as ForwardingPolicies,
     updates: {} as ChannelUpdates,
-    channelPolicy: { maxDustHtlcExposureMsat },
+    channelPolicy: { ...defaultPolicy, maxDustHtlcExposureMsat },
     risk: { mayAccept: () => true, mayForward: () => true },
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
