@@ -45,15 +45,17 @@ export interface InboundParts extends NodeNames {
   readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
 }
 
-/** Warns if the amount is too large for the channels only because some of them wait for a splice. */
+/** Warns if the amount is too large for a channel that waits for a splice. The payee does not choose the channel. */
 function spliceWarningOf({ reserve }: InboundParts, channels: LiveChannel[], amountMsat: Msat): string | undefined {
   const isLimited = (channel: LiveChannel): boolean =>
     channel.lifecycle === 'normal' && awaitsSplice(channel.data) && exposedMsat(channel, amountMsat) > 0n;
   const others = channels.filter((channel) => !isLimited(channel));
-  const restMsat = amountMsat - BigInt(channels.length - others.length) * toMsat(reserve.maxUnbackedSat);
-  if (others.length === channels.length || restMsat <= 0n || inboundWarningOf(others, restMsat) === undefined)
-    return undefined;
-  return `this invoice cannot be paid until a splice has its confirmations, since channel.max_unbacked_sat allows only ${reserve.maxUnbackedSat} sat in that channel`;
+  const limitMsat = toMsat(reserve.maxUnbackedSat);
+  if (others.length === channels.length || amountMsat <= limitMsat) return undefined;
+  const restMsat = amountMsat - BigInt(channels.length - others.length) * limitMsat;
+  const isCertain = restMsat > 0n && inboundWarningOf(others, restMsat) !== undefined;
+  const outcome = isCertain ? 'this invoice cannot be paid' : 'a payment of this invoice may fail';
+  return `${outcome} until a splice has its confirmations, since channel.max_unbacked_sat allows only ${reserve.maxUnbackedSat} sat in that channel`;
 }
 
 /** Returns the channel that a new invoice buys, or else the warning if it cannot be paid. */
