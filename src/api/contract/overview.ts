@@ -7,6 +7,7 @@ import { ALICE, BOB, CHANNEL, SCID } from './examples.ts';
 import { chainBackend } from './node.ts';
 import { alarm } from './pending-types.ts';
 import { exampleAlarm } from './pending.ts';
+import { risk } from './risk.ts';
 import { sync } from './sync.ts';
 import { cover, exampleCover } from './towers.ts';
 import { onchainBalance } from './wallet.ts';
@@ -74,6 +75,7 @@ const overview = z
       })
       .optional(),
     cover: cover.optional(),
+    risk: risk.optional(),
     onchain: onchainBalance,
     alarms: z.array(alarm),
     liquidity: z.array(liquidity).meta({ description: 'Balances of each channel that is not closed' }),

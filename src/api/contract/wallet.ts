@@ -23,6 +23,7 @@ import { ADDRESS, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID } from './examples
 import { keyFlag, spendingKey } from './idempotency.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
+import { risk } from './risk.ts';
 
 export const onchainBalance = z.object({
   confirmedSat: sat.meta({ description: 'Confirmed balance; `reservedForFeesSat` of it cannot be spent' }),
@@ -46,6 +47,7 @@ const balance = z
       openingMsat: msat.meta({ description: 'Our balance in channels that are opening, and what pending splices add' }),
       closingMsat: msat.meta({ description: 'Our balance in channels that are closing, not yet in the wallet' }),
     }),
+    risk: risk.optional(),
   })
   .meta({ id: 'Balance' });
 
@@ -114,10 +116,12 @@ export const walletMethods = {
     example: { input: {}, output: { address: ADDRESS } },
   }),
   balance: method({
-    summary: 'Show the balances of the on-chain wallet and of the channels',
+    summary: 'Show the balances of the wallet and the channels, and the money at risk',
     http: { method: 'GET', path: '/v1/balance' },
     needs: ['read'],
-    input: z.strictObject({}),
+    input: z.strictObject({
+      risk: z.boolean().optional().meta({ description: 'Show the parts of the money at risk, and its peers' }),
+    }),
     output: balance,
     cli: { args: [], example: 'runnel balance' },
     example: {
@@ -138,6 +142,7 @@ export const walletMethods = {
           openingMsat: '0',
           closingMsat: '0',
         },
+        risk: { totalSat: '0' },
       },
     },
   }),

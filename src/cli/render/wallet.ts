@@ -3,8 +3,9 @@ import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { list, table, time } from '../../common/text.ts';
 import { withTotal } from './payments.ts';
+import { riskParagraphs } from './risk.ts';
 
-export function renderBalance({ onchain, channels }: Output<'balance'>): string {
+export function renderBalance({ onchain, channels, risk }: Output<'balance'>): string {
   const balances = table(
     ['WHERE', 'SAT'],
     [
@@ -22,7 +23,7 @@ export function renderBalance({ onchain, channels }: Output<'balance'>): string 
     ],
     '',
   );
-  const explained = [balances, ...balanceNotes(onchain)].join('\n\n');
+  const explained = [balances, ...balanceNotes(onchain), ...(risk ? riskParagraphs(risk) : [])].join('\n\n');
   if (onchain.warning === undefined) return explained;
   const advice =
     onchain.unconfirmedSat > 0n ? 'Unconfirmed coins do not count: wait for a block, or deposit' : 'Deposit';

@@ -14,13 +14,14 @@ import { shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf, isClosing } from './closing/pending-api.ts';
 import { coverOf, type CoverParts } from './cover-view.ts';
 import type { OwnChannels, RaisedAlarms } from './reads.ts';
+import { riskView, type RiskViewParts } from './risk-view.ts';
 
 type Overview = Output<'overview'>;
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** The parts of a node that `overview` uses. */
-export interface OverviewApiParts extends ChannelMoney, RaisedAlarms {
+export interface OverviewApiParts extends ChannelMoney, RaisedAlarms, RiskViewParts {
   readonly nodeId: NodeId;
   readonly channels: OwnChannels['channels'];
   readonly streams: Pick<Streams, 'all' | 'steps'>;
@@ -85,6 +86,7 @@ export function overviewOf(node: OverviewApiParts): Overview {
     pending: { ...waiting, limboSat: sumOf(summaries.map(({ limboSat = 0n }) => limboSat)) },
     streams: streamTotals(node.streams.all()),
     cover: coverOf(node),
+    risk: riskView(node),
     onchain: onchainBalance(node),
     alarms: alarmsOf(node),
     liquidity: summaries.map(liquidityOf),

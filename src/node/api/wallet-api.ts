@@ -9,12 +9,13 @@ import { broadcastBooked } from './closing/broadcast-booked.ts';
 import { raiseFee, type RaiseFeeParts } from './closing/raise-fee.ts';
 import { onchainBalance } from './overview-api.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
+import { riskView, type RiskViewParts } from './risk-view.ts';
 
 /** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
 export const WITHDRAW_TARGET_BLOCKS = 6;
 
 /** The parts of a node that these methods use. */
-export interface WalletApiParts extends RaiseFeeParts {
+export interface WalletApiParts extends RaiseFeeParts, RiskViewParts {
   readonly wallet: Wallet;
   readonly splicer: ReplaceSpliceParts['splicer'];
   readonly peers: ReplaceSpliceParts['peers'];
@@ -44,7 +45,11 @@ export function walletApi(
       const { address, isReused } = node.wallet.newAddress();
       return { address, ...(isReused && { reused: true }) };
     },
-    balance: async () => ({ onchain: onchainBalance(node), channels: channelBalances(node) }),
+    balance: async ({ risk }) => ({
+      onchain: onchainBalance(node),
+      channels: channelBalances(node),
+      risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
+    }),
     utxos: async () => ({
       utxos: node.wallet.listUnspent().map(({ txid, outputIndex, amountSat, address, confirmations, reserved }) => ({
         outpoint: `${txid}:${outputIndex}`,

@@ -34,6 +34,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     funding: { broadcast },
     peers: { features: () => new Uint8Array() },
     reserve: { maxUnbackedSat: 250_000n },
+    risk: { totalSat: () => 0n, report: () => expect.unreachable() },
     splicer: { splice: () => Promise.reject(new Error('the wallet has no channel to splice')) },
     options: {
       chain: { floorFeeratePerKw: async () => 253, feeratePerKw },

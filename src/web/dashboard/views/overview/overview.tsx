@@ -22,6 +22,7 @@ import { Figures } from './figures.tsx';
 import { Liquidity } from './liquidity.tsx';
 import { NextStep } from './next-step.tsx';
 import { RecentForwards, RecentInvoices, RecentPayments } from './recent.tsx';
+import { Risk } from './risk.tsx';
 import { SyncLine } from './sync-line.tsx';
 import './overview.css';
 
@@ -80,6 +81,7 @@ function NodeOverview() {
           {isOfRunnel && !isPlayground.value && may('open') && <NextStep client={client} overview={overview} />}
           {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
           <Figures overview={overview} />
+          {overview.risk !== undefined && <Risk risk={overview.risk} />}
           <OwnFailover />
           <Liquidity overview={overview} />
           {isOfRunnel && <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />}

@@ -1,0 +1,29 @@
+/** Says what the node can lose if its peers cheat. */
+import { z } from 'zod';
+import { nodeId, sat } from '../fields.ts';
+
+const details = z.object({
+  parts: z.object({
+    fundingsSat: sat.meta({ description: 'Balances and HTLCs that depend on an unconfirmed funding' }),
+    dustSat: sat.meta({ description: 'HTLCs too small for an output, which a force close gives to the miners' }),
+    splicesSat: sat.meta({ description: 'HTLCs in channels with a pending splice' }),
+    unbackedSat: sat.meta({ description: "HTLCs whose claims the wallet's coins could not pay for" }),
+    purchasesSat: sat.meta({ description: 'Prices paid for channels that have not confirmed' }),
+    htlcsSat: sat.meta({ description: 'Other HTLCs, which only an attack on the mempool or a fee spike can take' }),
+  }),
+  countedSat: sat.meta({ description: 'Part of the total that counts against the limit' }),
+  limitSat: sat.meta({ description: 'The node takes on no risk that brings `countedSat` above this' }),
+});
+
+const totalSat = sat.meta({ description: 'The most that is lost by cheating now, beside on-chain fees' });
+
+export const risk = z
+  .object({
+    totalSat,
+    ...details.partial().shape,
+    peers: z
+      .array(z.object({ nodeId, alias: z.string().optional(), totalSat, ...details.shape }))
+      .optional()
+      .meta({ description: 'What each peer could take, the largest first; a forward counts for both of its peers' }),
+  })
+  .meta({ id: 'Risk' });

@@ -1,0 +1,13 @@
+/** The command line and the dashboard call the parts of the money at risk by these names. */
+export const RISK_PART_NAMES = [
+  ['fundingsSat', 'unconfirmed fundings'],
+  ['dustSat', 'dust in flight'],
+  ['splicesSat', 'HTLCs during splices'],
+  ['unbackedSat', 'HTLCs without coins for fees'],
+  ['purchasesSat', 'purchases on trust'],
+  ['htlcsSat', 'other HTLCs in flight'],
+] as const;
+
+export const RISK_LIMITS_NOTE =
+  'No limit counts the other HTLCs, which only an attack on the mempool or a fee spike can take. ' +
+  'A forward counts for both of its peers, and once in the sum.';
