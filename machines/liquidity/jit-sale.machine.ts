@@ -14,7 +14,7 @@ export const jitSaleMachine = saleSetup.createMachine({
     'the buyer takes.',
   context: ({ input }) => input,
   initial: 'opening',
-  on: { '*': { actions: 'reportUnexpected' } },
+  on: { costsChanged: { actions: 'noteLaterCosts' }, '*': { actions: 'reportUnexpected' } },
   states: {
     opening: {
       description: 'All parts of a payment are held. The buyer has to accept a zero-conf channel and sign.',

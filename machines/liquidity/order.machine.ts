@@ -11,7 +11,7 @@ export const orderMachine = saleSetup.createMachine({
     'if that fails.',
   context: ({ input }) => input,
   initial: 'awaitingPayment',
-  on: { '*': { actions: 'reportUnexpected' } },
+  on: { costsChanged: { actions: 'noteLaterCosts' }, '*': { actions: 'reportUnexpected' } },
   states: {
     awaitingPayment: {
       description: 'The buyer has a hold invoice. No capital is set aside yet.',

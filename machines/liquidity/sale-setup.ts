@@ -1,7 +1,14 @@
 /** The charts of an order and of a just-in-time sale share these actions, and the states of a channel that exists. */
 import { setup } from 'xstate';
 import { stepsOf, type ActorContext } from '../payment/stepping.ts';
-import { CLOSE_PATIENCE_MS, ORDER_PATIENCE_MS, type SaleData, type SaleEffect, type SaleEvent } from './sale.ts';
+import {
+  BUDGET_PERIOD_MS,
+  CLOSE_PATIENCE_MS,
+  ORDER_PATIENCE_MS,
+  type SaleData,
+  type SaleEffect,
+  type SaleEvent,
+} from './sale.ts';
 
 const { step, always, reportUnexpected } = stepsOf<SaleData, SaleEffect, SaleEvent>();
 
@@ -26,8 +33,18 @@ export const saleSetup = setup({
   actions: {
     startWaiting: step('paymentHeld', (_data, { nowMs }) => ({ data: { deadlineMs: nowMs + ORDER_PATIENCE_MS } })),
     noteChannel: step('open', ({ attempts }, { channelIndex }) => ({ data: { channelIndex, attempts: attempts + 1 } })),
-    forgetChannel: always(() => ({ data: { channelIndex: undefined, costSat: 0n, riskSat: 0n } })),
-    noteCost: step('accepted', (_data, { costSat, riskSat }) => ({ data: { costSat, riskSat } })),
+    forgetChannel: always(() => ({
+      data: { channelIndex: undefined, costSat: 0n, fundingFeeSat: undefined, riskSat: 0n },
+    })),
+    noteCost: step('accepted', (_data, { costSat, fundingFeeSat, riskSat }) => ({
+      data: { costSat, fundingFeeSat, riskSat },
+    })),
+    noteLaterCosts: step('costsChanged', ({ costs = [] }, { nowMs, childFeeSat, closeFeesSat, lostSat }) => {
+      const oldest = costs.findLastIndex(({ atMs }) => atMs <= nowMs - BUDGET_PERIOD_MS);
+      return {
+        data: { costs: [...costs.slice(Math.max(oldest, 0)), { atMs: nowMs, childFeeSat, closeFeesSat, lostSat }] },
+      };
+    }),
     noteFunding: step('funded', (_data, { funding }) => ({ data: { funding } })),
     noteParts: step('forward', (_data, { paymentHash, feeMsat, numParts, riskSat }) => ({
       data: { paymentHash, feeMsat, riskSat, parts: { inFlight: numParts, unpaid: numParts } },

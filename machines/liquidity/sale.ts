@@ -15,6 +15,10 @@ export interface SaleData {
   readonly costSat: Sat;
   /** The on-chain fees if the buyer never pays and the channel must be force closed. */
   readonly riskSat: Sat;
+  /** This part of `costSat` is the share of the funding fee. Sales of earlier versions lack it. */
+  readonly fundingFeeSat?: Sat | undefined;
+  /** The later costs, after each change. The budget needs those of a day ago too. */
+  readonly costs?: readonly SaleCosts[];
   readonly channelIndex?: number | undefined;
   readonly funding?: SaleFunding;
   /** Of the parts that carry the price, so many are in flight, and so many are not fulfilled. */
@@ -23,6 +27,17 @@ export interface SaleData {
   readonly endedAtMs?: number;
   /** Says why the sale came to nothing. */
   readonly problem?: string;
+}
+
+/** A channel had cost this much beyond its funding by `atMs`. */
+export interface SaleCosts {
+  readonly atMs: number;
+  /** The child that raised the fee of the funding paid this. */
+  readonly childFeeSat: Sat;
+  /** The close and its claims paid this. Undefined until a block holds the close. */
+  readonly closeFeesSat?: Sat | undefined;
+  /** The close gave this much of our money to the miners as dust, or to the buyer. */
+  readonly lostSat: Sat;
 }
 
 export interface SaleFunding {
@@ -39,7 +54,7 @@ export type SaleInput =
   /** The turn of this event creates the channel. */
   | { readonly type: 'open'; readonly channelIndex: number }
   /** The buyer has accepted the channel, and the wallet has chosen the coins. */
-  | { readonly type: 'accepted'; readonly costSat: Sat; readonly riskSat: Sat }
+  | { readonly type: 'accepted'; readonly costSat: Sat; readonly fundingFeeSat: Sat; readonly riskSat: Sat }
   | { readonly type: 'funded'; readonly funding: SaleFunding }
   /** A restart, a lost connection or another buyer of the batch has ended the opening. */
   | { readonly type: 'interrupted' }
@@ -52,6 +67,7 @@ export type SaleInput =
       readonly riskSat: Sat;
     }
   | { readonly type: 'partEnded'; readonly isPaid: boolean }
+  | ({ readonly type: 'costsChanged' } & Omit<SaleCosts, 'atMs'>)
   | { readonly type: 'timedOut' }
   | { readonly type: 'leaseEnded' }
   | { readonly type: 'channelClosed' };
@@ -60,6 +76,8 @@ export type SaleEvent = SaleInput & { readonly nowMs: number };
 
 export type SaleEffect = { readonly type: 'refund' | 'close' | 'forceClose' } | Unexpected;
 
+/** A loss counts against the provider's budget for this long. */
+export const BUDGET_PERIOD_MS = 24 * 60 * 60_000;
 /** A paid order is refunded if its opening has not begun within this time. */
 export const ORDER_PATIENCE_MS = 10 * 60_000;
 /** The buyer of an unpaid channel has this long to agree to a cooperative close. */

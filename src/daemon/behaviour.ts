@@ -16,6 +16,8 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     towerMinGainSat: config.tower.minGainSat,
     channelPolicy: channelPolicy(config, isLight),
     maxUnbackedSat: config.channel.maxUnbackedSat,
+    maxPeerRiskSat: config.channel.maxPeerRiskSat,
+    maxRiskSat: config.channel.maxRiskSat,
     zeroConfPeers: config.channel.zeroConfPeers,
     splicePeers: config.channel.splicePeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),

@@ -62,9 +62,10 @@ export function createNode(given: NodeOptions): Node {
     blockHeight: () => chain.feed.height,
     accepted: () => payments.acceptedHtlcs(),
     purchases: () => parts.buyer.purchases.watched(),
+    mayCarryDust: (channel, changeMsat) => parts.provider.capital.mayCarryDust(channel, changeMsat),
   });
   const isJit: Trust['expects'] = (peer, message) => parts.buyer.trust.expects(peer, message);
-  const network = createNetwork(options, { nodeId, isJit, dispatcher, ...rows, ...channels, ...chain });
+  const network = createNetwork(options, { nodeId, isJit, risk, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const lsps = new LspsLink({ ...options, ...network });
   const tokens = new TokenStore(options);
@@ -94,7 +95,7 @@ export function createNode(given: NodeOptions): Node {
     chain: options.chain,
     policy: options.channelPolicy,
   });
-  const leaseOf: Provider['leaseWarning'] = (channel) => parts.provider.leaseWarning(channel);
+  const leaseOf: Provider['reasonToKeep'] = (channel) => parts.provider.reasonToKeep(channel);
   const parts: NodeParts = {
     options,
     nodeId,
@@ -152,6 +153,7 @@ export function createNode(given: NodeOptions): Node {
       dispatcher,
       payments,
       lsps,
+      risk,
       settings: options.buying ?? defaultBuying,
       release: (peer) => releasePeer(parts, peer),
     }),

@@ -17,7 +17,10 @@ const sale = z
     capacitySat: sat,
     priceMsat: msat,
     paid: z.boolean(),
-    chainFeesSat: sat.meta({ description: 'Share of the funding fee, plus the estimated fee of a cooperative close' }),
+    chainFeesSat: sat.meta({
+      description: 'Fees of the funding and of the close; until a block holds that, of a cooperative close by estimate',
+    }),
+    lostSat: sat.meta({ description: 'Our money that the close gave to the miners as dust, or to the buyer' }),
     routingFeesMsat: msat.meta({ description: 'Fees of the forwards to the buyer over this channel' }),
     leaseBlocks: count,
     leaseBlocksLeft: count,
@@ -39,10 +42,13 @@ export const liquiditySalesMethods = {
       capitalSat: sat.meta({ description: 'Capital on offer; 0 if the node sells no channels' }),
       capitalInUseSat: sat.meta({ description: 'Capacity of the sold channels that are not closed' }),
       unpaidBudgetSat: sat,
-      unpaidBudgetUsedSat: sat.meta({ description: 'On-chain fees at risk in the openings of the last 24 hours' }),
+      unpaidBudgetUsedSat: sat.meta({
+        description: 'Losses of the last 24 hours, and what unpaid openings and dust in flight may cost',
+      }),
       pricesMsat: msat.meta({ description: 'Sum of the prices that buyers have paid' }),
       routingFeesMsat: msat,
       chainFeesSat: sat,
+      lostSat: sat,
       yieldPercent: z.number().optional().meta({
         description:
           'Income in a year as a percentage of the capital in use; an open channel counts for its whole lease',
@@ -61,6 +67,7 @@ export const liquiditySalesMethods = {
         pricesMsat: '4788000',
         routingFeesMsat: '120000',
         chainFeesSat: '1288',
+        lostSat: '0',
         yieldPercent: 4.4,
         total: 1,
         sales: [
@@ -75,6 +82,7 @@ export const liquiditySalesMethods = {
             priceMsat: '4788000',
             paid: true,
             chainFeesSat: '1288',
+            lostSat: '0',
             routingFeesMsat: '120000',
             leaseBlocks: 4_320,
             leaseBlocksLeft: 4_100,

@@ -6,7 +6,7 @@ import type { Output } from '../../sdk/client/client.ts';
 const NODE_WIDTH = 20;
 
 export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
-  const { capitalSat, pricesMsat, routingFeesMsat, chainFeesSat, yieldPercent, total, sales } = answer;
+  const { capitalSat, pricesMsat, routingFeesMsat, chainFeesSat, lostSat, yieldPercent, total, sales } = answer;
   if (capitalSat === 0n && total === 0) return 'This node sells no channels. To offer some, set provider.capital_sat.';
   const summary = list({
     'capital in use': `${answer.capitalInUseSat} of ${capitalSat} sat`,
@@ -14,7 +14,8 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
     'prices paid': `${formatMsat(pricesMsat)} sat`,
     'routing fees': `${formatMsat(routingFeesMsat)} sat`,
     'on-chain fees': `${chainFeesSat} sat`,
-    income: `${formatMsat(pricesMsat + routingFeesMsat - toMsat(chainFeesSat))} sat`,
+    'lost in closes': lostSat > 0n ? `${lostSat} sat` : undefined,
+    income: `${formatMsat(pricesMsat + routingFeesMsat - toMsat(chainFeesSat + lostSat))} sat`,
     yield: yieldPercent === undefined ? undefined : `${yieldPercent}% a year`,
   });
   const rows = sales.map((sale) => [

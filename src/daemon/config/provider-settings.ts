@@ -30,7 +30,9 @@ export const providerSettings = z
       .describe('Blocks for which the node promises to keep a sold channel open'),
     unpaidBudgetSat: sat
       .default(defaultSelling.unpaidBudgetSat)
-      .describe('On-chain fees that the node risks in any 24 hours on channels that are not paid for yet, in sat'),
+      .describe(
+        'What the node may lose in any 24 hours on unpaid channels, and on dust and force closes of sold ones, in sat',
+      ),
     batchSeconds: integer(0, 300)
       .default(defaultSelling.batchSeconds)
       .describe('Seconds for which a paid order waits for others that can share its funding transaction'),

@@ -272,6 +272,16 @@ export const configSchema = z.strictObject({
         .describe(
           'Payments in flight that the node takes while it could not claim them on chain, for lack of coins or during a splice, in sat',
         ),
+      maxPeerRiskSat: amount(0n, MAX_SATOSHIS)
+        .optional()
+        .describe(
+          'Money at risk with one peer in unconfirmed fundings, splices, dust, unbacked HTLCs and purchases, in sat (default: 100000 above the largest of channel.max_unbacked_sat, liquidity.max_trusted_sat and liquidity.max_price_sat, beside one zero-conf channel that you allow)',
+        ),
+      maxRiskSat: amount(0n, MAX_SATOSHIS)
+        .optional()
+        .describe(
+          'The same money at risk with all peers together, in sat (default: ten times the limit for one peer, and at least ten times its default)',
+        ),
       toSelfDelay: integer(6, 2_016)
         .optional()
         .describe(

@@ -1,5 +1,6 @@
 import { sumOf, toMsat } from '../../../protocols/units.ts';
 import type { NodeApi } from '../../api/contract.ts';
+import { chainFeesSat as chainFeesOf } from '../liquidity/selling/exposure.ts';
 import { BLOCK_MS, leaseBlocksLeft } from '../liquidity/selling/lease.ts';
 import type { Sale } from '../liquidity/selling/sale-store.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -19,7 +20,7 @@ export function liquiditySalesApi(
 ): Pick<NodeApi, 'liquiditySales'> {
   return {
     async liquiditySales({ limit = 100, offset = 0 }) {
-      const { sales, settings } = node.provider;
+      const { sales, settings, capital } = node.provider;
       const all = sales.store.list();
       const views = all.map((sale) => ({
         id: sale.id,
@@ -30,7 +31,8 @@ export function liquiditySalesApi(
         capacitySat: sale.capacitySat,
         priceMsat: sale.feeMsat,
         paid: sale.paidAtMs !== undefined,
-        chainFeesSat: sale.costSat,
+        chainFeesSat: chainFeesOf(sale, sale.costs?.at(-1)),
+        lostSat: sale.costs?.at(-1)?.lostSat ?? 0n,
         routingFeesMsat: sales.store.routingFeesMsat(sale),
         leaseBlocks: sale.leaseBlocks,
         leaseBlocksLeft: leaseBlocksLeft(sale, node.channels.get(sale.channelIndex ?? -1), node.feed.height),
@@ -40,16 +42,18 @@ export function liquiditySalesApi(
       const pricesMsat = sumOf(views.map(({ paid, priceMsat }) => (paid ? priceMsat : 0n)));
       const routingFeesMsat = sumOf(views.map((view) => view.routingFeesMsat));
       const chainFeesSat = sumOf(views.map((view) => view.chainFeesSat));
-      const incomeMsat = pricesMsat + routingFeesMsat - toMsat(chainFeesSat);
+      const lostSat = sumOf(views.map((view) => view.lostSat));
+      const incomeMsat = pricesMsat + routingFeesMsat - toMsat(chainFeesSat + lostSat);
       const bound = all.reduce((sum, sale) => sum + msatYears(sale, node.options.clock.now()), 0);
       return {
         capitalSat: settings.capitalSat,
         capitalInUseSat: sales.capitalInUseSat(),
         unpaidBudgetSat: settings.unpaidBudgetSat,
-        unpaidBudgetUsedSat: sales.budgetUsedSat(),
+        unpaidBudgetUsedSat: capital.budgetUsedSat(),
         pricesMsat,
         routingFeesMsat,
         chainFeesSat,
+        lostSat,
         yieldPercent: bound > 0 ? Math.round((10_000 * Number(incomeMsat)) / bound) / 100 : undefined,
         total: views.length,
         sales: views.slice(offset, offset + limit).map((view) => ({ alias: aliasOf(node, view.nodeId), ...view })),

@@ -1,4 +1,5 @@
 import { equals, fromString } from 'uint8arrays';
+import { hasVariation } from '../../../machines/channel/channel-type.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { OPENING_TIMEOUT_MS } from '../../../machines/channel/deadlines.ts';
 import { withEstimate } from '../../../machines/channel/fee-exposure.ts';
@@ -11,6 +12,7 @@ import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { RiskAccount } from '../risk/risk-account.ts';
 import { acceptedTerms, typeRefusal } from './opening-terms.ts';
 
 export interface ChannelAccepterOptions {
@@ -28,6 +30,7 @@ export interface ChannelAccepterOptions {
   readonly zeroConfPeers: readonly NodeId[];
   /** Tells whether a just-in-time invoice waits for this channel, which is then used before it confirms too. */
   readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
+  readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
   readonly blockHeight: () => number;
   /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
   readonly feeEstimate: () => number;
@@ -40,6 +43,9 @@ export interface ChannelAccepterOptions {
  */
 const MAX_UNFUNDED_PER_PEER = 4;
 const MAX_UNFUNDED = 100;
+
+const OVER_RISK =
+  'the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel';
 
 /** Accepts the channels that peers open, or refuses them. */
 export class ChannelAccepter {
@@ -63,8 +69,13 @@ export class ChannelAccepter {
       return;
     }
     const isJit = this.#options.isJit(nodeId, message);
-    const isTrusted = isJit || this.#options.zeroConfPeers.includes(nodeId);
-    const refusal = typeRefusal(message, isTrusted) ?? this.#refusal(nodeId, temporaryChannelId, turn);
+    const isAllowed = isJit || this.#options.zeroConfPeers.includes(nodeId);
+    // At a limit on the money at risk, a channel that need not be zero-conf waits for its confirmations.
+    const isTrusted = isAllowed && this.#options.risk.mayUseUnconfirmed(nodeId, message.pushMsat, isJit);
+    const isOverRisk = isAllowed && !isTrusted && (isJit || hasVariation(message, 'option_zeroconf'));
+    const refusal = isOverRisk
+      ? OVER_RISK
+      : (typeRefusal(message, isTrusted) ?? this.#refusal(nodeId, temporaryChannelId, turn));
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
       turn.afterCommit(() => send(nodeId, [error]));

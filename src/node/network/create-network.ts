@@ -53,7 +53,7 @@ export interface NetworkParts {
 }
 
 type Earlier = { readonly nodeId: NodeId; readonly dispatcher: Dispatcher } & StreamRows &
-  Pick<ChannelAccepterOptions, 'isJit'> &
+  Pick<ChannelAccepterOptions, 'isJit' | 'risk'> &
   Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'startChain' | 'wallet' | 'closingScript' | 'feed' | 'alarms' | 'funding' | 'feeEstimate'>;
 
@@ -142,6 +142,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     accepter: new ChannelAccepter({
       ...opening,
       isJit: earlier.isJit,
+      risk: earlier.risk,
       zeroConfPeers: options.zeroConfPeers ?? [],
       send: (nodeId, messages) => peers.send(nodeId, messages),
     }),

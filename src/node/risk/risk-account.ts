@@ -12,11 +12,15 @@ import {
   exposureMsat,
 } from '../channels/splice-exposure.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
+import type { Capital } from '../liquidity/selling/capital.ts';
 import type { NodeOptions } from '../node-options.ts';
+import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
 import { countedMsat, riskLimits, type LimitOptions, type RiskLimits } from './limits.ts';
 import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
 import { channelStakes, htlcStake, purchaseStakes, type Channels, type Stake, type Threat } from './stakes.ts';
 import { limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
+
+const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 
 export interface RiskParts {
   readonly channels: Channels;
@@ -24,6 +28,8 @@ export interface RiskParts {
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: () => readonly Purchase[];
+  /** The provider's budget limits the dust in the channels that it has sold. */
+  readonly mayCarryDust: Capital['mayCarryDust'];
 }
 
 export interface LimitedSum extends RiskSum {
@@ -84,6 +90,14 @@ export class RiskAccount {
     const backing = reserve.backing(channel, htlc, isForward);
     if (backing === 'refused') return this.#refuse(amountMsat, 'the wallet has too few confirmed coins to claim it');
     if (backing === 'backed' && this.#isOrdinary(channel, amountMsat)) return true;
+    if (amountMsat < dustLimitMsat(channel.data)) {
+      const { mayCarryDust } = this.#parts;
+      // Of many HTLCs that come together, the first ones fit.
+      const fits =
+        mayCarryDust(channel, () => 0n) ||
+        mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
+      if (!fits) return this.#refuse(amountMsat, OVER_BUDGET);
+    }
     return this.#admits(
       channel,
       { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat },
@@ -95,14 +109,20 @@ export class RiskAccount {
   mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean {
     const { amountMsat } = outgoing;
     if (this.#isOrdinary(channel, amountMsat)) return true;
-    const others = asked();
+    const leaving = { ...outgoing, channelIndex: channel.index };
+    const added = [leaving, ...asked()];
     if (awaitsSplice(channel.data) && exposedMsat(channel, amountMsat) > 0n) {
-      const added = [outgoing, ...others.filter(({ channelIndex }) => channelIndex === channel.index)];
-      const thenMsat = exposureMsat(channel) + sumOf(added.map((each) => exposedMsat(channel, each.amountMsat)));
+      const own = added.filter(({ channelIndex }) => channelIndex === channel.index);
+      const thenMsat = exposureMsat(channel) + sumOf(own.map((each) => exposedMsat(channel, each.amountMsat)));
       if (thenMsat > toMsat(this.#parts.reserve.maxUnbackedSat)) return false;
     }
-    const htlc = { incoming, valueMsat: amountMsat, outgoing: { ...outgoing, channelIndex: channel.index } };
-    return this.#admits(channel, htlc, amountMsat + sumOf(others.map((each) => each.amountMsat)));
+    if (amountMsat < dustLimitMsat(channel.data)) {
+      const addedDust = dustByChannel(this.#parts.channels, added);
+      if (!this.#parts.mayCarryDust(channel, ({ index }) => addedDust.get(index) ?? 0n))
+        return this.#refuse(amountMsat, OVER_BUDGET);
+    }
+    const htlc = { incoming, valueMsat: amountMsat, outgoing: leaving };
+    return this.#admits(channel, htlc, sumOf(added.map((each) => each.amountMsat)));
   }
 
   /** Returns why no splice of the channel may begin now. The replacement of a pending one adds no risk. */
@@ -117,10 +137,12 @@ export class RiskAccount {
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
   }
 
-  /** Returns why a peer's channel, which gives us `pushMsat`, may not be used before it confirms. */
-  zeroConfFault(peer: NodeId, pushMsat: Msat, isJit: boolean): string | undefined {
+  /** Tells whether a peer's new channel, which gives us `pushMsat`, may be used before it confirms. */
+  mayUseUnconfirmed(peer: NodeId, pushMsat: Msat, isJit: boolean): boolean {
     // A channel that could not receive the smallest amount is of no use before it confirms.
-    return this.#addedFault(pushMsat + 1n, { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity });
+    const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;
+    const fault = this.#addedFault(pushMsat + 1n, threat);
+    return fault === undefined || this.#refuse(pushMsat, fault, 'a zero-conf channel');
   }
 
   /** Returns why the node may not trust a provider with this much more until a channel has confirmed. */
@@ -172,8 +194,9 @@ export class RiskAccount {
       const limit = whose === undefined ? this.#limits.node : this.#limits.peer;
       const thenMsat = countedMsat(after, limit, whose);
       if (thenMsat <= toMsat(limit.maxSat) || thenMsat <= countedMsat(before, limit, whose)) continue;
-      const who = whose === undefined ? 'all peers' : 'this peer';
-      return `${toSatCeil(thenMsat)} sat would be at risk with ${who}, and ${limit.setting} is ${limit.maxSat}`;
+      // A peer whose splice is declined reads this too, and must not learn what the node risks with others.
+      if (whose === undefined) return `the money at risk with all peers would exceed ${limit.setting}`;
+      return `${toSatCeil(thenMsat)} sat would be at risk with this peer, and ${limit.setting} is ${limit.maxSat}`;
     }
     return undefined;
   }
@@ -186,9 +209,9 @@ export class RiskAccount {
     return { height: this.#parts.blockHeight(), policy: this.#options.channelPolicy, isReserveShort };
   }
 
-  #refuse(amountMsat: Msat, reason: string): false {
+  #refuse(amountMsat: Msat, reason: string, what: string = 'an HTLC'): false {
     const height = this.#parts.blockHeight();
-    if (this.#refusedAtHeight !== height) this.#options.logger.info({ amountMsat }, `refused an HTLC, since ${reason}`);
+    if (this.#refusedAtHeight !== height) this.#options.logger.info({ amountMsat }, `refused ${what}, since ${reason}`);
     this.#refusedAtHeight = height;
     return false;
   }

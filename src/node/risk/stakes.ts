@@ -6,7 +6,8 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { AcceptedHtlc } from '../../lightning/payments/accepted-htlcs.ts';
 import { htlcKey } from '../../lightning/payments/htlc-key.ts';
 import { costOf } from '../liquidity/buying/purchases.ts';
-import { dustLimitMsat, isBalanceAtRisk, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
+import { dustLimitMsat } from './dust.ts';
+import { isBalanceAtRisk, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
 
 /** This peer could take a stake in this way. */
 export interface Threat {

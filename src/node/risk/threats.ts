@@ -2,9 +2,10 @@
 import { htlcSums } from '../../../machines/channel/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { minimumDepthFor, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { maxOf, toMsat, type Msat } from '../../../protocols/units.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { awaitsSplice } from '../channels/splice-exposure.ts';
+import { dustLimitMsat, dustSide } from './dust.ts';
 
 /**
  * The parts of the money at risk. An amount that fits several belongs to the first.
@@ -43,10 +44,6 @@ function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boo
 export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && (!data.isOpener || data.formerFundings !== undefined);
 
-/** An HTLC below this has no output in at least one side's commitment (BOLT 3, "Trimmed Outputs"). */
-export const dustLimitMsat = ({ local, remote }: ChannelData): Msat =>
-  toMsat(maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n));
-
 /** Returns the part for the channel's HTLCs above dust. */
 function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   if (isFundingUnsafe(data, conditions)) return 'fundings';
@@ -69,7 +66,6 @@ export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Condi
   let boundMsat = isBalanceAtRisk(data, conditions) ? data.toLocalMsat : 0n;
   if (htlcs.size === 0) return boundMsat;
   const isDustOnly = outputsPart(data, conditions) === 'htlcs';
-  const side = toMsat(data.local.dustLimitSatoshis) === dustLimitMsat(data) ? 'local' : 'remote';
-  for (const sums of htlcSums(data, htlcs, side)) boundMsat += isDustOnly ? sums.dustMsat : sums.amountMsat;
+  for (const sums of htlcSums(data, htlcs, dustSide(data))) boundMsat += isDustOnly ? sums.dustMsat : sums.amountMsat;
   return boundMsat;
 }

@@ -132,7 +132,13 @@ export class Bench {
       isUp: (nodeId) => this.up.has(nodeId),
       fund: (requests) => this.#leave(`fund ${[...requests.keys()].join(' ')}`),
     });
-    this.accepter = new ChannelAccepter({ ...opening, zeroConfPeers: [], isJit: () => false, send });
+    this.accepter = new ChannelAccepter({
+      ...opening,
+      zeroConfPeers: [],
+      isJit: () => false,
+      risk: { mayUseUnconfirmed: () => true },
+      send,
+    });
     this.router = new PeerRouter({
       storage: { message: () => {}, mayBeLost: () => false },
       channels: this.channels,

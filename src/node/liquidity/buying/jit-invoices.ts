@@ -165,7 +165,11 @@ export class JitInvoices {
     const priced = valid
       .map((offer) => ({ priceMsat: openingFeeMsat(offer.entry, amountMsat ?? 0n) ?? MAX_MSAT, ...offer }))
       .sort((a, b) => Number(a.priceMsat - b.priceMsat));
-    const problems = priced.map(({ priceMsat }) => this.#purchases.overLimit({ kind: 'jit', priceMsat }));
+    const problems = priced.map(
+      ({ provider, priceMsat }) =>
+        this.#purchases.overLimit({ kind: 'jit', priceMsat }) ??
+        this.#parts.risk.purchaseFault(provider, amountMsat ?? priceMsat),
+    );
     const allowed = priced.filter((_, index) => problems[index] === undefined);
     if (allowed.length === 0) throw refusal(problems[0] ?? '');
     const fitting = allowed.filter(

@@ -8,7 +8,7 @@ import { formatMsat } from '../../../common/amounts.ts';
 import { BuyingError } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
 import { ANSWER_MS, NO_PROVIDER, type Providers } from './providers.ts';
-import { DAY_MS, type Purchases } from './purchases.ts';
+import { costOf, DAY_MS, type Purchases } from './purchases.ts';
 import type { QuotedOrder, Quotes } from './quotes.ts';
 
 /** So many orders may wait for their payment at once. */
@@ -61,6 +61,11 @@ export class Orders {
       const overLimit = isAutomatic ? this.#purchases.overLimit(terms) : undefined;
       if (overLimit !== undefined || order.priceMsat > toMsat(maxPriceSat))
         throw new BuyingError('liquidity_too_expensive', overLimit ?? `${price}, and the limit is ${maxPriceSat} sat`, {
+          priceMsat: order.priceMsat,
+        });
+      const overRisk = this.#parts.risk.purchaseFault(provider, costOf(terms));
+      if (overRisk !== undefined)
+        throw new BuyingError('liquidity_too_expensive', `${price}, but then ${overRisk}`, {
           priceMsat: order.priceMsat,
         });
       if (this.#quotes.isUsed(order.paymentHash))

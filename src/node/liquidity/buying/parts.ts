@@ -6,6 +6,7 @@ import type { ChainParts } from '../../chain/create-chain.ts';
 import type { ChannelParts } from '../../channels/create-channels.ts';
 import type { NetworkParts } from '../../network/create-network.ts';
 import type { NodeOptions } from '../../node-options.ts';
+import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { BuyingSettings } from './settings.ts';
 
 /** The buyer uses these parts of the node. */
@@ -20,6 +21,7 @@ export interface BuyerParts
   readonly dispatcher: Dispatcher;
   readonly payments: PaymentHub;
   readonly lsps: LspsLink;
+  readonly risk: Pick<RiskAccount, 'purchaseFault'>;
   /** Ends the attempts to stay connected to a peer, unless another part needs it. */
   readonly release: (nodeId: NodeId) => void;
 }

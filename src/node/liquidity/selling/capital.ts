@@ -1,6 +1,11 @@
-import { maxOf, minOf, sumOf, type Sat } from '../../../../protocols/units.ts';
+import { chainCostSat, forceCloseExtraSat } from '../../../../machines/liquidity/sale-prices.ts';
+import { BUDGET_PERIOD_MS } from '../../../../machines/liquidity/sale.ts';
+import { maxOf, minOf, sumOf, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../../../bitcoin/wallet/fee-reserve.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { dustMsat } from '../../risk/dust.ts';
+import { exposureSinceSat } from './exposure.ts';
 import type { Sale } from './sale-store.ts';
 import type { ChannelSales } from './sales.ts';
 import type { SellingSettings } from './settings.ts';
@@ -10,12 +15,13 @@ export const SHORTAGES = {
   capital: 'the provider has too little capital left on offer',
   coins: "the provider's wallet has too few coins",
   budget: "the provider's daily budget for unpaid channels is used up",
+  losses: "the provider's daily budget for losses is used up",
   unpaid: "too much of the provider's capital is in unpaid channels",
 } as const;
 
 export type Shortage = keyof typeof SHORTAGES;
 
-type CapitalParts = Pick<NodeParts, 'wallet' | 'alarms'>;
+type CapitalParts = Pick<NodeParts, 'wallet' | 'alarms' | 'channels' | 'options'>;
 
 const capacityOf = (sales: readonly Sale[]): Sat => sumOf(sales.map(({ capacitySat }) => capacitySat));
 
@@ -50,9 +56,47 @@ export class Capital {
     return capacitySat > this.#unpaidRoomSat() ? 'unpaid' : undefined;
   }
 
+  /**
+   * Returns why no order of this capacity can be sold now. Probes can use up the budget at no cost, so orders stop only
+   * if paid channels have brought a loss too.
+   */
+  orderShortage(capacitySat: Sat, feeratePerKw: number): Shortage | undefined {
+    const sinceMs = this.#sinceMs();
+    const hasLost = [...this.#sales.recent(sinceMs)].some(
+      (sale) => sale.paidAtMs !== undefined && sale.costs !== undefined && exposureSinceSat(sale, sinceMs) > 0n,
+    );
+    const riskSat = chainCostSat(feeratePerKw) + forceCloseExtraSat(feeratePerKw, 0, this.#parts.options.channelPolicy);
+    return this.shortage(capacitySat) ?? (hasLost && !this.mayRisk(riskSat) ? 'losses' : undefined);
+  }
+
+  /**
+   * Returns what the node has lost on its sales in the last 24 hours, and may still lose on those of that time or by
+   * dust in flight. `changeMsat` returns how much more dust a channel is to count with.
+   */
+  budgetUsedSat(changeMsat: (channel: LiveChannel) => Msat = () => 0n): Sat {
+    const sinceMs = this.#sinceMs();
+    let usedSat = 0n;
+    for (const sale of this.#sales.recent(sinceMs)) {
+      const channel = this.#parts.channels.get(sale.channelIndex ?? -1);
+      usedSat += exposureSinceSat(sale, sinceMs, channel && this.#dustSat(channel, changeMsat(channel)));
+    }
+    return usedSat;
+  }
+
+  /**
+   * Tells whether a channel may carry more dust. A sold one may always carry as much as its price, so that no buyer can
+   * stop the micropayments of another. The dust that pays for a channel is in its `riskSat` already.
+   */
+  mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat): boolean {
+    const sale = this.#sales.ofChannel(channel.index);
+    if (sale?.paidAtMs === undefined || this.#dustSat(channel, changeMsat(channel)) <= toSatFloor(sale.feeMsat))
+      return true;
+    return this.budgetUsedSat(changeMsat) <= this.#settings.unpaidBudgetSat;
+  }
+
   mayRisk(moreSat: Sat): boolean {
     if (moreSat <= 0n) return true;
-    const hasRoom = this.#sales.budgetUsedSat() + moreSat <= this.#settings.unpaidBudgetSat;
+    const hasRoom = this.budgetUsedSat() + moreSat <= this.#settings.unpaidBudgetSat;
     this.#refusedRiskSat = hasRoom ? 0n : moreSat;
     return hasRoom;
   }
@@ -70,6 +114,15 @@ export class Capital {
     if (!alarms.list().some(({ code }) => code === 'sale_refused')) return;
     const shortage = this.shortage(this.#settings.jitChannelSat, this.#refusedRiskSat);
     if (shortage === undefined || shortage === 'capital') alarms.clear('sale_refused', 'provider');
+  }
+
+  #sinceMs(): number {
+    return this.#parts.options.clock.now() - BUDGET_PERIOD_MS;
+  }
+
+  /** A buyer can keep HTLCs in its channel that this node has refused. Those beyond the channel's limit cost nothing. */
+  #dustSat(channel: LiveChannel, changeMsat: Msat): Sat {
+    return toSatCeil(minOf(dustMsat(channel) + changeMsat, this.#parts.options.channelPolicy.maxDustHtlcExposureMsat));
   }
 
   /** Probes cost their sender nothing, so unpaid channels may bind only half of the capital, or one usual channel. */

@@ -1,3 +1,4 @@
+import type { EndingParts } from '../../api/reads.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import type { Capital } from './capital.ts';
 import type { SaleFeerates } from './sale-feerates.ts';
@@ -5,10 +6,11 @@ import type { ChannelSales } from './sales.ts';
 import type { SellingSettings } from './settings.ts';
 
 /** A provider uses these parts of its node. */
-export type ProviderParts = Pick<
-  NodeParts,
-  'options' | 'dispatcher' | 'channels' | 'opener' | 'wallet' | 'feed' | 'alarms' | 'peers' | 'lsps' | 'payments'
->;
+export type ProviderParts = Omit<EndingParts, 'height'> &
+  Pick<
+    NodeParts,
+    'options' | 'dispatcher' | 'channels' | 'opener' | 'wallet' | 'feed' | 'alarms' | 'peers' | 'lsps' | 'payments'
+  >;
 
 /** The files of this folder share these. */
 export interface Selling extends ProviderParts {

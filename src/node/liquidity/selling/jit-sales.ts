@@ -52,9 +52,15 @@ export function deliverPayments(selling: Selling, openings: SaleOpenings, paymen
 const isJustPaid = ({ paidAtMs }: Sale, nowMs: number): boolean =>
   paidAtMs !== undefined && nowMs < paidAtMs + PRICE_VALID_MS;
 
+/** Tells whether this node has spliced money out of a channel, or is about to. */
+const hasShrunk = ({ data: { formerFundings = [], splices = [], spliceRequest } }: LiveChannel): boolean =>
+  formerFundings.some(({ localContributionSat }) => localContributionSat < 0n) ||
+  [...splices, spliceRequest].some((splice) => splice !== undefined && splice.contribution.amountSat < 0n);
+
 /** The fee of a small payment does not buy the channel that a large probe has opened. */
 const suits = (sale: Sale, channel: LiveChannel, payment: JitPayment): boolean =>
   (channel.lifecycle === 'confirming' || channel.lifecycle === 'normal') &&
+  !hasShrunk(channel) &&
   (payment.capacitySat >= sale.capacitySat || payment.feeMsat >= sale.feeMsat) &&
   sharesOver(channel, payment) !== undefined;
 

@@ -81,7 +81,7 @@ function createOrder(selling: Selling, buyer: NodeId, request: Request, feerateP
   const { lsp_balance_sat: capacitySat, channel_expiry_blocks: leaseBlocks } = request;
   const hasChannel = channels.ofPeer(buyer).some(({ isConfirmed }) => isConfirmed);
   checkQuota('unpaid orders', sales.unpaidOrders(buyer), hasChannel);
-  const shortage = capital.shortage(capacitySat);
+  const shortage = capital.orderShortage(capacitySat, feeratePerKw);
   if (shortage !== undefined) throw rejection(SHORTAGES[shortage]);
   const feeMsat = toMsat(priceSat(settings, capacitySat, feeratePerKw));
   const {

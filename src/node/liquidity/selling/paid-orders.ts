@@ -55,7 +55,10 @@ function open(selling: Selling, openings: SaleOpenings, queued: readonly Sale[])
   const batch: Sale[] = [];
   for (const sale of ready) {
     if (busy.has(sale.buyer) || batch.length === MAX_BATCH) continue;
-    const shortage = capital.shortage(sumOf([...batch, sale].map(({ capacitySat }) => capacitySat)));
+    const shortage = capital.orderShortage(
+      sumOf([...batch, sale].map(({ capacitySat }) => capacitySat)),
+      feerates.fundingFeeratePerKw,
+    );
     if (shortage === undefined) {
       batch.push(sale);
       busy.add(sale.buyer);

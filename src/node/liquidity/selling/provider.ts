@@ -4,6 +4,7 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { Timers } from '../../../lightning/payments/timers.ts';
 import { Capital } from './capital.ts';
 import type { ProviderParts, Selling } from './context.ts';
+import { CostWatch } from './cost-watch.ts';
 import { jitMethods } from './jit-methods.ts';
 import { collectPayments } from './jit-payments.ts';
 import { deliverPayments } from './jit-sales.ts';
@@ -30,6 +31,8 @@ const GRACE_MS = 60_000;
 export class Provider {
   readonly settings: SellingSettings;
   readonly sales: ChannelSales;
+  readonly capital: Capital;
+  readonly #costs: CostWatch;
   readonly #selling: Selling;
   readonly #reservations: Reservations;
   readonly #openings: SaleOpenings;
@@ -48,6 +51,8 @@ export class Provider {
     this.settings = settings;
     this.sales = sales;
     this.#selling = { ...parts, settings, sales, capital, feerates: new SaleFeerates(options, wake), wake };
+    this.capital = capital;
+    this.#costs = new CostWatch(this.#selling);
     this.#reservations = new Reservations(database);
     this.#openings = new SaleOpenings(this.#selling);
     this.#timers = new Timers(clock, (work) => work());
@@ -104,6 +109,13 @@ export class Provider {
     return `the peer has paid for this channel to stay open for ${blocks} more ${blocks === 1 ? 'block' : 'blocks'}`;
   }
 
+  /** Returns why no rule of the node may take money out of a channel: it is leased, or is yet to be paid for. */
+  reasonToKeep(channel: LiveChannel): string | undefined {
+    const sale = this.sales.ofChannel(channel.index);
+    const isForSale = sale !== undefined && sale.paidAtMs === undefined && sale.state !== 'reclaiming';
+    return isForSale ? 'the channel was opened for a buyer, who may still pay for it' : this.leaseWarning(channel);
+  }
+
   persist(): void {
     this.sales.persist();
     this.#reservations.persist();
@@ -138,6 +150,7 @@ export class Provider {
     this.#isWoken = false;
     const selling = this.#selling;
     const nowMs = selling.options.clock.now();
+    this.#costs.review();
     this.#openings.review();
     reviewOrders(selling, this.#openings);
     deliverPayments(selling, this.#openings, collectPayments(selling, this.#reservations));

@@ -9,10 +9,10 @@ import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { GIVEN_UP } from '../../channels/channel-opener.ts';
 import type { Selling } from './context.ts';
+import { exposureSat } from './exposure.ts';
 import { sharesOver, UNKNOWN_PEER, type JitPayment } from './jit-payments.ts';
 import type { Feerates } from './sale-feerates.ts';
 import type { Sale } from './sale-store.ts';
-import { exposureSat } from './sales.ts';
 
 /** A buyer has this long to accept its channel, and again to sign. Other buyers may wait for it meanwhile. */
 const ANSWER_MS = 15_000;
@@ -145,11 +145,12 @@ export class SaleOpenings {
       if (payment !== undefined && sharesOver(channel, payment) === undefined)
         return because("the buyer's limits for HTLCs, or its reserve, do not admit the payment");
       // With the place added, the rounded shares sum to the fee.
-      const costSat = chainCostSat(feeratePerKw, (feeSat + BigInt(place)) / BigInt(channels.length));
+      const fundingFeeSat = (feeSat + BigInt(place)) / BigInt(channels.length);
+      const costSat = chainCostSat(feeratePerKw, fundingFeeSat);
       const riskSat = costSat + forceCloseExtraSat(feeratePerKw, payment?.parts.length ?? 0, options.channelPolicy);
       if (!capital.mayRisk(exposureSat({ ...sale, costSat, riskSat }) - exposureSat(sale)))
         return because(capital.refuse('budget'));
-      sales.send(sale.id, { type: 'accepted', costSat, riskSat });
+      sales.send(sale.id, { type: 'accepted', costSat, fundingFeeSat, riskSat });
     }
     return undefined;
   }

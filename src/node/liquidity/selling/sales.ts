@@ -1,26 +1,19 @@
 import { jitSaleMachine } from '../../../../machines/liquidity/jit-sale.machine.ts';
 import { orderMachine } from '../../../../machines/liquidity/order.machine.ts';
-import type { SaleEffect, SaleInput } from '../../../../machines/liquidity/sale.ts';
+import { BUDGET_PERIOD_MS, type SaleEffect, type SaleInput } from '../../../../machines/liquidity/sale.ts';
 import { stepOnce } from '../../../../machines/payment/stepping.ts';
-import { maxOf, sumOf, toSatFloor, type NodeId, type Sat } from '../../../../protocols/units.ts';
+import { sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Counts, Sale, SaleState, SaleStore } from './sale-store.ts';
 
-const DAY_MS = 24 * 60 * 60_000;
-
-/** Returns what the node may lose on a sale. The held payment of an order counts as paid. */
-export function exposureSat({ kind, state, paidAtMs, costSat, riskSat, feeMsat }: Sale): Sat {
-  const isCovered = paidAtMs !== undefined || (kind === 'order' && (state === 'opening' || state === 'settling'));
-  return isCovered ? maxOf(costSat - toSatFloor(feeMsat), 0n) : riskSat;
-}
-
-/** Runs the charts of the sales. Unpaid orders and sales that have ended are on disk alone. */
+/** Runs the charts of the sales. Unpaid orders and sales that ended over a day ago are on disk alone. */
 export class ChannelSales {
   readonly store: SaleStore;
   readonly #clock: Clock;
   readonly #perform: (sale: Sale, effect: SaleEffect) => void;
   readonly #live = new Map<string, Sale>();
   readonly #byChannel = new Map<number, Sale>();
+  readonly #closed = new Map<string, Sale>();
   readonly #changed = new Map<string, Sale>();
 
   constructor(store: SaleStore, clock: Clock, perform: (sale: Sale, effect: SaleEffect) => void) {
@@ -58,12 +51,12 @@ export class ChannelSales {
     return sumOf([...this.#byChannel.values()].map(({ capacitySat }) => capacitySat));
   }
 
-  /** Returns what the node may lose on the channels that it has funded in the last 24 hours. */
-  budgetUsedSat(): Sat {
-    const sinceMs = this.#clock.now() - DAY_MS;
-    const closed = this.store.closedSince(sinceMs).map((sale) => [sale.id, sale] as const);
-    const sales = [...new Map([...closed, ...this.#live, ...this.#changed]).values()];
-    return sumOf(sales.filter(({ funding }) => (funding?.atMs ?? Infinity) > sinceMs).map(exposureSat));
+  /** Returns the sales that may count against the budget: the live ones, and those that closed after `sinceMs`. */
+  *recent(sinceMs: number): Iterable<Sale> {
+    yield* this.#live.values();
+    for (const sale of this.#closed.values())
+      if ((sale.endedAtMs ?? 0) >= sinceMs) yield sale;
+      else this.#closed.delete(sale.id);
   }
 
   /** Adds or replaces a sale. Like `send`, this must be called within a turn. */
@@ -89,13 +82,15 @@ export class ChannelSales {
   }
 
   reset(): void {
-    for (const map of [this.#changed, this.#live, this.#byChannel]) map.clear();
-    for (const sale of this.store.live()) this.#index(sale);
+    for (const map of [this.#changed, this.#live, this.#byChannel, this.#closed]) map.clear();
+    const closed = this.store.closedSince(this.#clock.now() - BUDGET_PERIOD_MS);
+    for (const sale of [...closed, ...this.store.live()]) this.#index(sale);
   }
 
   #index(sale: Sale): void {
     const { id, state, endedAtMs, channelIndex } = sale;
     this.#byChannel.delete(this.#live.get(id)?.channelIndex ?? -1);
+    if (state === 'closed') this.#closed.set(id, sale);
     if (endedAtMs !== undefined || state === 'awaitingPayment' || state === 'expired')
       return void this.#live.delete(id);
     this.#live.set(id, sale);

@@ -50,23 +50,24 @@ export function Sales({ sold, offset }: { readonly sold: Sold; readonly offset: 
 
 function ProviderFigures({ sold }: { readonly sold: Sold }) {
   const [pricesMsat, routingMsat] = [msatOf(sold.pricesMsat), msatOf(sold.routingFeesMsat)];
-  const costsMsat = satToMsat(sold.chainFeesSat);
+  const [costsMsat, lostMsat] = [satToMsat(sold.chainFeesSat), satToMsat(sold.lostSat)];
   return (
     <div class="figures">
       <Figure title="Capital in use" main={<Sat msat={satToMsat(sold.capitalInUseSat)} />}>
         of <Sat msat={satToMsat(sold.capitalSat)} /> on offer
       </Figure>
-      <Figure title="Income" main={<Sat msat={pricesMsat + routingMsat - costsMsat} />}>
+      <Figure title="Income" main={<Sat msat={pricesMsat + routingMsat - costsMsat - lostMsat} />}>
         <dl class="pairs">
           <Pair name="prices" value={<Sat msat={pricesMsat} />} />
           <Pair name="routing fees" value={<Sat msat={routingMsat} />} />
           <Pair name="on-chain fees" value={<Sat msat={-costsMsat} />} />
+          {lostMsat > 0n && <Pair name="lost in closes" value={<Sat msat={-lostMsat} />} />}
         </dl>
       </Figure>
       <Figure title="Yield" main={sold.yieldPercent === undefined ? 'none yet' : `${sold.yieldPercent.toFixed(1)} %`}>
         a year, on the capital in use
       </Figure>
-      <Figure title="At risk in unpaid openings" main={<Sat msat={satToMsat(sold.unpaidBudgetUsedSat)} />}>
+      <Figure title="Lost or at risk" main={<Sat msat={satToMsat(sold.unpaidBudgetUsedSat)} />}>
         of at most <Sat msat={satToMsat(sold.unpaidBudgetSat)} /> in 24 hours
       </Figure>
     </div>
