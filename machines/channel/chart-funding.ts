@@ -15,19 +15,29 @@ const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 const proposal = [
   { guard: and([isResponder, 'breaksRule']), actions: answerViolation },
   { guard: and([isResponder, 'declinesSplice']), target: at('aborting'), actions: 'sendAbort' },
-  { guard: isResponder, target: at('negotiating.checking'), actions: 'noteProposal' },
+  { guard: isResponder, target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] },
 ] as const;
+
+/**
+ * A tx_abort that ends nothing is echoed once, since a peer that echoes too would never stop. BOLT 2, "The tx_abort
+ * Message", asks for the echo only from a node that has not sent one.
+ */
+const echoOnce = [{ guard: not('hasEchoedAbort'), actions: ['echoAbort', 'noteEcho'] }, {}] as const;
 
 /** These events count while no attempt is under way. */
 const atRest = {
   splice: {
     guard: and([online, 'isNormal', not('isPaused'), 'isRequestSound']),
     target: at('negotiating.requested'),
-    actions: ['noteRequest', 'askForQuiescence'],
+    actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
   },
   splice_init: proposal,
   tx_init_rbf: proposal,
-  tx_abort: { guard: 'takesUpdates', actions: ['echoAbort', 'endQuiescence'] },
+  tx_abort: [
+    { guard: and(['takesUpdates', or([isInitiator, isResponder])]), actions: ['echoAbort', 'endQuiescence'] },
+    { guard: and(['takesUpdates', not('hasEchoedAbort')]), actions: ['echoAbort', 'noteEcho'] },
+    { guard: 'takesUpdates' },
+  ],
   tx_signatures: [
     // A block came before them. They are needed if a reorg removes it.
     { guard: and(['lacksSignatures', not('breaksRule')]), actions: ['receiveSpliceSignatures', 'broadcastSplice'] },
@@ -83,6 +93,8 @@ export const funding = channelSetup.createStateConfig({
   initial: 'single',
   on: {
     splice: { actions: 'refuseRequest' },
+    connected: { guard: 'hasEchoedAbort', actions: 'forgetEcho' },
+    rivalDepth: { actions: 'noteRivalDepth' },
     splice_locked: [
       { guard: and(['isFunded', 'breaksRule']), actions: answerViolation },
       { guard: 'isFunded', actions: 'receiveLock' },
@@ -132,7 +144,7 @@ export const funding = channelSetup.createStateConfig({
             { guard: isInitiator, target: 'proposed', actions: 'proposeSplice' },
           ],
           // This one is about an earlier attempt, since the peer does not know of the new one yet.
-          on: { tx_abort: { actions: 'echoAbort' } },
+          on: { tx_abort: echoOnce },
         },
         proposed: {
           description:
@@ -188,6 +200,7 @@ export const funding = channelSetup.createStateConfig({
           always: unsigned.always,
           on: {
             ...unsigned.on,
+            spliceCoinsFreed: 'withoutCoins',
             commitment_signed: [
               { guard: 'breaksRule', ...abortUnsigned },
               { guard: 'signsFirst', target: 'signedFirst', actions: ['receiveSpliceCommitment', 'signSplice'] },
@@ -202,11 +215,26 @@ export const funding = channelSetup.createStateConfig({
           always: unsigned.always,
           on: {
             ...unsigned.on,
+            spliceCoinsFreed: 'withoutCoins',
             tx_signatures: [
               { guard: 'hasFaultyWitnesses', ...abortUnsigned },
               refuse,
               { target: back, actions: ['receiveSpliceSignatures', 'signSplice', 'broadcastSplice', 'endQuiescence'] },
             ],
+          },
+        },
+        withoutCoins: {
+          description:
+            'The peer has not signed for so long that the wallet has freed our coins. The peer may have signed, and ' +
+            'cannot forget the attempt then. So this node keeps it too, and signs only if it gets the coins back. ' +
+            '(BOLT 2, "The tx_abort Message")',
+          always: unsigned.always,
+          on: {
+            tx_abort: unsigned.on.tx_abort,
+            message: { guard: and([reestablishing, 'lacksOurCommitment']), target: back, actions: 'dropUnsigned' },
+            commitment_signed: [{ guard: 'hasSpliceCommitment' }, refuse, { actions: 'receiveSpliceCommitment' }],
+            spliceCoinsReserved: { guard: 'hasSpliceCommitment', target: 'awaitingSignatures' },
+            tx_signatures: {},
           },
         },
         signedFirst: {
@@ -220,7 +248,7 @@ export const funding = channelSetup.createStateConfig({
             ...lockWhenDeep,
           ],
           on: {
-            tx_abort: { actions: 'echoAbort' },
+            tx_abort: echoOnce,
             tx_signatures: [
               refuse,
               { target: back, actions: ['receiveSpliceSignatures', 'broadcastSplice', 'endQuiescence'] },

@@ -1,4 +1,4 @@
-import { and, not, stateIn } from 'xstate';
+import { and, not, or, stateIn } from 'xstate';
 import {
   closingEstimate,
   earlyClosing,
@@ -26,11 +26,14 @@ export const normal = channelSetup.createStateConfig({
     addHtlc: [
       { guard: not(online), actions: 'refuseHtlcOffline' },
       { guard: 'isPaused', actions: 'refuseHtlcPaused' },
-      { guard: 'isFundingMissing', actions: 'refuseHtlcUnfunded' },
+      { guard: or(['isFundingMissing', 'hasDeferredLock']), actions: 'refuseHtlcUnfunded' },
       { guard: 'cannotOffer', actions: 'refuseHtlc' },
       { actions: 'offerHtlc' },
     ],
-    setFeerate: { guard: and([online, not('isPaused'), 'mayProposeFeerate']), actions: 'proposeFeerate' },
+    setFeerate: {
+      guard: and([online, not('isPaused'), not('hasDeferredLock'), 'mayProposeFeerate']),
+      actions: 'proposeFeerate',
+    },
     reestablished: { actions: 'tellUsable' },
     disconnected: { guard: online, actions: 'tellUnusable' },
     dropConnection: { guard: online, actions: 'tellUnusable' },

@@ -74,7 +74,12 @@ export type ExternalChannelEvent =
   | ({ readonly type: 'spliceApproved' } & SpliceCheck)
   /** The node gives up the attempt to splice, if it has not signed the transaction yet. */
   | { readonly type: 'abortSplice'; readonly reason: string }
+  /** The wallet has freed the coins of our splice, since the peer has not signed for too long. */
+  | { readonly type: 'spliceCoinsFreed' }
+  /** The peer's signatures have come after all, and the wallet has reserved these coins again. */
+  | { readonly type: 'spliceCoinsReserved' }
   | SpliceDepth
+  | RivalDepth
   | CloseCommand
   /** A mutual close that the peer begins is to pay us to this script. */
   | { readonly type: 'closeTo'; readonly script: Uint8Array }
@@ -107,6 +112,11 @@ export interface SpliceDepth {
   readonly depth: number;
   readonly blockHeight: number;
   readonly transactionIndex: number;
+}
+
+/** The block of this height spends a coin of the splice `txid` otherwise. The depth is 0 after a reorg removed it. */
+export interface RivalDepth extends Pick<SpliceDepth, 'txid' | 'depth' | 'blockHeight'> {
+  readonly type: 'rivalDepth';
 }
 
 export interface OpenCommand {

@@ -19,7 +19,7 @@ import { reestablishViolation } from './reestablish.ts';
 import { localCommitment, type CommitmentRequest } from './requests.ts';
 import { closingCompleteViolation, closingSigViolation } from './simple-close-rules.ts';
 import { batchViolation, isBatchIncomplete, signaturesFor } from './splice/batches.ts';
-import { onSplice, violationOnAnyFunding } from './splice/fundings.ts';
+import { hasDeferredLock, onSplice, violationOnAnyFunding } from './splice/fundings.ts';
 import { lockViolation } from './splice/locking.ts';
 import { termsViolation } from './splice/negotiation-rules.ts';
 import { nextFundingViolation } from './splice/reestablishing.ts';
@@ -136,6 +136,12 @@ function commitmentViolation(
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
+    // The peer rightly signs for the locked splice only. It repeats its signature on a later connection.
+    if (signed === undefined && hasDeferredLock(data))
+      return new ChannelViolation(
+        'splice_removed',
+        'a reorg has removed the locked splice: wait until it is deep again',
+      );
     if (signed === undefined)
       return new ChannelViolation('batch_incomplete', 'expected a commitment_signed for each funding', 'error');
     const request = localCommitment(channel, htlcs, environment.localPoint, 'next');

@@ -253,6 +253,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     onLsps: (nodeId, payload) => parts.lsps.receive(nodeId, payload),
     storage: parts.peerStorage,
     onReestablish: (channel, message, turn) => parts.doubts.heard(channel, message, turn),
+    onSpliceSigned: (channel, turn) => parts.splicer.signed(channel, turn),
     onShutdown: (channel, turn) => closeToCold(parts, channel, turn),
     onPeer(nodeId, isUp) {
       parts.peerStorage.peerChanged(nodeId, isUp);

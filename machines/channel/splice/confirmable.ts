@@ -27,7 +27,7 @@ const KEY_WITNESS_WEIGHT = 108;
 const NO_RELATIVE_LOCK = 0x8000_0000;
 const RELATIVE_LOCK_MASK = 0x0040_ffff;
 
-/** Journals of the first three editions replay without the rules of this file. */
+/** Journals of the first three editions replay without the rules of this file, and without some others for splices. */
 export const checksSplices = (policy: ChannelPolicy): boolean => !isBeforeEdition(4, policy);
 
 /** Returns what speaks against the transaction as far as it is built. */

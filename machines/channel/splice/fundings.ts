@@ -31,6 +31,10 @@ export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
 export const lockedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);
 
+/** Tells whether the peer has left the old funding, which this node still needs. No commitment can change meanwhile. */
+export const hasDeferredLock = ({ splices }: ChannelData): boolean =>
+  splices?.some(({ isLockDeferred }) => isLockDeferred) === true;
+
 /** Returns the change of a row in which one splice has these fields. */
 export const withSplice = (data: ChannelData, splice: Splice, fields: Partial<Splice>): Partial<ChannelData> => ({
   splices: splicesOf(data).map((each) => (each === splice ? { ...each, ...fields } : each)),

@@ -9,6 +9,7 @@ import type { ChannelData, Funding } from '../data.ts';
 import type { FundingSpent, SpliceDepth, SpliceFound } from '../events.ts';
 import { minimumDepthFor } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
+import { checksSplices } from './confirmable.ts';
 import {
   beforeLastSplice,
   capacityAfter,
@@ -23,29 +24,31 @@ import {
 import type { Splice } from './splice-data.ts';
 
 /** Notes the place of a splice in the chain, or that a reorg has removed it. */
-export function noteSpliceDepth({ data }: ChannelContext, event: SpliceDepth): Step {
+export function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
+  const { data } = context;
   const { txid, depth, blockHeight, transactionIndex } = event;
   const splice = spliceNamed(data, txid);
   if (splice === undefined) return {};
   const { scriptPubkey: script } = fundingOutput(data.local.fundingPubkey, splice.remoteFundingPubkey);
   const confirmation = { depth, blockHeight, transactionIndex, amountSat: capacityAfter(data, splice), script };
-  return { data: withSplice(data, splice, { confirmation: depth === 0 ? undefined : confirmation }) };
+  const placed = { ...splice, confirmation: depth === 0 ? undefined : confirmation };
+  const isLockDue = splice.isLockDeferred === true && isDeep(context, placed);
+  const lock = isLockDue && ({ isLockDeferred: undefined, isLockedRemotely: true } as const);
+  return { data: withSplice(data, splice, { ...placed, ...lock }) };
 }
 
 /**
- * Returns the splice that is deep enough and that this node has not locked yet. It needs the depth that a peer's new
- * channel of that capacity would, also in a zero-conf channel (BOLT 2, "The splice_locked Message").
+ * A splice needs the depth that a peer's new channel of that capacity would, also in a zero-conf channel (BOLT 2, "The
+ * splice_locked Message").
  */
-export function spliceToLock({ data, environment: { policy } }: ChannelContext): Splice | undefined {
-  const splice = confirmedSplice(data);
-  if (splice === undefined || splice.isLockedLocally === true) return undefined;
-  return (splice.confirmation?.depth ?? 0) >= minimumDepthFor(capacityAfter(data, splice), policy) ? splice : undefined;
-}
+const isDeep = ({ data, environment: { policy } }: ChannelContext, splice: Splice): boolean =>
+  (splice.confirmation?.depth ?? 0) >= minimumDepthFor(capacityAfter(data, splice), policy);
 
-/** A side's lock is for one splice. After a reorg it may lock another. */
-const withLock = (data: ChannelData, txid: Txid, lock: 'isLockedLocally' | 'isLockedRemotely'): Step => ({
-  data: { splices: splicesOf(data).map((each) => ({ ...each, [lock]: equals(each.funding.txid, txid) || undefined })) },
-});
+/** Returns the splice that is deep enough and that this node has not locked yet. */
+export function spliceToLock(context: ChannelContext): Splice | undefined {
+  const splice = confirmedSplice(context.data);
+  return splice !== undefined && splice.isLockedLocally !== true && isDeep(context, splice) ? splice : undefined;
+}
 
 /** Locks the splice that is deep enough. A peer that is away learns of it from our next channel_reestablish. */
 export function lockSplice(context: ChannelContext, isOnline: boolean): Step {
@@ -53,13 +56,30 @@ export function lockSplice(context: ChannelContext, isOnline: boolean): Step {
   const spliceTxid = spliceToLock(context)?.funding.txid;
   if (spliceTxid === undefined) return {};
   const message = { type: 'splice_locked', channelId: channelIdOf(data), spliceTxid } as const;
-  return { ...withLock(data, spliceTxid, 'isLockedLocally'), effects: isOnline ? [{ type: 'send', message }] : [] };
+  // A lock is for one splice. After a reorg it may be for another.
+  const splices = splicesOf(data).map((each): Splice => ({
+    ...each,
+    isLockedLocally: equals(each.funding.txid, spliceTxid) || undefined,
+  }));
+  return { data: { splices }, effects: isOnline ? [{ type: 'send', message }] : [] };
 }
 
-/** Notes the peer's lock. One that it repeats, or that names the present funding, changes nothing. */
-export function receiveLock(data: ChannelData, txid: Txid): Step {
+/**
+ * Notes the peer's lock. One that it repeats, or that names the present funding, changes nothing. Both locks together
+ * end the old funding, whose commitment is the only one that can confirm if the splice never comes back after a reorg.
+ * So the peer's lock is deferred while a splice that this node has locked lacks its depth.
+ */
+export function receiveLock(context: ChannelContext, txid: Txid): Step {
+  const { data, environment } = context;
   const splice = spliceNamed(data, txid);
-  return splice === undefined || splice.isLockedRemotely === true ? {} : withLock(data, txid, 'isLockedRemotely');
+  if (splice === undefined || splice.isLockedRemotely === true || splice.isLockDeferred === true) return {};
+  const defers = checksSplices(environment.policy) && splice.isLockedLocally === true && !isDeep(context, splice);
+  const splices = splicesOf(data).map((each): Splice => ({
+    ...each,
+    isLockedRemotely: (each === splice && !defers) || undefined,
+    isLockDeferred: (each === splice && defers) || undefined,
+  }));
+  return { data: { splices } };
 }
 
 export function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageOf<'splice_locked'>): Verdict {

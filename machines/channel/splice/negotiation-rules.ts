@@ -8,7 +8,7 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import { addedBy, totalSat, unsignedTransaction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
-import { affordability, balancesBeside } from '../balances.ts';
+import { affordability, balancesBeside, feerateOf } from '../balances.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
@@ -133,7 +133,11 @@ function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, has
 }
 
 /** Returns a side's balance, and what it must keep if the capacity changes by `changeSat`. */
-function standing({ data, htlcs }: SplicedChannel, side: Side, changeSat: Sat): { balanceMsat: Msat; keptMsat: Msat } {
+function standing(
+  { data, htlcs, environment }: SplicedChannel,
+  side: Side,
+  changeSat: Sat,
+): { balanceMsat: Msat; keptMsat: Msat } {
   const channel = negotiated(data);
   const { localMsat, remoteMsat } = balancesBeside(data, htlcs);
   const matchingSat = reserveFor(data.fundingSatoshis + changeSat, channel);
@@ -141,6 +145,11 @@ function standing({ data, htlcs }: SplicedChannel, side: Side, changeSat: Sat): 
   const costs = (['local', 'remote'] as const).map(
     (owner) => affordability(channel, htlcs, owner, 'all', side, 0n).openerCostMsat,
   );
+  // Without the buffer that it keeps after an HTLC, the opener could not pay for the output of the next one it receives.
+  if (side === 'local' && checksSplices(environment.policy)) {
+    const spike = { feeratePerKw: 2 * feerateOf(channel, 'remote', 'next'), spareHtlcs: 1 };
+    costs.push(affordability(channel, htlcs, 'remote', 'all', side, 0n, spike).openerCostMsat);
+  }
   const costMsat = (side === 'local') === data.isOpener ? costs.reduce(maxOf) : 0n;
   return {
     balanceMsat: side === 'local' ? localMsat : remoteMsat,

@@ -51,6 +51,12 @@ export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestabli
   return spliceNamed(data, txid) === undefined && !equals(data.funding.txid, txid);
 }
 
+/** Tells whether the peer asks for our commitment_signed on the last attempt, without which it cannot have signed. */
+export const lacksOurCommitment = (data: ChannelData, { nextFunding }: Reestablish): boolean =>
+  nextFunding !== undefined &&
+  (nextFunding.retransmitFlags & RETRANSMIT) !== 0 &&
+  spliceNamed(data, nextFunding.nextFundingTxid) === data.splices?.at(-1);
+
 /** Tells whether the peer lacks our announcement_signatures for the present funding. */
 export const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked }: Reestablish): boolean =>
   knowsSplicing(data) &&
@@ -63,9 +69,10 @@ export const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked:
  * Takes the peer's lock, and sends again what it lacks of a splice. This comes before all other retransmissions: the
  * peer takes no update without our tx_signatures, and a lock makes the batch of signatures smaller.
  */
-export function resumeSplice({ data, htlcs }: ChannelContext, message: Reestablish): Step {
+export function resumeSplice(context: ChannelContext, message: Reestablish): Step {
+  const { data, htlcs } = context;
   const { nextFunding, myCurrentFundingLocked: locked } = message;
-  const lock = locked === undefined ? {} : receiveLock(data, locked.myCurrentFundingLockedTxid);
+  const lock = locked === undefined ? {} : receiveLock(context, locked.myCurrentFundingLockedTxid);
   const splice = nextFunding && spliceNamed(data, nextFunding.nextFundingTxid);
   if (namesUnknownSplice(data, message))
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };

@@ -15,6 +15,8 @@ export interface Contribution {
   readonly amountSat: Sat;
   readonly inputs: readonly OwnInput[];
   readonly outputs: readonly Output[];
+  /** The owner takes out all that the channel can spare, so the output pays for a replacement. */
+  readonly isAll?: true | undefined;
 }
 
 /** The owner asks for a splice, or for the replacement of a pending one. */
@@ -67,6 +69,10 @@ export interface Splice {
   /** The last splice_locked of this node, or of the peer, names this splice. */
   readonly isLockedLocally?: true | undefined;
   readonly isLockedRemotely?: true | undefined;
+  /** The peer has locked the splice, but a reorg has taken the depth for which this node had locked it. */
+  readonly isLockDeferred?: true | undefined;
+  /** The block of this height spends one of the splice's coins otherwise. */
+  readonly rival?: { readonly blockHeight: number; readonly isDeep: boolean } | undefined;
   /** The peer sent these before this node had locked the splice. */
   readonly remoteAnnouncement?: AnnouncementSignatures;
 }
@@ -119,5 +125,7 @@ export interface SpliceData {
   /** The funding that opened the channel comes first. */
   readonly formerFundings?: readonly FormerFunding[] | undefined;
   readonly unlockedSplice?: UnlockedSplice | undefined;
+  /** This node has echoed a tx_abort that ended nothing, since the last attempt or connection began. */
+  readonly hasEchoedAbort?: true | undefined;
   readonly commitmentBatch?: CommitmentBatch | undefined;
 }

@@ -6,11 +6,12 @@ import { always, step, tell } from '../stepping.ts';
 import { waitingRemovals } from '../updates.ts';
 import { collectCommitment, isBatchIncomplete, startsBatch } from './batches.ts';
 import { checksSplices, isDue } from './confirmable.ts';
-import { confirmedSplice, knowsSplicing, lockedSplice, splicesOf } from './fundings.ts';
+import { confirmedSplice, hasDeferredLock, knowsSplicing, lockedSplice, splicesOf } from './fundings.ts';
 import * as locking from './locking.ts';
 import * as negotiating from './negotiating.ts';
 import { constructionFault, proposalFault, requestFault } from './negotiation-rules.ts';
-import { asksForAnnouncement, namesUnknownSplice, resumeSplice } from './reestablishing.ts';
+import { asksForAnnouncement, lacksOurCommitment, namesUnknownSplice, resumeSplice } from './reestablishing.ts';
+import { noteRivalDepth } from './rivals.ts';
 import * as signing from './signing.ts';
 
 interface Arguments {
@@ -33,6 +34,12 @@ export const spliceGuards = {
   isConstructionFaulty: ({ context }: Arguments) => constructionFault(context) !== undefined,
   isConstructed: ({ context }: Arguments) => context.data.spliceConstruction?.state === 'complete',
   signsFirst: ({ context }: Arguments) => signing.lastSplice(context.data).signsFirst,
+  hasSpliceCommitment: ({ context }: Arguments) => signing.lastSplice(context.data).localSignatures !== undefined,
+  lacksOurCommitment: ({ context, event }: Arguments) =>
+    event.type === 'message' &&
+    event.message.type === 'channel_reestablish' &&
+    lacksOurCommitment(context.data, event.message),
+  hasEchoedAbort: ({ context }: Arguments) => context.data.hasEchoedAbort === true,
   hasFaultyWitnesses: ({ context, event }: Arguments) =>
     event.type === 'tx_signatures' && signing.witnessesFault(context.data, event) !== undefined,
   lacksSignatures: ({ context: { data } }: Arguments) =>
@@ -46,6 +53,7 @@ export const spliceGuards = {
   knowsSplicing: ({ context }: Arguments) => knowsSplicing(context.data),
   hasLockedSplice: ({ context }: Arguments) => splicesOf(context.data).some(({ isLockedLocally }) => isLockedLocally),
   isLockedByBoth: ({ context }: Arguments) => lockedSplice(context.data) !== undefined,
+  hasDeferredLock: ({ context }: Arguments) => hasDeferredLock(context.data),
   isSpliceRemoved: ({ event }: Arguments) => event.type === 'spliceDepth' && event.depth === 0,
   isUnlockedSpliceRemoved: ({ context, event }: Arguments) =>
     event.type === 'fundingDepth' && event.depth === 0 && context.data.unlockedSplice !== undefined,
@@ -81,6 +89,8 @@ function ownReason(context: ChannelContext, event: ChannelEvent): string {
 function otherReason({ data }: ChannelContext, event: ChannelEvent): string {
   if (event.type === 'abortSplice') return event.reason;
   if (event.type === 'tx_abort') return `the peer declined: “${printableText(event.data.subarray(0, 1_000))}”`;
+  if (event.type === 'message' && event.message.type === 'channel_reestablish')
+    return 'the peer came back after the coins were freed';
   if (event.type === 'stfu') return 'the peer asked for quiescence at the same time, and goes first';
   if (event.type === 'close' || event.type === 'shutdown' || data.failure !== undefined)
     return 'the channel is being closed';
@@ -118,6 +128,8 @@ export const spliceActions = {
   abortNegotiation: aborting((_context, reason) => negotiating.dropNegotiation(reason)),
   abortUnsigned: aborting(({ data }, reason) => negotiating.dropUnsigned(data, reason)),
   echoAbort: always(({ data }) => ({ effects: [negotiating.abortMessage(data, '')] })),
+  noteEcho: always(({ environment }) => (checksSplices(environment.policy) ? { data: { hasEchoedAbort: true } } : {})),
+  forgetEcho: always(({ data }) => (data.hasEchoedAbort === true ? { data: { hasEchoedAbort: undefined } } : {})),
   dropNegotiation: always((context, event) => negotiating.dropNegotiation(otherReason(context, event))),
   /** A spend on chain ends whatever was being negotiated. */
   leaveAttempt: always(() => negotiating.dropNegotiation('the channel is being closed')),
@@ -130,9 +142,10 @@ export const spliceActions = {
   resumeSplice: step('channel_reestablish', resumeSplice),
 
   noteSpliceDepth: step('spliceDepth', locking.noteSpliceDepth),
+  noteRivalDepth: step('rivalDepth', noteRivalDepth),
   sendLock: always((context) => locking.lockSplice(context, true)),
   noteLock: always((context) => locking.lockSplice(context, false)),
-  receiveLock: step('splice_locked', ({ data }, { spliceTxid }) => locking.receiveLock(data, spliceTxid)),
+  receiveLock: step('splice_locked', (context, { spliceTxid }) => locking.receiveLock(context, spliceTxid)),
   completeSplice: always(locking.completeSplice),
   takeUpSplice: always(locking.takeUpSplice),
   undoSplice: always(locking.undoSplice),

@@ -136,8 +136,10 @@ export const coldMethods = {
         .object({ address: z.string(), index: count })
         .optional()
         .meta({ description: 'The next address of cold storage; absent without a descriptor' }),
-      walletSat: sat.meta({ description: 'Hot in the wallet, after the transactions that wait for a block' }),
-      channelsSat: sat.meta({ description: 'Hot in open channels, after their pending splices' }),
+      walletSat: sat.meta({ description: 'Hot in the wallet, with the moves to cold storage that wait for a block' }),
+      channelsSat: sat.meta({
+        description: 'Hot in open channels, with the splices out to others that wait for a block',
+      }),
       movedSat: sat.meta({ description: 'What blocks have paid to the cold addresses that this node has used' }),
       rule: z.object({ keepHotSat: sat, keepWalletSat: sat, minMoveSat: sat, maxFeeratePerKw: count }).optional(),
       moves: z

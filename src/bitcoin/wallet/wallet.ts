@@ -369,6 +369,11 @@ export class Wallet implements SweepWallet {
     });
   }
 
+  /** Reserves these coins, which must be unspent and free. */
+  reserveCoins(coins: readonly Outpoint[], reference: string): void {
+    this.#write(() => coins.forEach((coin) => this.#reservations.reserve(coin, reference, undefined)));
+  }
+
   /** Frees the coins that are reserved under a reference. Does nothing if there are none. */
   release(reference: string): void {
     this.#write(() => this.#reservations.release(reference));

@@ -18,7 +18,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   close_stuck:
     'propose a close of your own with `runnel close <channel> --feerate <feerate>`, or close without the peer with `--force`',
   splice_stalled:
-    'keep the node running, and ask the operator of the peer to connect: signing then goes on by itself; a splice in is given up after 30 minutes, which frees its coins; if the channel stays paused, `runnel close <channel> --force` ends it',
+    'keep the node running, and ask the operator of the peer to connect: signing then goes on by itself; the coins of a splice in are freed after 30 minutes, but it needs them unspent; after a reorg, wait for the splice to confirm again; if the channel stays without payments, `runnel close <channel> --force` ends it',
   deadline_missed:
     'keep the node running and connected to its chain backend: the node keeps trying; `runnel pending` shows whether the peer has taken the output',
   peer_cheated:

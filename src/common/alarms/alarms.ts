@@ -10,7 +10,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `feerate_refused`: a peer refuses the feerate that the commitments of a channel need;
  * - `closing_fee_refused`: a peer refuses the fee of a mutual close;
  * - `close_stuck`: a peer has signed only mutual closes that no block can hold;
- * - `splice_stalled`: a channel has been paused for minutes, because its peer does not finish signing a splice;
+ * - `splice_stalled`: a channel takes no payments, because its splice stays unsigned or a reorg has removed it;
  * - `deadline_missed`: a peer can already take an output that we have not taken yet;
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
  * - `log_unusable`: PostgreSQL is away or unsafe, or its log lacks records, so this daemon cannot run the node;

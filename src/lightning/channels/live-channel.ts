@@ -17,7 +17,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { localCommitment, prepareKeys } from '../../../machines/channel/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/spending.ts';
-import { knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
+import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
 import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
@@ -164,7 +164,8 @@ export class LiveChannel {
 
   /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */
   get isUsable(): boolean {
-    return this.lifecycle === 'normal' && this.value.connection === 'online' && !this.isPaused && this.isFunded;
+    const isOpen = this.lifecycle === 'normal' && this.value.connection === 'online';
+    return isOpen && !this.isPaused && this.isFunded && !hasDeferredLock(this.data);
   }
 
   /** The channel is quiescent, or on its way there. It is for a minute at most. */

@@ -4,7 +4,12 @@ import { peerKeyIn, possibleFundings } from '../../../machines/channel/found-spl
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { fundingsToWatch } from './splice-feed.ts';
+import { coinsIn, fundingsToWatch, isOwnSplice } from './splice-feed.ts';
+
+interface PendingSplice {
+  readonly channel: LiveChannel;
+  readonly txid: Txid;
+}
 
 /**
  * Finds the transactions of one block that concern channels: those that make or spend a funding output, and those that
@@ -22,6 +27,8 @@ export class BlockWatch {
   /** These outputs of splices that the node did not know may be fundings. Only the witness of a spend tells. */
   readonly #possible = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
+  /** Pending splices spend these coins. */
+  readonly #coins = new Map<string, PendingSplice[]>();
   readonly #relevant = new Map<LiveChannel, Uint8Array[]>();
 
   constructor(channels: Iterable<LiveChannel>) {
@@ -31,6 +38,10 @@ export class BlockWatch {
       for (const { txid, outputIndex } of fundingsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);
       for (const { txid, outputIndex } of possibleFundings(channel.data)) this.follow(txid, [outputIndex], channel);
+      for (const splice of channel.data.splices ?? []) {
+        for (const { txid, outputIndex } of coinsIn(channel.data, splice))
+          add(this.#coins, keyOf(txid, outputIndex), { channel, txid: splice.funding.txid });
+      }
       for (const { outpoint } of outputs) {
         if (outpoint !== undefined) add(this.#outputs, keyOf(outpoint.txid, outpoint.outputIndex), channel);
       }
@@ -45,6 +56,14 @@ export class BlockWatch {
       const found = this.#possible.get(key)?.filter((channel) => hasFundingKey(input, channel)) ?? [];
       return [...(this.#spendable.get(key) ?? []), ...found];
     });
+  }
+
+  /** Returns the pending splices of which the transaction spends a coin otherwise. */
+  splicesRivalledBy(transaction: Transaction): PendingSplice[] {
+    if (this.#coins.size === 0) return [];
+    return transaction.ins
+      .flatMap(({ hash, index }) => this.#coins.get(keyOf(hash, index)) ?? [])
+      .filter(({ channel }) => !isOwnSplice(channel.data, transaction));
   }
 
   /** Watches these outputs of a splice that the channel did not know. */
@@ -104,10 +123,10 @@ export class BlockWatch {
   }
 }
 
-function add(watched: Map<string, LiveChannel[]>, key: string, channel: LiveChannel): void {
+function add<Watcher>(watched: Map<string, Watcher[]>, key: string, watcher: Watcher): void {
   const those = watched.get(key);
-  if (those === undefined) watched.set(key, [channel]);
-  else if (!those.includes(channel)) those.push(channel);
+  if (those === undefined) watched.set(key, [watcher]);
+  else if (!those.includes(watcher)) those.push(watcher);
 }
 
 const hasFundingKey = ({ witness }: Transaction['ins'][number], { data }: LiveChannel): boolean =>

@@ -15,7 +15,7 @@ import type { Streams } from '../../services/stream-channels/streams.ts';
 import type { OutsideStore } from '../cold/outside-store.ts';
 import { walletEntry } from '../feed/feed-events.ts';
 import { BlockWatch } from './block-watch.ts';
-import { foundSplicesRemoved, isOwnSplice, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
+import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
 
 export const chainMigrations: readonly Migration[] = [
   {
@@ -159,6 +159,8 @@ export class ChainFeed {
       for (const channel of ending) this.#fundingSpent(channel, transaction, height, turn);
       for (const { channel, outpoint } of watch.ruledOutBy(transaction))
         tell(channel, { type: 'outputRuledOut', ...outpoint }, turn);
+      for (const { channel, txid } of watch.splicesRivalledBy(transaction))
+        tell(channel, { type: 'rivalDepth', txid, depth: 1, blockHeight: height }, turn);
       watch.noteSpends(transaction, ending);
       for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
@@ -257,6 +259,7 @@ export class ChainFeed {
         const { blockHeight, transactionIndex, amountSat, script } = confirmation;
         tell(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);
       }
+      for (const event of rivalsAt(channel.data, below.height, true)) tell(channel, event, turn);
       const splice = spliceAt(channel.data, below.height);
       if (splice !== undefined) tell(channel, splice, turn);
     }
@@ -265,6 +268,7 @@ export class ChainFeed {
   /** Tells a channel how deep its funding is now, as long as the channel waits for depth. */
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
     const { confirmation } = channel.data;
+    for (const event of rivalsAt(channel.data, height, false)) tell(channel, event, turn);
     // A block that is read a second time must not be taken for a reorg.
     const splice = spliceAt(channel.data, height);
     if (splice !== undefined && splice.depth > 1) tell(channel, splice, turn);

@@ -1,15 +1,18 @@
 import { equals } from 'uint8arrays/equals';
 import { matchesState } from 'xstate';
+import { hasDeferredLock } from '../../../machines/channel/splice/fundings.ts';
+import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { leadingSplice, whyNotReplaceable } from '../channels/splice-progress.ts';
-import { isSigningSplice } from '../channels/splicer.ts';
+import { areCoinsFree, isSigningSplice, isWithoutCoins, SIGNING_MINUTES } from '../channels/splicer.ts';
 import { nameOf } from './endings.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
@@ -20,6 +23,7 @@ export interface SpliceAlarmsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly peers: Pick<PeerManager, 'features'>;
+  readonly wallet: Pick<Wallet, 'listUnspent'>;
   readonly clock: Clock;
   readonly blockHeight: () => number;
 }
@@ -30,8 +34,8 @@ export interface SpliceAlarmsOptions {
  */
 export class SpliceAlarms {
   readonly #options: SpliceAlarmsOptions;
-  /** Each channel that signs a splice has a timer, by its index. The entry stays when the timer has run. */
-  readonly #signing = new Map<number, () => void>();
+  /** Each channel that a splice keeps from payments has a timer, by its index. The entry stays when the timer has run. */
+  readonly #timers = new Map<number, () => void>();
   /** These attempts wait for a block, by the index of their channel. */
   readonly #waiting = new Map<number, { readonly txid: Txid; readonly sinceHeight: number }>();
 
@@ -41,7 +45,7 @@ export class SpliceAlarms {
 
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
-    this.#followSigning(channel);
+    this.#followStall(channel);
     this.#followWaiting(channel);
   }
 
@@ -60,29 +64,30 @@ export class SpliceAlarms {
     }
   }
 
-  #followSigning(channel: LiveChannel): void {
+  #followStall(channel: LiveChannel): void {
     const { alarms, clock } = this.#options;
-    const { index } = channel;
-    const cancel = this.#signing.get(index);
-    if (channel.data.splices !== undefined && isSigningSplice(channel)) {
-      if (cancel !== undefined) return;
-      const stalled = (): void => this.#stalled(index);
-      this.#signing.set(index, clock.setTimer(SIGNING_PATIENCE_MS, stalled));
-    } else if (cancel !== undefined) {
-      cancel();
-      this.#signing.delete(index);
-      alarms.clear('splice_stalled', keyOf(channel));
+    const { index, data } = channel;
+    const cancel = this.#timers.get(index);
+    const isDeferred = hasDeferredLock(data) && isOpen(channel);
+    if (!isDeferred && (data.splices === undefined || !isSigningSplice(channel))) {
+      cancel?.();
+      if (this.#timers.delete(index)) alarms.clear('splice_stalled', keyOf(channel));
+      return;
     }
+    if (cancel === undefined)
+      this.#timers.set(
+        index,
+        clock.setTimer(SIGNING_PATIENCE_MS, () => this.#stalled(index)),
+      );
+    if (isDeferred || isWithoutCoins(channel)) this.#stalled(index);
   }
 
   #stalled(channelIndex: number): void {
-    const channel = this.#options.channels.get(channelIndex);
+    const { channels, alarms, wallet } = this.#options;
+    const channel = channels.get(channelIndex);
     if (channel === undefined) return;
-    const what = matchesState({ signing: 'signedFirst' }, channel.value.funding ?? 'single')
-      ? "this node has signed a splice, and the peer's signatures have not come; the peer can broadcast it at any time, so it cannot be given up"
-      : 'the peer has not finished signing a splice';
-    const message = `channel ${nameOf(channel)} takes no payments: ${what}`;
-    this.#options.alarms.raise('splice_stalled', keyOf(channel), { message, channelIndex });
+    const message = `channel ${nameOf(channel)} takes no payments: ${whyStalled(channel, wallet)}`;
+    alarms.raise('splice_stalled', keyOf(channel), { message, channelIndex });
   }
 
   #followWaiting(channel: LiveChannel): void {
@@ -97,14 +102,30 @@ export class SpliceAlarms {
 
 const keyOf = ({ index }: LiveChannel): string => `splice-${index}`;
 
+const isOpen = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'normal' || lifecycle === 'shuttingDown';
+
+function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet']): string {
+  if (hasDeferredLock(channel.data))
+    return 'a reorg has removed a splice that both sides have locked, and it has to get its confirmations again';
+  if (matchesState({ signing: 'signedFirst' }, channel.value.funding ?? 'single'))
+    return "this node has signed a splice, and the peer's signatures have not come; the peer can broadcast it at any time, so it cannot be given up";
+  const unsigned = 'the peer has not finished signing a splice';
+  if (!isWithoutCoins(channel)) return unsigned;
+  return areCoinsFree(channel, wallet)
+    ? `${unsigned}; its coins were freed after ${SIGNING_MINUTES} minutes, but it can be finished only while they stay unspent`
+    : `${unsigned}, and the wallet has used its coins since; if the peer has signed, only a force close ends this`;
+}
+
 /** A channel that has failed waits for its commitment instead, which has an alarm of its own. */
 function waitingSplice(channel: LiveChannel): Splice | undefined {
   const splice = leadingSplice(channel.data);
   if (splice === undefined || splice.confirmation !== undefined || isSigningSplice(channel)) return undefined;
-  return channel.lifecycle === 'normal' || channel.lifecycle === 'shuttingDown' ? splice : undefined;
+  return isOpen(channel) ? splice : undefined;
 }
 
 function waitingAdvice(channel: LiveChannel, splice: Splice, peers: SpliceAlarmsOptions['peers']): string {
+  if (!hasViableSplice(channel.data))
+    return `the splice can never confirm, since a block has spent one of its coins otherwise. It limits no payments, but unless the peer replaces it, only \`runnel close ${nameOf(channel)} --force\` ends the channel`;
   const why = whyNotReplaceable(channel, splice, peers);
   if (why === undefined)
     return `replace it with \`runnel bumpfee ${displayTxid(splice.funding.txid)}\` while the peer is online, or wait until feerates fall: payments go on`;

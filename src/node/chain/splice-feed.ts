@@ -1,12 +1,14 @@
 /** These functions say what blocks mean for the splices of a channel. `ChainFeed` gives their events to the channel. */
-import type { Transaction } from 'bitcoinjs-lib';
+import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcing.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
-import type { SpliceDepth, SpliceFound } from '../../../machines/channel/events.ts';
+import type { RivalDepth, SpliceDepth, SpliceFound } from '../../../machines/channel/events.ts';
 import { isFoundSplice } from '../../../machines/channel/found-splices.ts';
 import { outputsToFollow } from '../../../machines/channel/spending.ts';
 import { confirmedSplice, spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 
 /**
  * Returns the outputs whose spend concerns the channel: its funding, and that of each pending splice. The former
@@ -53,7 +55,24 @@ export function spliceAt(data: ChannelData, height: number): SpliceDepth | undef
   if (splice?.confirmation === undefined) return undefined;
   const { blockHeight, transactionIndex, depth: known } = splice.confirmation;
   const depth = Math.max(0, height - blockHeight + 1);
-  const isDeepEnough = splice.isLockedLocally === true && Math.min(known, depth) >= ANNOUNCEMENT_DEPTH;
+  const isLocked = splice.isLockedLocally === true && splice.isLockDeferred !== true;
+  const isDeepEnough = isLocked && Math.min(known, depth) >= ANNOUNCEMENT_DEPTH;
   if (depth === known || isDeepEnough) return undefined;
   return { type: 'spliceDepth', txid: splice.funding.txid, depth, blockHeight, transactionIndex };
 }
+
+/** Returns the coins that either side has brought into a splice. */
+export const coinsIn = (data: ChannelData, { transaction }: Splice): Funding[] =>
+  Transaction.fromBuffer(transaction)
+    .ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }))
+    .filter((coin) => !isSameOutpoint(coin, data.funding));
+
+/** Returns the events for the rivals of pending splices, once the best block has this height. */
+export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): RivalDepth[] =>
+  splicesOf(data).flatMap(({ funding: { txid }, rival }) => {
+    if (rival === undefined) return [];
+    const { blockHeight, isDeep } = rival;
+    const depth = Math.max(0, height - blockHeight + 1);
+    // A block that is read a second time must not be taken for a reorg.
+    return isReorg || (!isDeep && depth > 1) ? { type: 'rivalDepth', txid, depth, blockHeight } : [];
+  });

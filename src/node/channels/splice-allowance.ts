@@ -21,7 +21,7 @@ const COUNTED: ReadonlySet<Message['type']> = new Set([
 ] as const);
 
 /** These states of the region `funding` end by the peer's `tx_abort`, and a new connection does not end all of them. */
-const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSignatures'];
+const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSignatures', 'signing.withoutCoins'];
 
 /**
  * Limits what a peer can write into a channel's journal by negotiating splices, which costs it nothing. The chart cannot

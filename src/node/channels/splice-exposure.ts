@@ -5,17 +5,19 @@
  */
 import { htlcSums } from '../../../machines/channel/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 
 type Channel = Pick<LiveChannel, 'data' | 'htlcs'>;
 
-/** Tells whether a splice has been asked for, and this node has not locked it yet or a reorg has removed it. */
-export const awaitsSplice = ({ spliceRequest, spliceConstruction, splices }: ChannelData): boolean =>
-  splices === undefined
-    ? spliceRequest !== undefined || spliceConstruction !== undefined
-    : !splices.some(({ isLockedLocally, confirmation }) => isLockedLocally && confirmation !== undefined);
+/** Tells whether a splice has been asked for or can still confirm, unless this node has locked it and a block holds it. */
+export const awaitsSplice = (data: ChannelData): boolean =>
+  hasViableSplice(data)
+    ? !splicesOf(data).some(({ isLockedLocally, confirmation }) => isLockedLocally && confirmation !== undefined)
+    : data.spliceRequest !== undefined || data.spliceConstruction !== undefined;
 
 /** Returns the part of an HTLC's amount that counts. */
 export const exposedMsat = ({ data }: Channel, amountMsat: Msat): Msat =>

@@ -7,7 +7,7 @@ import type { Contribution, OwnInput, Splice } from '../../../machines/channel/s
 import type { Output } from '../../../machines/interactive/construction.ts';
 import { COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import type { Sat } from '../../../protocols/units.ts';
+import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import { feeFor, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
 
@@ -53,6 +53,16 @@ export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeat
   peerFeatures.length > 0 &&
   !equals(pending.remoteFundingPubkey, data.remote.fundingPubkey) &&
   !hasFeature(peerFeatures, 'option_dual_fund');
+
+/**
+ * Returns a splice out of `all` at a higher feerate. The channel has nothing to spare, so the output pays the
+ * difference. It also pays if the channel can now give less than before.
+ */
+export function replacementOfAll(before: Contribution, feeratePerKw: number, mostSat: Sat): Contribution {
+  const amountSat = maxOf(before.amountSat, -mostSat);
+  const paidSat = -amountSat - feeOf(replacementOf(before, feeratePerKw, 0n));
+  return { ...before, amountSat, outputs: before.outputs.map((output) => ({ ...output, amountSat: paidSat })) };
+}
 
 /**
  * Returns the same contribution at a higher feerate. The change of a splice in pays the difference. Without enough

@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays/equals';
 import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { feeOf } from '../../../machines/channel/splice/fundings.ts';
 import { requestFault, withdrawableSat } from '../../../machines/channel/splice/negotiation-rules.ts';
@@ -15,21 +16,23 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
+import type { Outpoint } from '../../bitcoin/wallet/records.ts';
 import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import type { RiskAccount } from '../risk/risk-account.ts';
-import { leastFeerateAfter, replacementOf, spliceIn, spliceOut } from './splice-plans.ts';
+import { leastFeerateAfter, replacementOf, replacementOfAll, spliceIn, spliceOut } from './splice-plans.ts';
 import { whyNotReplaceable } from './splice-progress.ts';
 
 /** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
 export type SpliceOrder = { readonly feeratePerKw: number } & (
   | { readonly kind: 'in'; readonly amountSat: Sat }
-  | { readonly kind: 'out'; readonly output: Output }
+  | { readonly kind: 'out'; readonly output: Output; readonly isAll?: boolean }
   | { readonly kind: 'replace' }
 );
 
@@ -66,17 +69,34 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/**
- * A peer that has not signed after this time gets no signature for our coins. The time is long, since an honest peer
- * whose `tx_signatures` were lost may not forget the attempt (BOLT 2, "The tx_abort Message"), and may close the channel.
- */
-const SIGNING_MINUTES = 30;
+/** A peer that has not signed after this time ties up our coins no longer. */
+export const SIGNING_MINUTES = 30;
 
 /** The coins of a channel's splice are reserved under this name. */
 export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
 
 export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
   matchesState('signing', value.funding ?? 'single');
+
+export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
+  matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
+
+/** Tells whether the wallet still has all coins of the channel's last attempt, and no other use for them. */
+export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
+  const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
+  return coinsOf(data).every(({ txid, outputIndex }) =>
+    free.some((coin) => coin.txid === txid && coin.outputIndex === outputIndex),
+  );
+}
+
+const coinsOf = ({ splices }: ChannelData): Outpoint[] =>
+  (splices?.at(-1)?.contribution.inputs ?? []).map(({ txid, outputIndex }) => ({
+    txid: displayTxid(txid),
+    outputIndex,
+  }));
+
+const holdsCoins = (channel: Pick<LiveChannel, 'value'>): boolean =>
+  isSigningSplice(channel) && !isWithoutCoins(channel);
 
 /** Begins the splices that the owner asks for. It reserves their coins until the wallet knows the transaction. */
 export class Splicer {
@@ -131,6 +151,19 @@ export class Splicer {
     }
   }
 
+  /** Must be called just before the channel gets the peer's `tx_signatures`. Takes freed coins back if it can. */
+  signed(channel: LiveChannel, turn: Turn): void {
+    const { wallet, channels } = this.#options;
+    const { index: channelIndex } = channel;
+    if (!isWithoutCoins(channel) || !areCoinsFree(channel, wallet)) return;
+    wallet.reserveCoins(coinsOf(channel.data), spliceReference(channelIndex));
+    turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
+    // The channel ignores signatures that come before the peer's commitment_signed.
+    turn.afterCommit(() => {
+      if (isWithoutCoins(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
+    });
+  }
+
   /** Must be called when an attempt has ended before this node signed it. */
   failed({ index }: LiveChannel, reason: string): void {
     this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the splice failed: ${reason}`));
@@ -159,18 +192,18 @@ export class Splicer {
     const { clock, dispatcher } = this.#options;
     const { index: channelIndex, data } = channel;
     const cancel = this.#cancelTimers.get(channelIndex);
-    if ((data.splices?.at(-1)?.contribution.inputs.length ?? 0) === 0 || !isSigningSplice(channel)) {
+    // A replacement ties up nothing, since the attempt before it has spent its coins.
+    if (data.splices?.length !== 1 || coinsOf(data).length === 0 || !holdsCoins(channel)) {
       cancel?.();
       this.#cancelTimers.delete(channelIndex);
     } else if (cancel === undefined) {
-      const event = { type: 'abortSplice', reason: `the peer has not signed for ${SIGNING_MINUTES} minutes` } as const;
-      const abort = (): void => dispatcher.submit({ to: 'channel', channelIndex, event });
-      this.#cancelTimers.set(channelIndex, clock.setTimer(SIGNING_MINUTES * 60_000, abort));
+      const free = (): void => dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'spliceCoinsFreed' } });
+      this.#cancelTimers.set(channelIndex, clock.setTimer(SIGNING_MINUTES * 60_000, free));
     }
   }
 
   #release(channel: LiveChannel): void {
-    if (!isSigningSplice(channel)) this.#options.wallet.release(spliceReference(channel.index));
+    if (!holdsCoins(channel)) this.#options.wallet.release(spliceReference(channel.index));
   }
 
   #plan(channel: LiveChannel, order: SpliceOrder): Contribution {
@@ -185,8 +218,11 @@ export class Splicer {
       order.kind === 'in'
         ? this.#fromWallet(channel, order.amountSat, feeratePerKw)
         : order.kind === 'out'
-          ? outOfChannel(channel, order.output, feeratePerKw)
-          : replacing(channel, pending, feeratePerKw, this.#options.peers);
+          ? {
+              ...outOfChannel(channel, order.output, feeratePerKw),
+              ...(order.isAll === true && { isAll: true as const }),
+            }
+          : replacing(channel, pending, feeratePerKw, this.#options);
     this.#check(channel, contribution, feeratePerKw);
     return contribution;
   }
@@ -250,22 +286,32 @@ const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
   maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
 
 function outOfChannel(channel: LiveChannel, output: Output, feeratePerKw: number): Contribution {
-  const leastSat = maxOf(dustLimitOf(channel), isWitnessProgram(output.script) ? 0n : LEGACY_DUST_SAT);
+  const leastSat = leastOutputSat(channel, output);
   if (output.amountSat < leastSat) throw refused(`expected at least ${leastSat} sat, got ${output.amountSat}`);
   return spliceOut(output, feeratePerKw);
 }
+
+const leastOutputSat = (channel: LiveChannel, { script }: Output): Sat =>
+  maxOf(dustLimitOf(channel), isWitnessProgram(script) ? 0n : LEGACY_DUST_SAT);
 
 function replacing(
   channel: LiveChannel,
   pending: Splice | undefined,
   feeratePerKw: number,
-  peers: SplicerOptions['peers'],
+  { peers, policy }: SplicerOptions,
 ): Contribution {
   if (pending === undefined) throw refused('no splice of this channel is pending');
   const why = whyNotReplaceable(channel, pending, peers);
   if (why !== undefined) throw refused(`the splice cannot be replaced, since ${why}`);
   const leastFeeratePerKw = leastFeerateAfter(pending);
-  if (feeratePerKw >= leastFeeratePerKw) return replacementOf(pending.contribution, feeratePerKw, dustLimitOf(channel));
-  const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
-  throw new SpliceError('splice_refused', reason, { leastFeeratePerKw });
+  if (feeratePerKw < leastFeeratePerKw) {
+    const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
+    throw new SpliceError('splice_refused', reason, { leastFeeratePerKw });
+  }
+  const { contribution } = pending;
+  if (contribution.isAll !== true) return replacementOf(contribution, feeratePerKw, dustLimitOf(channel));
+  const mostSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });
+  const replacement = replacementOfAll(contribution, feeratePerKw, mostSat);
+  if (replacement.outputs.every((output) => output.amountSat >= leastOutputSat(channel, output))) return replacement;
+  throw refused('the fee would take all that the splice pays out: name a lower feerate');
 }

@@ -1,6 +1,8 @@
 /** Reads what the node's keys can spend, and what is on its way to cold storage. Nothing is stored for either. */
 import { Transaction } from 'bitcoinjs-lib';
 import { balancesBeside } from '../../../machines/channel/balances.ts';
+import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
+import { totalSat } from '../../../machines/interactive/construction.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { sumOf, toSatFloor, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { feerateOf } from '../../bitcoin/sweep/fee-policy.ts';
@@ -8,13 +10,13 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { leastFeerateAfter } from '../channels/splice-plans.ts';
+import { leadingSplice } from '../channels/splice-progress.ts';
 
 export interface HotParts {
   readonly wallet: Wallet;
   readonly channels: Pick<ChannelManager, 'all'>;
 }
 
-/** The amounts are those after all transactions that wait for a block. */
 export interface HotMoney {
   readonly walletSat: Sat;
   readonly channelsSat: Sat;
@@ -36,11 +38,26 @@ export interface Move {
 export const openChannels = ({ channels }: HotParts): LiveChannel[] =>
   [...channels.all()].filter(({ lifecycle }) => lifecycle === 'normal');
 
+/** Returns what is hot now. Money on its way to cold storage, or out of a channel, counts until a block has moved it. */
 export function hotMoney(parts: HotParts): HotMoney {
+  const { walletSat, channelsSat } = hotMoneyAfterMoves(parts);
+  const withdrawals = waitingMoves(parts).filter(({ channel }) => channel === undefined);
+  const leaving = openChannels(parts).map(({ data }) => {
+    const splice = data.splices?.at(-1);
+    if (splice === undefined || confirmedSplice(data) !== undefined) return 0n;
+    const { amountSat, outputs } = splice.contribution;
+    // The wallet counts a splice that pays to it already.
+    return amountSat < 0n && !outputs.some(({ script }) => parts.wallet.owns(script)) ? -amountSat : 0n;
+  });
+  return { walletSat: walletSat + totalSat(withdrawals), channelsSat: channelsSat + sumOf(leaving) };
+}
+
+/** Returns what will be hot after all transactions that wait for a block. The rule plans by this. */
+export function hotMoneyAfterMoves(parts: HotParts): HotMoney {
   const { confirmedSat, unconfirmedSat } = parts.wallet.balance();
   const balances = openChannels(parts).map(
     ({ data, htlcs }) =>
-      toSatFloor(balancesBeside(data, htlcs).localMsat) + (data.splices?.at(-1)?.contribution.amountSat ?? 0n),
+      toSatFloor(balancesBeside(data, htlcs).localMsat) + (leadingSplice(data)?.contribution.amountSat ?? 0n),
   );
   return { walletSat: confirmedSat + unconfirmedSat, channelsSat: sumOf(balances) };
 }

@@ -7,7 +7,7 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { nameOf } from '../chain/endings.ts';
 import type { Splicer } from '../channels/splicer.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
-import { hotMoney, openChannels, waitingMoves, type HotParts, type Move } from './hot-money.ts';
+import { hotMoneyAfterMoves, openChannels, waitingMoves, type HotParts, type Move } from './hot-money.ts';
 import type { ColdRule } from './settings.ts';
 
 export interface PlannerParts extends HotParts {
@@ -57,9 +57,9 @@ export class MovePlanner {
     this.#pauses = pauses;
   }
 
-  /** Returns by how much the hot money exceeds the limit. It is negative below the limit. */
+  /** Returns by how much the hot money will exceed the limit after the waiting moves. It is negative below the limit. */
   excessSat(): Sat {
-    const { walletSat, channelsSat } = hotMoney(this.#parts);
+    const { walletSat, channelsSat } = hotMoneyAfterMoves(this.#parts);
     return walletSat + channelsSat - this.#rule.keepHotSat;
   }
 

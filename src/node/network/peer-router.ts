@@ -38,6 +38,8 @@ export interface PeerRouterOptions {
   readonly onReestablish?: Doubts['heard'];
   /** Called just before a channel gets the peer's `shutdown`. */
   readonly onShutdown?: (channel: LiveChannel, turn: Turn) => void;
+  /** Called just before a channel gets the peer's `tx_signatures`. */
+  readonly onSpliceSigned?: (channel: LiveChannel, turn: Turn) => void;
   readonly onPeer: (nodeId: NodeId, isUp: boolean) => void;
 }
 
@@ -149,6 +151,7 @@ export class PeerRouter implements PeerHandlers {
       } else if (channel !== undefined) {
         if (message.type === 'channel_reestablish') this.#options.onReestablish?.(channel, message, turn);
         if (message.type === 'shutdown') this.#options.onShutdown?.(channel, turn);
+        if (message.type === 'tx_signatures') this.#options.onSpliceSigned?.(channel, turn);
         turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'message', message }, bytes });
       } else if (message.type !== 'error' && message.type !== 'warning') {
         this.#refuseUnknown(nodeId, channelId, turn);

@@ -1,3 +1,4 @@
+import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Purchase } from '../../../machines/liquidity/purchase.ts';
@@ -127,7 +128,7 @@ export class RiskAccount {
 
   /** Returns why no splice of the channel may begin now. The replacement of a pending one adds no risk. */
   spliceFault(channel: LiveChannel): string | undefined {
-    if (channel.data.splices !== undefined) return undefined;
+    if (hasViableSplice(channel.data)) return undefined;
     const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
     if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
     const conditions = this.#conditions();

@@ -48,7 +48,9 @@ const isSettledByOutputs = (data: ChannelData): boolean =>
 
 /** The replay checks each signature of a commitment that is there. Only one that the chart waits for may be missing. */
 function expectSignedSplices({ value, data }: Pick<ChannelSnapshot, 'value' | 'data'>): void {
-  const isAwaited = matchesState({ signing: 'awaitingCommitment' }, value.funding ?? 'single');
+  const isAwaited = ['awaitingCommitment', 'withoutCoins'].some((signing) =>
+    matchesState({ signing }, value.funding ?? 'single'),
+  );
   const locked = lockedSplice(data);
   for (const splice of splicesOf(data)) {
     const name = `the splice ${displayTxid(splice.funding.txid)}`;

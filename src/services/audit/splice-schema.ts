@@ -70,6 +70,7 @@ const contribution = object<Contribution>({
   amountSat: signedAmount,
   inputs: z.array(ownInput).max(MAX_PARTS),
   outputs: z.array(output).max(MAX_PARTS),
+  isAll: z.literal(true).optional(),
 });
 
 export const requestFields = {
@@ -135,6 +136,8 @@ const splice = object<Splice>({
   confirmation: confirmation.optional(),
   isLockedLocally: z.literal(true).optional(),
   isLockedRemotely: z.literal(true).optional(),
+  isLockDeferred: z.literal(true).optional(),
+  rival: object<NonNullable<Splice['rival']>>({ blockHeight: count, isDeep: z.boolean() }).optional(),
   remoteAnnouncement: announcementSignatures.optional(),
 });
 
@@ -189,6 +192,7 @@ export const spliceFields = {
     localSignatures: commitmentSignatures.optional(),
     confirmation: confirmation.optional(),
   }).optional(),
+  hasEchoedAbort: z.literal(true).optional(),
   commitmentBatch: object<CommitmentBatch>({
     size: count.max(MAX_BATCH_SIZE),
     received: z.array(commitmentSigned).max(MAX_BATCH_SIZE),

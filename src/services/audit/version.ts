@@ -1,7 +1,8 @@
 /**
  * Chooses the version of an audit file. A reader of version 1 would call a file wrong that names splices or a cold
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
- * All other files keep version 1, so that such a reader opens them.
+ * Version 3 does the same for a reader of version 2 and the events of splices that it lacks. All other files keep version
+ * 1, so that every reader opens them.
  */
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
@@ -30,17 +31,32 @@ function needsVersion2(event: JournalEvent): boolean {
   }
 }
 
-export const versionFor = (entries: readonly ChainedEntry[]): number =>
-  entries.some(({ entry }) => needsVersion2(entry.event)) ? 2 : 1;
+function needsVersion3(event: JournalEvent): boolean {
+  if (event.type === 'splice') return event.contribution.isAll === true;
+  if (event.type === 'message') return event.name === 'tx_abort';
+  if (event.type !== 'checkpoint')
+    return ['spliceApproved', 'spliceCoinsFreed', 'spliceCoinsReserved', 'rivalDepth'].includes(event.type);
+  const { hasEchoedAbort, splices = [] } = event.snapshot.data;
+  return Boolean(
+    hasEchoedAbort ?? splices.some((each) => each.rival ?? each.isLockDeferred ?? each.contribution.isAll),
+  );
+}
+
+const LATEST_VERSION = 3;
+
+export function versionFor(entries: readonly ChainedEntry[]): number {
+  if (entries.some(({ entry }) => needsVersion3(entry.event))) return LATEST_VERSION;
+  return entries.some(({ entry }) => needsVersion2(entry.event)) ? 2 : 1;
+}
 
 /** Returns the version for a channel's journal up to the entry `last`. It reads the newest entries first. */
 export async function versionOfJournal(store: ChannelStore, channelIndex: number, last: number): Promise<number> {
   const start = store.journalStart(channelIndex) ?? 0;
-  for (let end = last + 1; end > start; end -= PAGE) {
+  let version = 1;
+  for (let end = last + 1; end > start && version < LATEST_VERSION; end -= PAGE) {
     const from = Math.max(start, end - PAGE);
-    const version = versionFor(store.journal(channelIndex, from, end - from));
-    if (version > 1) return version;
+    version = Math.max(version, versionFor(store.journal(channelIndex, from, end - from)));
     await letOthersWork();
   }
-  return 1;
+  return version;
 }

@@ -68,6 +68,8 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.quiescence paused': 252,
   'channel.connection': 252,
   'channel.announcement': 252,
+  'channel.funding signing': 1507,
+  'channel.funding all': 6025,
   forwarding: 1005,
   'stream-payer': 252,
   'stream-payee': 252,

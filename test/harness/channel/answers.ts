@@ -272,6 +272,7 @@ export const stateText = (party: Party): string => encodeJson(snapshotOf(party.a
 export function recover(pair: ChannelPair): void {
   const { alice, bob } = pair;
   pair.disconnect();
+  alice.send({ type: 'spliceCoinsReserved' });
   const quarrels = [alice, bob].map((party) => party.told('disconnect').length);
   pair.reconnect();
   if ([alice, bob].some((party) => party.state('lifecycle').startsWith('confirming'))) confirm(pair, 3);

@@ -144,6 +144,8 @@ export const scenes: Readonly<Record<string, () => Scene>> = {
   'negotiating.constructing, responder': () => splicing('bob', 'alice tx_add_input'),
   'signing.awaitingCommitment': () => splicing('alice', 'bob commitment_signed'),
   'signing.awaitingSignatures': () => splicing('alice', 'bob tx_signatures'),
+  'signing.withoutCoins': () =>
+    splicing('alice', 'bob tx_signatures', ({ alice }) => alice.send({ type: 'spliceCoinsFreed' })),
   'signing.signedFirst': () => splicing('bob', 'alice tx_signatures'),
   aborting: () =>
     splicing('bob', 'alice tx_add_input', ({ bob }) => hear(bob, { type: 'tx_remove_input', serialId: 0n })),

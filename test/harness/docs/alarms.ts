@@ -92,7 +92,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   splice_stalled: {
     topic: 'Channels',
     meaning:
-      'A peer has not finished signing a splice for 5 minutes. The channel takes no payments meanwhile, and the coins of the splice stay reserved.',
+      'A peer has not finished signing a splice for 5 minutes, or has locked a splice that a reorg has removed. The channel takes no payments meanwhile.',
     see: '[a splice that does not end](../operating/splicing.md#if-a-splice-does-not-end)',
   },
   peer_cheated: {

@@ -152,7 +152,7 @@ describe('a node that splices', { timeout: 120_000 }, () => {
     carol.loses = (type) => type === 'tx_abort' && ++echoes > 0;
     bob.node.peers.send(carol.nodeId, Array(70).fill(abort));
     await mesh.runFor(10_000);
-    expect(echoes).toBe(61);
+    expect(echoes).toBe(1);
     expect(mesh.problems).toContainEqual(expect.stringContaining('at most 4000000 bytes a day'));
     await mesh.runFor(600_000);
     expect(await mesh.outcome(splice(bob, OUT))).toMatchObject({ isBroadcast: true });
@@ -206,7 +206,10 @@ describe('a node that splices', { timeout: 120_000 }, () => {
       await mesh.runFor(29 * 60_000);
       expect(carol.node.wallet.balance().reservedSat).toBeGreaterThan(0n);
       await mesh.runFor(2 * 60_000);
-      expect([carol.node.wallet.reservations(), lastOf(carol).data.splices]).toEqual([[], undefined]);
+      expect([carol.node.wallet.reservations(), lastOf(carol).value.funding]).toEqual([
+        [],
+        { signing: 'withoutCoins' },
+      ]);
       expect(journalFaults(mesh)).toEqual([]);
     },
   );

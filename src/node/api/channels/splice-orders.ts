@@ -107,14 +107,14 @@ export function planOut(
 ): PlannedSplice {
   const sendableSat = channel.lifecycle === 'normal' ? splicer.mostOutSat(channel, script, feeratePerKw) : 0n;
   const amountSat = givenSat ?? sendableSat;
-  const order = { kind: 'out', output: { script, amountSat }, feeratePerKw } as const;
+  const order = { kind: 'out', output: { script, amountSat }, isAll: givenSat === undefined, feeratePerKw } as const;
   try {
     return { order, amountSat, ...splicer.preview(channel, order) };
   } catch (error) {
     const isTooMuch = givenSat === undefined || givenSat > sendableSat;
     if (!(error instanceof SpliceError) || !isTooMuch || !ABOUT_AMOUNT.test(error.message)) throw error;
     const most = atMost(givenSat === undefined ? 0n : sendableSat);
-    const message = `${most} can be taken out now: our balance must also cover the fee, the channel's reserve, and the fee of the commitment if this node opened the channel`;
+    const message = `${most} can be taken out now: our balance must also cover the fee, the channel's reserve, and a buffer for the fee of the commitment if this node opened the channel`;
     throw new ApiError('refused', 'splice_refused', message, {
       details: { sendableSat },
       hint: 'take out less or `all`, or name a lower feerate; only `runnel close` frees the whole balance',

@@ -89,6 +89,7 @@ negotiating.constructing, initiator           w  w  w  w  .  +  w  w  w  w  w  w
 negotiating.constructing, responder           w  w  w  w  .  +  w  w  w  w  w  w  w  w  W  w  w  +  x  .  w  w  w  w  w  +  +  t  t  t  w  t  W  +
 signing.awaitingCommitment                    w  w  w  w  .  +  w  w  w  w  w  w  w  w  t  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  w  t  W  .
 signing.awaitingSignatures                    w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  t  t  W  .
+signing.withoutCoins                          w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  .  t  W  .
 signing.signedFirst                           w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  w  w  w  w  w  W  t  W  .
 aborting                                      w  w  w  w  .  +  w  w  w  w  w  w  w  w  .  w  w  +  x  .  w  w  w  w  w  .  .  .  .  .  .  +  W  .
 pending                                       w  w  w  w  .  +  w  w  w  +  +  +  +  W  E  w  w  +  x  .  +  w  w  w  w  w  w  w  w  w  w  t  W  +

@@ -38,9 +38,9 @@ describe('the rule for cold storage', () => {
     for (const saleSat of [250_000n, 200_000n, 30_000n, 250_000n, 240_000n]) {
       expect(await pays(mesh, alice, shop, saleSat * 1_000n)).toBe('succeeded');
       await mesh.runFor(MINUTE_MS);
+      await mine(1);
       const { walletSat, channelsSat } = await status();
       expect(walletSat + channelsSat).toBeLessThanOrEqual(500_000n);
-      await mine(1);
     }
     await mine(20);
     const payments = coldPayments(mesh);

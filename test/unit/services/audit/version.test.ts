@@ -7,6 +7,7 @@ import { exportOf, SplicedChannel } from '../../../harness/audit/spliced-channel
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
 import { tell, usable } from '../../../harness/endings/endings.ts';
 import { hearFrom } from '../../../harness/endings/new-key.ts';
+import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
 
 /** Alice and Bob have paid each other, and cannot splice until the test says so. */
 async function setUp() {
@@ -45,6 +46,13 @@ it('a file has version 1 until one of its entries names a peer that can splice',
   await reconnect(false);
   for (let payment = 0; payment < 15; payment++) await channel.pay(alice, 1_000n);
   expect(await versionOf(alice)).toBe(2);
+});
+
+it("the node's approval of a splice needs version 3", async () => {
+  const { mesh, alice, bob, reconnect, versionOf } = await setUp();
+  await reconnect(true);
+  await splice(mesh, alice, bob, SPLICE_IN);
+  expect([await versionOf(alice), await versionOf(bob)]).toEqual([2, 3]);
 });
 
 it('a cold address for a close, or a message of a splice that was never offered, needs version 2', async () => {

@@ -112,6 +112,14 @@ export function causeOf(scene: Scene): string | undefined {
       return `this node found nothing against ${event.coin === undefined ? 'the terms' : 'an input'} of the splice`;
     case 'abortSplice':
       return 'this node chose to give up the splice';
+    case 'spliceCoinsFreed':
+      return `the wallet freed the coins of the splice, since ${peer} had not signed it`;
+    case 'spliceCoinsReserved':
+      return 'the wallet reserved the coins of the splice again';
+    case 'rivalDepth':
+      return event.depth === 0
+        ? 'a reorg removed the transaction that had spent a coin of the splice'
+        : `block ${event.blockHeight} spent a coin of the splice otherwise, and is at depth ${event.depth}`;
     case 'spliceDepth':
       return depthWords(event);
     case 'close':

@@ -89,7 +89,10 @@ export function partialSignatureWords({ before, after }: Scene): string | undefi
   const batch = is.commitmentBatch;
   if (batch !== undefined && batch !== was.commitmentBatch)
     return `sent signature ${batch.received.length} of ${batch.size} for our next commitment`;
-  const isOnSplice = isIn(before, { signing: 'awaitingCommitment' }) && splicesOf(is).length === splicesOf(was).length;
+  const isOnSplice =
+    was.splices?.at(-1)?.localSignatures === undefined &&
+    isIn(before, 'signing') &&
+    splicesOf(is).length === splicesOf(was).length;
   return isOnSplice && is.splices?.at(-1)?.localSignatures !== undefined
     ? `signed our commitment ${is.localCommitmentNumber} on the new funding`
     : undefined;
@@ -131,6 +134,8 @@ export function attemptNext({ after, peer }: Scene): string | undefined {
   ];
   if (isIn(after, { signing: 'signedFirst' }))
     return `${peer} must sign the splice too, and the channel stays paused until it does or a block holds the splice`;
+  if (isIn(after, { signing: 'withoutCoins' }))
+    return `${peer} must sign the splice or abort, and we sign only if our coins are still unspent`;
   const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
   const mayPropose = quiescenceOf(value) === 'responder' && knowsSplicing(data);
   const next = duty ?? (mayPropose ? `we send no update, and ${peer} may propose a splice` : undefined);
@@ -142,7 +147,7 @@ export function pendingNext({ after: { data }, channel: { policy }, peer }: Scen
   const splices = splicesOf(data);
   const splice = confirmedSplice(data) ?? splices.at(-1);
   if (splice === undefined) return undefined;
-  if (splice.isLockedLocally === true) return `${peer} must lock the splice too`;
+  if (splice.isLockedLocally === true && splice.isLockDeferred !== true) return `${peer} must lock the splice too`;
   const which =
     splice.confirmation === undefined && splices.length > 1 ? `one of ${splices.length} splices` : 'the splice';
   return `${which} must reach ${confirmations(minimumDepthFor(capacityAfter(data, splice), policy))}`;
