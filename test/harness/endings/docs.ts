@@ -107,10 +107,10 @@ function introduction(): string[] {
     '  alarm names the transaction.',
     '- **A cooperative close that pays another wallet** (`--address`) gets a higher fee only by a replacement that the peer signs.',
     '  Otherwise `runnel close <channel> --force` puts our commitment transaction in its place, whose fee can be raised.',
-    '- **A force close takes [the cheapest way](security.md#splices)** past a splice or a commitment of the peer in the mempool,
-  and so does \`bumpfee\`. If the mempool refuses that way, repeat the command in the same block: it then offers more, or
-  pays for the peer's transaction.
-- **The wallet needs confirmed coins** for the fees of a force close. [Security](security.md#fees-and-the-mempool)',
+    '- **A force close takes [the cheapest way](security.md#splices)** past a splice or a commitment of the peer in the mempool,',
+    '  and so does `bumpfee`. If the mempool refuses that way, repeat the command in the same block: it then offers more, or',
+    "  pays for the peer's transaction.",
+    '- **The wallet needs confirmed coins** for the fees of a force close. [Security](security.md#fees-and-the-mempool)',
     '  has the reserve, and the deadlines and budgets of claims.',
     '',
   ];
