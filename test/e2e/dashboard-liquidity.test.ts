@@ -67,6 +67,10 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     expect(await mesh.node('alice').pay({ invoice })).toMatchObject({ status: 'succeeded' });
     await visitor.sees(/after [\d\s]+ sat for the new channel/);
     await visitor.clicks('button', 'Done');
+    await visitor.goTo('#/@shop/overview');
+    await visitor.page.getByText(/If all peers cheat now, you can lose at most/).click();
+    await seesRow(/^all peers/);
+    await expectFitsPhone();
     await visitor.goTo('#/@shop/liquidity');
     await seesRow(/provider confirming just in time/);
     await mesh.mine(6);

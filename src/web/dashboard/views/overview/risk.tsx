@@ -14,14 +14,14 @@ export function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['
         If all peers cheat now, you can lose at most <Sat msat={satToMsat(totalSat)} />, plus on-chain fees.
       </summary>
       <div class="grid">
-        <Table label="Parts of the money at risk" head={['Part', { number: 'At risk (sat)' }]}>
+        <Table label="Parts of the money at risk" head={['Part', { number: 'At risk, sat' }]}>
           {RISK_PART_NAMES.map(([key, name]) => (
             <Row key={key} name={name} amountsSat={[parts?.[key] ?? '0']} />
           ))}
         </Table>
         <Table
           label="Money at risk with each peer"
-          head={['Peer', { number: 'At risk (sat)' }, { number: 'Counted' }, { number: 'Limit' }]}
+          head={['Peer', { number: 'At risk, sat' }, { number: 'Counted, sat' }, { number: 'Limit, sat' }]}
         >
           {peers.map((peer) => (
             <Row
