@@ -56,6 +56,9 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     disconnect(nodeId, reason) {
       parts.peerLog(nodeId)?.warn({ peer: nodeId }, `closing the connection: ${reason}`);
       void peers.disconnect(nodeId, reason);
+    },
+    hangUpFor(channel, reason) {
+      parts.hangUps.request(channel, reason);
       // If a channel refused the peer's feerate by an old estimate, it takes it on the next connection.
       parts.feeEstimate.refresh();
     },
@@ -74,6 +77,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
       answers.changed(channel);
       pauses.changed(channel);
       resumptions.changed(channel);
+      parts.hangUps.changed(channel);
       channelChanged(parts, channel, before, htlcs);
       if (htlcs.length > 0) options.whenIdle?.(() => channel.prepareKeys());
     },
@@ -241,7 +245,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     accepter,
     featuresWith: (nodeId) => peers.channelFeatures(nodeId),
     send: (nodeId, messages) => peers.send(nodeId, messages),
-    disconnect: (nodeId, reason) => void peers.disconnect(nodeId, reason),
+    hangUps: parts.hangUps,
     allowance: new SpliceAllowance(clock),
     // A Lightning peer sends all of its gossip over this link. Any peer sends its `channel_update` of a private channel
     // here, which gossip refuses and invoices need (BOLT 7).
@@ -256,6 +260,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     onSpliceSigned: (channel, turn) => parts.splicer.signed(channel, turn),
     onShutdown: (channel, turn) => closeToCold(parts, channel, turn),
     onPeer(nodeId, isUp) {
+      parts.hangUps.peerChanged(nodeId);
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });
       peerStreams.peerChanged(nodeId, isUp);

@@ -18,6 +18,7 @@ import type { ChainParts } from './chain/create-chain.ts';
 import type { SpliceAlarms } from './chain/splice-alarms.ts';
 import type { ChannelParts } from './channels/create-channels.ts';
 import type { Doubts } from './channels/doubts.ts';
+import type { HangUps } from './channels/hang-ups.ts';
 import type { SpliceChecker } from './channels/splice-checker.ts';
 import type { Splicer } from './channels/splicer.ts';
 import type { ColdMover } from './cold/cold-mover.ts';
@@ -38,6 +39,7 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly gate: Gate;
   readonly risk: RiskAccount;
   readonly doubts: Doubts;
+  readonly hangUps: HangUps;
   readonly splicer: Splicer;
   readonly spliceChecker: SpliceChecker;
   readonly spliceAlarms: SpliceAlarms;

@@ -13,6 +13,7 @@ import { createTowers } from './chain/create-towers.ts';
 import { SpliceAlarms } from './chain/splice-alarms.ts';
 import { createChannels } from './channels/create-channels.ts';
 import { Doubts } from './channels/doubts.ts';
+import { HangUps } from './channels/hang-ups.ts';
 import { SpliceChecker } from './channels/splice-checker.ts';
 import { Splicer } from './channels/splicer.ts';
 import { ColdMover } from './cold/cold-mover.ts';
@@ -105,6 +106,18 @@ export function createNode(given: NodeOptions): Node {
     doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
     splicer,
     spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk }),
+    hangUps: new HangUps({
+      ...channels,
+      ...chain,
+      clock: options.clock,
+      isNeeded: (peer) => parts.peerStreams.isPaying(peer),
+      hangUp(peer, reason) {
+        network.peerLog(peer)?.warn({ peer }, `closing the connection: ${reason}`);
+        void network.peers.disconnect(peer, reason);
+      },
+      takeOffline: (channelIndex) =>
+        dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'disconnected' } }),
+    }),
     spliceAlarms: new SpliceAlarms({
       ...channels,
       ...chain,

@@ -141,6 +141,7 @@ export class ChannelEnd {
       send: (_nodeId, messages) => void this.outbox.push(...messages),
       // After a turn that was discarded, which says itself why.
       disconnect: nothing,
+      hangUpFor: nothing,
       fundChannel: () =>
         this.#dispatcher.submit({
           to: 'channel',

@@ -17,6 +17,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'name another feerate with `runnel close <channel> --feerate <feerate>`, or close without the peer with `--force`',
   close_stuck:
     'propose a close of your own with `runnel close <channel> --feerate <feerate>`, or close without the peer with `--force`',
+  channel_stalled:
+    'ask the operator of the peer to mend the fault, or end the channel with `runnel close <channel> --force`; the node tries again at least once an hour',
   splice_stalled:
     'keep the node running, and ask the operator of the peer to connect: signing then goes on by itself; the coins of a splice in are freed after 30 minutes, but it needs them unspent; after a reorg, wait for the splice to confirm again; if the channel stays without payments, `runnel close <channel> --force` ends it',
   deadline_missed:

@@ -10,6 +10,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `feerate_refused`: a peer refuses the feerate that the commitments of a channel need;
  * - `closing_fee_refused`: a peer refuses the fee of a mutual close;
  * - `close_stuck`: a peer has signed only mutual closes that no block can hold;
+ * - `channel_stalled`: a channel stays offline, because it meets a fault of its peer on each connection;
  * - `splice_stalled`: a channel takes no payments, because its splice stays unsigned or a reorg has removed it;
  * - `deadline_missed`: a peer can already take an output that we have not taken yet;
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
@@ -50,6 +51,7 @@ export type AlarmCode =
   | 'feerate_refused'
   | 'closing_fee_refused'
   | 'close_stuck'
+  | 'channel_stalled'
   | 'splice_stalled'
   | 'deadline_missed'
   | 'peer_cheated'

@@ -15,6 +15,8 @@ import { signedSplice } from './splice-wire.ts';
 export interface ChannelWorld {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
   disconnect(nodeId: NodeId, reason: string): void;
+  /** A channel wants a new connection, and is offline until then. The peer's other channels may still need this one. */
+  hangUpFor(channel: LiveChannel, reason: string): void;
   /** Broadcasts a funding transaction that this node made. */
   broadcastFunding(transaction: Uint8Array): void;
   /** Broadcasts a mutual close or our commitment. */
@@ -79,7 +81,7 @@ export class ChannelOutbox {
         const last = this.#sends.get(nodeId) ?? [];
         this.#sends.delete(nodeId);
         turn.afterCommit(() => world.send(nodeId, last));
-        turn.afterCommit(() => world.disconnect(nodeId, effect.reason));
+        turn.afterCommit(() => world.hangUpFor(channel, effect.reason));
         return;
       }
       case 'fundChannel':

@@ -15,6 +15,7 @@ import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelAccepter } from '../channels/channel-accepter.ts';
 import type { ChannelOpener } from '../channels/channel-opener.ts';
 import type { Doubts } from '../channels/doubts.ts';
+import type { HangUps } from '../channels/hang-ups.ts';
 import type { SpliceAllowance } from '../channels/splice-allowance.ts';
 
 export interface PeerRouterOptions {
@@ -26,7 +27,7 @@ export interface PeerRouterOptions {
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
-  readonly disconnect: (nodeId: NodeId, reason: string) => void;
+  readonly hangUps: Pick<HangUps, 'request'>;
   readonly allowance: Pick<SpliceAllowance, 'refusal'>;
   /** Gets the BOLT 7 messages that a peer sends only to us, such as its policy for a private channel. */
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
@@ -144,8 +145,8 @@ export class PeerRouter implements PeerHandlers {
       }
       const channel = channels.find(nodeId, channelId);
       const refusal = channel && allowance.refusal(channel, message, bytes.length);
-      if (refusal !== undefined) {
-        turn.afterCommit(() => this.#hangUp(nodeId, channelId, refusal));
+      if (channel !== undefined && refusal !== undefined) {
+        turn.afterCommit(() => this.#warn(channel, channelId, refusal));
       } else if (channel !== undefined && message.type === 'funding_signed') {
         opener.signed(channel, message, bytes, turn);
       } else if (channel !== undefined) {
@@ -159,11 +160,10 @@ export class PeerRouter implements PeerHandlers {
     });
   }
 
-  #hangUp(nodeId: NodeId, channelId: Uint8Array, reason: string): void {
-    const { send, disconnect, peerLog } = this.#options;
-    peerLog(nodeId)?.warn({ peer: nodeId }, `closing the connection: ${reason}`);
-    send(nodeId, [encodeMessage({ type: 'warning', channelId, data: fromString(reason, 'ascii') })]);
-    disconnect(nodeId, reason);
+  #warn(channel: LiveChannel, channelId: Uint8Array, reason: string): void {
+    const { send, hangUps } = this.#options;
+    send(channel.nodeId, [encodeMessage({ type: 'warning', channelId, data: fromString(reason, 'ascii') })]);
+    hangUps.request(channel, reason);
   }
 
   /**

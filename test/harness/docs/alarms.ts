@@ -89,6 +89,12 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
       'A peer has signed only cooperative closes that no block can hold, because they are time-locked or pay too little to be relayed.',
     see: '[how a channel closes](../operating/closing.md)',
   },
+  channel_stalled: {
+    topic: 'Channels',
+    meaning:
+      "On three connections in a row, the peer has broken a rule of one channel or has let it wait too long. That channel stays offline, and the peer's other channels go on. The node still closes it by force if an HTLC reaches its deadline. The alarm ends when the channel has worked for five minutes.",
+    see: '[when a peer breaks a rule](../internals/inside-a-node.md#when-a-peer-breaks-a-rule)',
+  },
   splice_stalled: {
     topic: 'Channels',
     meaning:

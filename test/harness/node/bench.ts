@@ -148,7 +148,7 @@ export class Bench {
       peerLog: () => silentLog,
       featuresWith: opening.featuresWith,
       send,
-      disconnect: (nodeId) => this.#leave(`disconnect ${nodeId}`),
+      hangUps: { request: ({ nodeId }) => this.#leave(`disconnect ${nodeId}`) },
       allowance: { refusal: () => undefined },
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),
       onStream: (nodeId, { type }) => void this.left.push(`${type} of ${nodeId}`),
@@ -279,6 +279,7 @@ export class Bench {
       send: (to, messages) => this.#send(to, messages),
       // After a turn that was discarded links end too: that promises nothing.
       disconnect: (nodeId) => void this.left.push(`disconnect ${nodeId}`),
+      hangUpFor: ({ nodeId }) => void this.left.push(`disconnect ${nodeId}`),
       broadcastFunding: (raw) => {
         this.#leave('broadcast funding');
         this.broadcasts.push(Transaction.fromBuffer(raw));
