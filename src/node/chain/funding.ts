@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import type { FundRequest } from '../../../machines/batch/batch.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
-import { hexOf } from '../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
@@ -213,8 +213,15 @@ export class Funding {
   watch(height: number): void {
     // A light node may never learn which of a channel's endings the mempools hold. The newest one stands for them all.
     const newest = new Map<string, Transaction>();
-    for (const { transaction, isPayable, isSplice } of this.#endings.values())
-      if (isPayable && !isSplice) newest.set(transaction.ins.map(outpointOf).join(), transaction);
+    const isOnSplice = ({ ins }: Transaction): boolean =>
+      ins.some(({ hash }) => this.#endings.get(displayTxid(hash))?.isSplice);
+    const payable = [...this.#endings.values()].flatMap(({ transaction, isPayable, isSplice }) =>
+      isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
+    );
+    // A force close waits as long as its channel does, whatever the chain says to a commitment that a splice competes with.
+    const commitments = [...this.#options.channels.all()].flatMap(({ bump }) => bump?.commitment ?? []);
+    for (const transaction of [...payable, ...commitments])
+      newest.set(transaction.ins.map(outpointOf).join(), transaction);
     this.#unconfirmed.update([...newest.values(), ...this.#options.wallet.unconfirmedTransactions()], height);
     this.#watchedHeight = height;
   }
