@@ -51,6 +51,25 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
     },
   );
 
+  it.each([
+    ['which is complete without that', [], /alice has all signatures for the splice/],
+    ['which the node aborts for it', [[0, { kind: 'join', peer, input: 'coin' }]], /^(?![^]*has all signatures)/],
+  ] as const)("has a peer who may add a coin to the node's splice out, %s", async (_name, first, outcome) => {
+    const plan = planOf([...first, [0, { ...HIS, way: 'toWallet', sat: 50_000 }]], false);
+    const { faults, effects, story } = await playLife(plan, { tellsStory: true });
+    expect({ faults, joined: effects?.['join'] }, story).toEqual({ faults: [], joined: first.length });
+    expect(story).toMatch(outcome);
+  });
+
+  it.each([5_110, 511])('ends a life in which a forward of %d sat is left on chain', async (sat) => {
+    const plan = splicingLifeOf(736);
+    const moves = plan.moves
+      .filter(({ block, kind }) => block === 0 || kind === 'broadcast')
+      .map((move) => (move.kind === 'forward' ? { ...move, sat } : move));
+    const { faults, story } = await playLife({ ...plan, moves }, {});
+    expect(faults, story).toEqual([]);
+  });
+
   it('has a peer who withholds its signatures, and gives the splice to a miner in place of a force close', async () => {
     const story = await storyOf(
       planOf([
@@ -95,7 +114,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       'holds large HTLCs before it pins a splice',
       [
         [0, { ...HELD, count: 2 }],
-        [0, { ...HERS, percent: 20 }],
+        [0, { ...HERS, percent: 30 }],
         [0, { kind: 'pin', peer, pin: 'many' }],
       ],
     ],
@@ -130,11 +149,11 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
   });
 
   it.each([
-    ['has an output like our anchor', [[0, { ...HERS, percent: 20, decoy: true }]]],
+    ['has an output like our anchor', [[0, { ...HERS, percent: 30, decoy: true }]]],
     [
       'has two descendants',
       [
-        [0, { ...HERS, percent: 20 }],
+        [0, { ...HERS, percent: 30 }],
         [0, { kind: 'pin', peer, pin: 'two' }],
       ],
     ],
@@ -146,7 +165,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
     [
       'pinned splice',
       [
-        [0, { ...HERS, percent: 20 }],
+        [0, { ...HERS, percent: 30 }],
         [0, { kind: 'pin', peer, pin: 'many' }],
         [0, { ...HELD, sat: 100_000, count: 4 }],
         [0, HELD],

@@ -27,16 +27,19 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
     const careless = vi.spyOn(FeeReserve.prototype, 'backing').mockReturnValue('backed');
     onTestFinished(() => careless.mockRestore());
     const printed = { out: '', err: '' };
-    const status = await runCommandLine(['simulate', 'hostile', '--seed', '40', '--seeds', '2', '--keep-going'], {
-      environment: {},
-      out: (text) => void (printed.out += String(text)),
-      err: (text) => void (printed.err += text),
-    });
+    const status = await runCommandLine(
+      ['simulate', 'hostile-channels', '--seed', '40', '--seeds', '2', '--keep-going'],
+      {
+        environment: {},
+        out: (text) => void (printed.out += String(text)),
+        err: (text) => void (printed.err += text),
+      },
+    );
     expect(status).toBe(1);
     expect(printed.err).toMatch(/^seed 40 fails: bob lost [0-9]+ sat of a forward/m);
     expect(printed.out).toContain('1 seed passed');
     expect(printed.out).toContain('These seeds failed: 40\n');
-    expect(printed.out).toMatch(/runnel simulate hostile --seed 40 --steps [0-9]/);
+    expect(printed.out).toMatch(/runnel simulate hostile-channels --seed 40 --steps [0-9]/);
   });
 
   it('tells the same story for the same seed', async () => {

@@ -1,11 +1,11 @@
 import { equals } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
+import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
 import { sampled } from '../harness/effort.ts';
 import { closingOf, duesOf, sweepsOf, walletFaults } from '../harness/endings/books.ts';
 import { channelOf, mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { isTold, meshFor, openFor, revive, telling } from '../harness/endings/pair.ts';
 import { casesOf, nameOf, type EndingCase } from '../harness/endings/table.ts';
-import { MeshTower } from '../harness/towers/mesh-tower.ts';
 
 /** Plays a case of the table of endings with its victim dead until the tower has done all that it can. */
 async function play(end: EndingCase): Promise<string[]> {

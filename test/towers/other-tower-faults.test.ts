@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
+import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
 import { isThorough } from '../harness/effort.ts';
 import { Hosted, sessionsAt } from '../harness/towers/hosted.ts';
-import { MeshTower } from '../harness/towers/mesh-tower.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -5,13 +5,13 @@ import { decodeLndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { towerAddressText } from '../../protocols/watchtower/tower-address.ts';
 import { renderAdded, renderChecks, renderTowers } from '../../src/cli/render/towers.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../src/devnet/testing/simulated/mesh.ts';
+import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
 import { towersApi } from '../../src/node/api/towers-api.ts';
 import { SESSION_UPDATES } from '../../src/services/watchtower/client/lnd/session-store.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, openBetween, settled } from '../harness/endings/endings.ts';
 import { stolenSat } from '../harness/towers/guarded.ts';
 import { Hosted, sessionsAt } from '../harness/towers/hosted.ts';
-import { MeshTower } from '../harness/towers/mesh-tower.ts';
 
 const MINUTE_MS = 60_000;
 

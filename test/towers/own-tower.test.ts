@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { towerApi } from '../../src/daemon/tower-api.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../src/devnet/testing/simulated/mesh.ts';
+import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { Guarded, stolenSat, TO_SELF_DELAY } from '../harness/towers/guarded.ts';
-import { MeshTower } from '../harness/towers/mesh-tower.ts';
 
 const states = ({ attic }: Guarded): string[] => attic.tower.own.breaches().map(({ state }) => state);
 

@@ -39,9 +39,10 @@ export const simulateVerb: LocalVerb = {
     new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
     new Option('--keep-going', 'Play all seeds even if some fail, and name each of those at once'),
     new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),
-    new Option('--chain-backend <kind>', 'With p2p, the node of the scenario hostile is a light node').choices(
-      chainBackends,
-    ),
+    new Option(
+      '--chain-backend <kind>',
+      'With p2p, the victim of the hostile scenarios is always a light node',
+    ).choices(chainBackends),
     new Option('--jamming <node>', 'Play one seed with and without its holders, and show what they cost this node'),
     new Option('--max-accepted-htlcs <n>', 'With --jamming: also show the node with this lower setting'),
   ],

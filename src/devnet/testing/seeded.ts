@@ -82,3 +82,12 @@ export class HashSeeded extends Seeded {
 }
 
 const rotate = (word: number, by: number): number => (word << by) | (word >>> (32 - by));
+
+/** Draws a whole number. Each order of magnitude is as likely as any other. */
+export const scaled = (random: Seeded, least: number, most: number): number =>
+  Math.round(least * (most / least) ** random.next());
+
+export function weighted<Item>(random: Seeded, choices: readonly (readonly [weight: number, Item])[]): Item {
+  let roll = random.next() * choices.reduce((total, [weight]) => total + weight, 0);
+  return random.pick(choices.filter(([weight]) => roll >= 0 && (roll -= weight) < 0))[1];
+}

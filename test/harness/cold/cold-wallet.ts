@@ -1,18 +1,21 @@
-/** An outside wallet for simulated nodes: it has a descriptor, makes PSBTs and signs them. */
-import { HDKey } from '@scure/bip32';
-import { networks, payments as scripts, Psbt, type Transaction } from 'bitcoinjs-lib';
+import { payments as scripts, Psbt, type Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { p2wpkh, p2wsh } from '../../../machines/commitment/scripts.ts';
+import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { parseDescriptor } from '../../../src/bitcoin/cold/descriptor.ts';
 import type { Payment } from '../../../src/bitcoin/wallet/coin-selection.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+/** An outside wallet for simulated nodes: it has a descriptor, makes PSBTs and signs them. */
+import {
+  account,
+  finished,
+  OUTSIDE_SCRIPT,
+  signed,
+  draftOf as singleKeyDraft,
+} from '../../../src/devnet/testing/simulated/outside-wallet.ts';
 import type { ColdRule, ColdSettings } from '../../../src/node/cold/settings.ts';
 
-export const account = HDKey.fromMasterSeed(new Uint8Array(32).fill(7), networks.regtest.bip32).derive("m/84'/1'/0'");
-const key = account.deriveChild(1).deriveChild(0);
-/** The wallet has its coins and its change here. */
-export const OUTSIDE_SCRIPT = p2wpkh(key.publicKey!);
+export { account, finished, OUTSIDE_SCRIPT, signed };
 export const OUTSIDE_COIN_SAT = 5_000_000n;
 
 const cosigners = [1, 2, 3].map((index) => account.deriveChild(index + 1));
@@ -61,23 +64,10 @@ export async function outsideCoin(mesh: Mesh): Promise<Transaction> {
 }
 
 /** Returns an unsigned PSBT that spends the first output of a transaction. */
-export function draftOf(coin: Transaction, payments: readonly Payment[], feeSat = 1_000n): Psbt {
-  const [witnessUtxo] = coin.outs;
-  const psbt = new Psbt().addInput({
-    hash: coin.getHash(),
-    index: 0,
-    sequence: 0xffff_fffd,
-    witnessUtxo: witnessUtxo!,
-    ...(equals(witnessUtxo!.script, MULTISIG_SCRIPT) && { witnessScript: MULTISIG }),
-  });
-  const changeSat = payments.reduce((left, { amountSat }) => left - amountSat, witnessUtxo!.value - feeSat);
-  psbt.addOutput({ script: OUTSIDE_SCRIPT, value: changeSat });
-  return psbt.addOutputs(payments.map(({ script, amountSat }) => ({ script, value: amountSat })));
+export function draftOf(coin: Transaction, payments: readonly Payment[], feeSat?: bigint): Psbt {
+  const psbt = singleKeyDraft(coin, payments, feeSat);
+  return equals(coin.outs[0]!.script, MULTISIG_SCRIPT) ? psbt.updateInput(0, { witnessScript: MULTISIG }) : psbt;
 }
-
-/** Signs without finalizing, as hardware wallets do. */
-export const signed = (psbt: string): Psbt =>
-  Psbt.fromBase64(psbt).signAllInputs({ publicKey: key.publicKey!, sign: (hash) => key.sign(hash) });
 
 /** Signs a coin at `MULTISIG_SCRIPT` with so many keys. */
 export const cosigned = (psbt: string, numKeys: number): Psbt =>
@@ -87,5 +77,3 @@ export const cosigned = (psbt: string, numKeys: number): Psbt =>
       (each, cosigner) => each.signAllInputs({ publicKey: cosigner.publicKey!, sign: (hash) => cosigner.sign(hash) }),
       Psbt.fromBase64(psbt),
     );
-
-export const finished = (psbt: string): Transaction => signed(psbt).finalizeAllInputs().extractTransaction();

@@ -2,10 +2,10 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { MeshTower } from '../../../src/devnet/testing/simulated/tower.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { channelOf, openBetween, quiet, settled } from '../endings/endings.ts';
 import { copyCommitment, type CommitmentCopy } from '../endings/revoked.ts';
-import { MeshTower } from './mesh-tower.ts';
 
 export const CAPACITY_SAT = 1_000_000n;
 export const TO_SELF_DELAY = 40;

@@ -10,11 +10,11 @@ import {
   encodeLndMessage,
   type LndMessage,
 } from '../../../protocols/watchtower/lnd-messages.ts';
+import type { MeshTower } from '../../../src/devnet/testing/simulated/tower.ts';
 import { coverOf } from '../../../src/node/api/cover-view.ts';
 import type { TowerStanding } from '../../../src/services/watchtower/client/towers.ts';
 import { channelOf, settled, usable } from '../endings/endings.ts';
 import { Guarded } from './guarded.ts';
-import type { MeshTower } from './mesh-tower.ts';
 
 /** The same cast as in `Guarded`, but `attic` is somebody else's tower, and bob is a guest there. */
 export class Hosted {

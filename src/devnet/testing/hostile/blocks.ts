@@ -20,9 +20,16 @@ export interface Waiting {
   readonly feeSat: Sat;
   /** The best feerate of the transaction and its descendants. */
   readonly feeratePerKw: number;
+  /** Returns the fee without the descendants that match. */
+  feeSatBeside(matches: (txid: string) => boolean): Sat;
 }
 
 export const keyOf = ({ txid, outputIndex }: Outpoint): string => outpointKey(displayTxid(txid), outputIndex);
+
+export function firstInputOf({ ins }: Transaction): Outpoint {
+  const { hash: txid, index: outputIndex } = ins[0] as Transaction['ins'][number];
+  return { txid, outputIndex };
+}
 
 export class Blocks {
   /** The transactions of this life's blocks, without coinbases. */
@@ -39,6 +46,11 @@ export class Blocks {
 
   get height(): number {
     return this.#mesh.height;
+  }
+
+  /** Tells whether a miner has been paid for a transaction that no block holds yet. */
+  get hasFavoured(): boolean {
+    return this.#favoured.length > 0;
   }
 
   get isMempoolEmpty(): boolean {
@@ -78,7 +90,9 @@ export class Blocks {
     if (entry === undefined) return undefined;
     const family = [...mempool.descendants(entry)];
     const feeratePerKw = Math.max(...family.map(({ feeSat, vsize }) => Math.ceil((250 * Number(feeSat)) / vsize)));
-    return { transaction: entry.transaction, feeSat: totals(family).feeSat, feeratePerKw };
+    const feeSatBeside = (matches: (txid: string) => boolean): Sat =>
+      totals(family.filter((each) => each === entry || !matches(each.transaction.txid))).feeSat;
+    return { transaction: entry.transaction, feeSat: totals(family).feeSat, feeratePerKw, feeSatBeside };
   }
 
   /** Offers a transaction, or a parent with its child, to the mempool. Tells whether the last one is there now. */
@@ -98,6 +112,18 @@ export class Blocks {
     const decoded = decodeTransaction(transaction.toBuffer());
     const isRival = ({ spends }: ChainTransaction): boolean => spends.some((key) => decoded.spends.includes(key));
     if (!this.#favoured.some(isRival)) this.#favoured.push(decoded);
+  }
+
+  /** Does the same with a transaction that may be invalid by now. Tells whether the next block holds it. */
+  favourIfValid(transaction: Transaction): boolean {
+    const isValid = this.find(transaction.getId()) === undefined && this.isMinable(transaction);
+    if (isValid) this.favour(transaction);
+    return isValid;
+  }
+
+  /** Returns the transaction in the mempool that the first input of this one spends. */
+  parentOf(transaction: Transaction): Transaction | undefined {
+    return this.#chain.mempool.get(displayTxid(firstInputOf(transaction).txid))?.transaction.transaction;
   }
 
   /** Mines a block of what pays this feerate, or with undefined only of what was favoured. Returns its transactions. */

@@ -4,12 +4,11 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { Mesh } from '../simulated/mesh.ts';
-import type { MeshNode } from '../simulated/node.ts';
 import { keyOf, type Mined } from './blocks.ts';
 import { channelsOf, VICTIM } from './layouts.ts';
 import type { LifePlan } from './moves.ts';
 import type { Tactics } from './tactics.ts';
-import type { Verdict } from './verdict.ts';
+import type { Verdict } from './verdict/verdict.ts';
 
 /** These lines of the mesh's story are many, and say little. */
 const ROUTINE =
@@ -20,18 +19,16 @@ const NOTABLE_CHANGE = 1.5;
 
 export class Chronicle {
   readonly #mesh: Mesh;
-  readonly #victim: MeshNode;
   readonly #tactics: readonly Tactics[];
   #block = 0;
   #toldPerKw = 0;
 
-  constructor(mesh: Mesh, victim: MeshNode, tactics: readonly Tactics[]) {
+  constructor(mesh: Mesh, tactics: readonly Tactics[]) {
     this.#mesh = mesh;
-    this.#victim = victim;
     this.#tactics = tactics;
   }
 
-  begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate }: LifePlan): void {
+  begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate, members = [] }: LifePlan): void {
     for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
       const nature = dishonest.includes(name) ? 'dishonest' : 'honest';
       this.#tell(
@@ -42,6 +39,8 @@ export class Chronicle {
     this.#tell(
       () => `${VICTIM} has ${coins}${isChangeUnconfirmed ? ', and withdraws a little at the lowest feerate' : ''}`,
     );
+    for (const { name, isHonest, ...settings } of members)
+      this.#tell(() => `${name} is ${isHonest ? 'an honest' : 'a dishonest'} node with ${JSON.stringify(settings)}`);
     const height = this.#mesh.chain.height + 1;
     this.#tell(() => `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${height}`);
   }
@@ -62,11 +61,11 @@ export class Chronicle {
     }
   }
 
-  end({ losses, summary }: Verdict): void {
+  end(name: string, { losses, summary }: Verdict): void {
     for (const { amountSat, what, excuse } of losses)
       this.#tell(
         () =>
-          `${VICTIM} loses ${amountSat} sat ${what} (${excuse === undefined ? 'no bound allows it' : `bound: ${excuse}`})`,
+          `${name} loses ${amountSat} sat ${what} (${excuse === undefined ? 'no bound allows it' : `bound: ${excuse}`})`,
       );
     this.#tell(() => summary);
   }
@@ -75,9 +74,10 @@ export class Chronicle {
   text(): string {
     let block = '0';
     let last = '';
-    const named = (story: string, { peer }: Tactics): string =>
+    const parties = [...this.#tactics.map(({ peer }) => peer), ...this.#mesh.nodes];
+    const named = (story: string, peer: (typeof parties)[number]): string =>
       story.replaceAll(peer.nodeId, peer.name).replaceAll(` to ${peer.nodeId.slice(0, 6)}`, ` to ${peer.name}`);
-    const lines = this.#tactics.reduce(named, this.#mesh.story()).split('\n');
+    const lines = parties.reduce(named, this.#mesh.story()).split('\n');
     return lines
       .flatMap((timed) => {
         const line = timed.replace(/^[0-9.]+s /, '');
@@ -104,7 +104,7 @@ export class Chronicle {
       const spent = outputs.filter((output) => closing && spends.includes(keyOf(closing.commitment.outpoint(output))));
       return spent.map(({ kind, amountSat }) => `${kind} of ${amountSat} sat (${peer.name})`);
     });
-    const who = this.#victim.broadcasts.has(txid) ? VICTIM : 'a neighbour';
+    const who = this.#mesh.nodes.find(({ broadcasts }) => broadcasts.has(txid))?.name ?? 'a neighbour';
     const what = taken.length > 0 ? taken.slice(0, 4).join(', ') : inputsOf(transaction);
     return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${feeSat} sat`;
   }

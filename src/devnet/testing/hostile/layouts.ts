@@ -1,9 +1,7 @@
 /** Opens the victim's channels once in a process, and keeps the result as an image from which lives begin. */
-import { networks } from 'bitcoinjs-lib';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
-import { segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { optionsOf } from '../in-process/node-options.ts';
 import type { ChainImage } from '../simulated/chain.ts';
 import { Mesh } from '../simulated/mesh.ts';
@@ -22,9 +20,6 @@ const CAPACITIES_SAT = [300_000n, 1_000_000n, 4_000_000n, 1_000_000n];
 export const MAX_COINS = 6;
 const PURSE_COINS = 24;
 const PURSE_COIN_SAT = 50_000_000n;
-
-/** The victim's withdrawals go here. */
-export const ELSEWHERE_ADDRESS = segwitAddress(ELSEWHERE, networks.regtest);
 
 export interface ChannelLayout {
   readonly name: NeighbourName;
@@ -51,7 +46,7 @@ export const channelsOf = (layout: number): ChannelLayout[] =>
   }));
 
 /** Gives a node the settings of a daemon whose owner has set nothing. */
-export function withDefaults(node: MeshNode): MeshNode {
+function withDefaults(node: MeshNode): MeshNode {
   node.options = optionsOf({ name: node.name });
   return node;
 }

@@ -1,41 +1,27 @@
-/** Plays one life: a whole node with a daemon's default settings, its three neighbours, and a fee market. */
-import { RunnelError } from '../../../../protocols/errors.ts';
+/** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
+import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import { sumOf, toMsat, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import { walletApi } from '../../../node/api/wallet-api.ts';
 import type { Outcome, PlayOptions } from '../scenarios/play.ts';
 import { stepText, type Step } from '../scenarios/step.ts';
 import { Mesh } from '../simulated/mesh.ts';
-import type { MeshNode } from '../simulated/node.ts';
-import { Blocks } from './blocks.ts';
-import { Books, withdrawnBy } from './books.ts';
-import { Chronicle } from './chronicle.ts';
-import {
-  ELSEWHERE_ADDRESS,
-  NEIGHBOURS,
-  openingOf,
-  VICTIM,
-  withDefaults,
-  type NeighbourName,
-  type Opening,
-} from './layouts.ts';
-import { FeeMarket } from './market.ts';
+import { openingOf, VICTIM, type Opening } from './layouts.ts';
+import { Mover } from './mover.ts';
 import type { LifePlan, Move } from './moves.ts';
-import { Neighbour } from './neighbour.ts';
-import { Payments } from './payments.ts';
-import { Purse } from './purse.ts';
-import type { SpliceDeed } from './splice-moves.ts';
-import { Splicing } from './splicing.ts';
-import { Suspense } from './suspense.ts';
-import { Tactics } from './tactics.ts';
-import { judge, type Weather } from './verdict.ts';
+import type { Member } from './owners/members.ts';
+import type { Owner } from './owners/owner.ts';
+import { Holdings } from './verdict/holdings.ts';
+import { statementOf } from './verdict/statement.ts';
+import { PATIENCE, stuckFaults, waitsForBlocks, waitsForPeers, type Wait } from './verdict/stuck.ts';
+import { judge, type Verdict } from './verdict/verdict.ts';
+import { BLOCK_MS, World } from './world.ts';
 
-/** Blocks come this often. Ten minutes would only add pings and polls. */
-const BLOCK_MS = 5_000;
 /** Whatever is contested is decided long before this block. */
 const MAX_BLOCKS = 600;
 /** A life that is played out gets so many calm blocks, in such portions, for its delays and its sweeps. */
 const [CALM_BLOCKS, CALM_PORTION] = [400, 24];
+const ALONE: readonly Member[] = [{ name: VICTIM, isHonest: true, coinsSat: [] }];
+/** Honest nodes try their channels with a payment of this amount in the end. */
+const TRIAL_MSAT = 1_000_000n;
 
 const stepOf = ({ kind, pauseMs, ...fields }: Move): Step => ({ kind, fields, pauseMs });
 
@@ -48,18 +34,21 @@ export const stepsOfLife = ({ moves }: LifePlan): Step[] =>
 
 export async function playLife(plan: LifePlan, options: PlayOptions): Promise<Outcome> {
   const opening = await openingOf(plan.layout);
-  const { chain, timeMs: startMs } = opening;
+  const isVictimLight = (options.chainBackend ?? Mesh.usualChainBackend) === 'p2p';
+  const members = (plan.members ?? ALONE).map((each) =>
+    isVictimLight && each.name === VICTIM ? { ...each, isLight: true } : each,
+  );
   const mesh = new Mesh({
     seed: `life ${plan.seed}`,
-    nodes: [VICTIM],
-    chain,
-    startMs,
-    chainBackend: options.chainBackend,
+    nodes: members.map(({ name }) => name),
+    chain: opening.chain,
+    startMs: opening.timeMs,
+    chainBackend: members.some(({ isLight }) => isLight) ? 'p2p' : 'bitcoind',
     isStrict: false,
     hasBlockNotices: true,
   });
   try {
-    return await new Life(plan, opening, mesh).play(options);
+    return await new Life(plan, opening, new World(plan, members, opening, mesh)).play(options);
   } finally {
     mesh.end();
   }
@@ -68,324 +57,185 @@ export async function playLife(plan: LifePlan, options: PlayOptions): Promise<Ou
 class Life {
   readonly #plan: LifePlan;
   readonly #opening: Opening;
-  readonly #mesh: Mesh;
-  readonly #victim: MeshNode;
-  readonly #market: FeeMarket;
-  readonly #blocks: Blocks;
-  readonly #purse: Purse;
-  readonly #payments: Payments;
-  readonly #tactics: readonly Tactics[];
-  readonly #splicing: Splicing;
-  readonly #chronicle: Chronicle;
-  readonly #weather = new Map<number, Weather>();
-  #coinsSat: Sat;
+  readonly #world: World;
+  readonly #mover: Mover;
+  readonly #honest: readonly Owner[];
 
-  constructor(plan: LifePlan, opening: Opening, mesh: Mesh) {
+  constructor(plan: LifePlan, opening: Opening, world: World) {
     this.#plan = plan;
     this.#opening = opening;
-    this.#mesh = mesh;
-    const victim = (this.#victim = withDefaults(mesh.named(VICTIM)));
-    victim.database = mesh.world.databases.take(opening.database);
-    const market = (this.#market = new FeeMarket(plan.climate, mesh.random.fork('market')));
-    mesh.chain.estimator = (target) => market.estimatePerKw(target);
-    const blocks = (this.#blocks = new Blocks(mesh.chain));
-    const purse = (this.#purse = new Purse(blocks));
-    purse.refill(mesh.chain.confirmed);
-    const splicing = (this.#splicing = new Splicing(mesh, victim, market));
-    const payments = (this.#payments = new Payments(mesh, victim));
-    this.#coinsSat = sumOf(plan.coinsSat.map(BigInt));
-    const arena = {
-      blocks,
-      market,
-      purse,
-      payments,
-      isVictims: (txid: string) => victim.broadcasts.has(txid),
-      numRevoked: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data.remoteRevocations ?? 0,
-      victimsHtlcs: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.htlcs.rows() ?? [],
-      victimsRow: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data,
-      victimsCoin: () => splicing.victimsCoin(blocks),
-      tell: (line: string) => mesh.trace(() => line),
-    };
-    this.#tactics = [...opening.channels].map(([name, snapshot]) => {
-      const peer = new Neighbour(name, !plan.dishonest.includes(name), snapshot, mesh);
-      peer.onNotice = (notice) => payments.notice(peer, notice);
-      return new Tactics(peer, arena);
-    });
-    this.#chronicle = new Chronicle(mesh, victim, this.#tactics);
+    this.#world = world;
+    this.#mover = new Mover(world);
+    this.#honest = world.owners.filter(({ member }) => member.isHonest);
   }
 
   async play({ only, tellsStory = false }: PlayOptions): Promise<Outcome> {
-    const mesh = this.#mesh;
+    const { mesh, deeds, payments, effects, chronicle } = this.#world;
     const { seed, moves, isPlayedOut } = this.#plan;
     const left = [...moves.entries()].filter(([index]) => only?.includes(index + 1) ?? true);
     const numSteps = left.length;
     const faults: string[] = [];
-    let tolerated: string[] = [];
-    let numPaid = 0;
+    const verdicts: Verdict[] = [];
     try {
-      const startSat = await this.#begin();
-      await this.#live(left);
+      await this.#begin();
+      await this.#live(left.filter(([, { kind }]) => kind !== 'sleep'));
+      deeds.spare();
+      faults.push(...(await this.#waitForAlarms()));
+      await this.#live([]);
+      for (const [index, move] of left.filter(([, { kind }]) => kind === 'sleep')) {
+        await this.#attempt(index + 1, move);
+        await this.#live([]);
+      }
       if (isPlayedOut) await this.#playOut();
-      const [victim, blocks, tactics] = [this.#victim, this.#blocks, this.#tactics];
-      const books = new Books(victim, mesh.chain, blocks, tactics);
-      const payments = this.#payments.all;
-      const verdict = judge({
-        victim,
-        blocks,
-        books,
-        tactics,
-        payments,
-        weather: this.#weather,
-        startSat,
-        isPlayedOut,
-      });
-      this.#chronicle.end(verdict);
-      faults.push(...verdict.faults, ...(victim.node.channels.hasFrozen ? [`a channel of ${VICTIM} is frozen`] : []));
-      tolerated = [...new Set(verdict.losses.flatMap(({ excuse }) => excuse ?? []))];
-      numPaid = verdict.numPaid;
+      await this.#world.runFor(BLOCK_MS);
+      await mesh.everybodySees();
+      for (const owner of this.#honest) verdicts.push(await this.#judge(owner));
+      deeds.noteAutomatic();
     } catch (error) {
       faults.push(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
     }
-    faults.unshift(...mesh.problems);
+    faults.unshift(...mesh.problems, ...verdicts.flatMap((verdict) => verdict.faults));
     return {
       seed,
       faults,
       numSteps,
-      numPayments: this.#payments.all.length,
-      numPaid,
+      numPayments: payments.all.length,
+      numPaid: verdicts[0]?.numPaid ?? 0,
       simulatedMs: mesh.clock.now() - this.#opening.timeMs,
       journals: [mesh.chain.tipHash],
       skipped: [],
-      tolerated,
-      story: faults.length > 0 || tellsStory ? this.#chronicle.text() : '',
+      tolerated: [...new Set(verdicts.flatMap(({ losses }) => losses.flatMap(({ excuse }) => excuse ?? [])))],
+      effects,
+      story: faults.length > 0 || tellsStory ? chronicle.text() : '',
     };
   }
 
-  /** Starts the victim and fills its wallet. Returns all that it owns then. */
-  async #begin(): Promise<Sat> {
-    const [mesh, victim, plan] = [this.#mesh, this.#victim, this.#plan];
-    this.#chronicle.begin(plan);
-    const { scripts } = this.#opening;
-    mesh.chain.fund(
-      plan.coinsSat.map((sat, index) => ({ script: scripts[index] as Uint8Array, amountSat: BigInt(sat) })),
-    );
-    this.#blocks.noteTip();
-    this.#noteWeather(this.#market.askedPerKw());
-    await this.#start();
-    const { channels } = victim.node;
-    const startSat = this.#coinsSat + toSatFloor(sumOf([...channels.all()].map(({ data }) => data.toLocalMsat)));
-    await mesh.runFor(1_000);
-    const lowestPerKw = Math.max(this.#market.floorPerKw + 10, FLOOR_FEERATE_PER_KW);
-    if (plan.isChangeUnconfirmed) await this.#refusable('the withdrawal', () => this.#withdraw(1_000n, lowestPerKw));
-    return startSat;
+  async #begin(): Promise<void> {
+    const { market, victim } = this.#world;
+    await this.#world.begin(this.#plan, this.#opening);
+    const lowestPerKw = Math.max(market.floorPerKw + 10, FLOOR_FEERATE_PER_KW);
+    if (this.#plan.isChangeUnconfirmed) await this.#mover.withdraw(victim, 1_000n, lowestPerKw);
   }
 
-  async #start(): Promise<void> {
-    this.#victim.start();
-    await this.#mesh.until('the victim is up', () => this.#victim.isReady);
-  }
-
-  /** Does the moves, and mines until the victim can lose nothing more. */
+  /** Does the moves, and mines until no honest node can lose anything more. */
   async #live(left: [index: number, Move][]): Promise<void> {
-    const suspense = new Suspense(this.#victim, this.#blocks, this.#payments, this.#tactics);
-    for (let block = 0; this.#mesh.problems.length === 0;) {
+    const world = this.#world;
+    const { mesh, suspense, tactics } = world;
+    for (let block = 0; mesh.problems.length === 0;) {
       for (let next = left[0]; next !== undefined && next[1].block <= block; next = left[0]) {
         left.shift();
         await this.#attempt(next[0] + 1, next[1]);
       }
-      await this.#mesh.runFor(BLOCK_MS);
+      await world.runFor(BLOCK_MS);
       if (block > MAX_BLOCKS) throw new Error(`money is still at stake after ${MAX_BLOCKS} blocks`);
       const isOpen = suspense.isAtStake || (this.#plan.isPlayedOut && suspense.hasHtlcs);
-      if (!isOpen && left.every(([, move]) => isIdle(move))) {
-        if (!this.#tactics.some(({ hasPublished }) => hasPublished)) return;
-        for (const each of this.#tactics) each.hurry();
+      if (!isOpen && left.every(([, move]) => IDLE.has(move.kind))) {
+        if (!tactics.some(({ hasPublished }) => hasPublished) && !world.blocks.hasFavoured) return;
+        for (const each of tactics) each.hurry();
       }
-      const count = Math.min(suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block);
-      block += await this.#nextBlocks(count);
-    }
-  }
-
-  /** Mines so many blocks, or fewer if one holds a transaction. Returns their number. */
-  async #nextBlocks(most: number): Promise<number> {
-    const numMined = this.#blocks.mined.length;
-    let count = 0;
-    for (; count < most && this.#blocks.mined.length === numMined; count++) this.#mine(() => this.#market.next());
-    await this.#mesh.runFor(200);
-    for (const { peer } of this.#tactics) {
-      this.#payments.answer(peer);
-      if (peer.isHonest) peer.followFeerate(this.#market);
-    }
-    return count;
-  }
-
-  /** The neighbours act before the market moves on. */
-  #mine(ask: () => number | undefined): void {
-    for (const each of this.#tactics) each.beforeBlock();
-    const askedPerKw = ask();
-    const mined = this.#blocks.mine(askedPerKw);
-    for (const { txid, transaction } of mined) {
-      this.#purse.collect(transaction);
-      const withdrawnSat = withdrawnBy(transaction);
-      if (this.#tactics.some(({ peer }) => peer.splices.has(txid)))
-        this.#coinsSat += this.#splicing.gainSat(transaction);
-      else if (withdrawnSat > 0n) this.#coinsSat -= withdrawnSat + this.#mesh.chain.feeSat(transaction);
-    }
-    this.#noteWeather(askedPerKw ?? Infinity);
-    this.#chronicle.block(askedPerKw, this.#market.floorPerKw, mined);
-    for (const each of this.#tactics) each.blockMined();
-  }
-
-  /** Replaces the last blocks of the life by as many and one more, which hold only what neighbours have paid for. */
-  async #reorg({ depth, peer, which }: Extract<SpliceDeed, { kind: 'reorg' }>): Promise<void> {
-    const { height } = this.#blocks;
-    const forkHeight = Math.max(height - depth, Math.min(...this.#weather.keys()));
-    this.#blocks.revertTo(forkHeight);
-    this.#purse.refill(this.#mesh.chain.confirmed);
-    this.#coinsSat = this.#weather.get(forkHeight)?.coinsSat ?? this.#coinsSat;
-    for (const each of this.#tactics) each.blocksRemoved(each.peer.name === peer ? which : undefined);
-    while (this.#blocks.height <= height) this.#mine(() => undefined);
-    await this.#mesh.everybodySees();
-  }
-
-  #noteWeather(askedPerKw: number): void {
-    const market = this.#market;
-    this.#mesh.chain.embedded.setFloor(4n * BigInt(market.floorPerKw));
-    const estimate = (target: number): number => Math.max(market.estimatePerKw(target) ?? 2_500, market.floorPerKw);
-    const weather = {
-      askedPerKw,
-      soonPerKw: estimate(6),
-      latePerKw: estimate(100),
-      coinsSat: this.#coinsSat,
-      heldSat: this.#splicing.heldSat,
-    };
-    this.#weather.set(this.#blocks.height, weather);
-  }
-
-  /** Lets fees fall to the lowest feerate, and all delays pass. The owner force closes each channel with a splice. */
-  async #playOut(): Promise<void> {
-    const { chain } = this.#mesh;
-    chain.estimator = () => FLOOR_FEERATE_PER_KW;
-    const spliced = this.#tactics.filter(({ peer, closing }) => peer.splices.size > 0 && closing === undefined);
-    for (const { peer } of spliced) this.#forceClose(peer);
-    if (spliced.length > 0) await this.#mesh.runFor(BLOCK_MS);
-    const isLeft = (): boolean =>
-      chain.hasUnconfirmed ||
-      spliced.some(({ closing }) => closing === undefined) ||
-      new Books(this.#victim, chain, this.#blocks, this.#tactics).unswept.some(({ kind }) => !kind.endsWith('anchor'));
-    for (let count = 0; count < CALM_BLOCKS && isLeft();) {
-      for (const end = count + (chain.hasUnconfirmed ? 1 : CALM_PORTION); count < end; count++) {
-        this.#chronicle.block(FLOOR_FEERATE_PER_KW, 0, this.#blocks.mine(0));
-        for (const each of this.#tactics) each.blockMined();
-      }
-      chain.embedded.setFloor(0n);
-      await this.#mesh.runFor(BLOCK_MS);
+      block += await world.nextBlocks(Math.min(suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block));
     }
   }
 
   async #attempt(number: number, move: Move): Promise<void> {
-    this.#mesh.trace(() => `step ${number}: ${stepText(stepOf(move))}`);
-    await this.#refusable(`step ${number}`, () => this.#do(move));
-    await this.#mesh.runFor(move.pauseMs);
+    const world = this.#world;
+    world.mesh.trace(() => `step ${number}: ${stepText(stepOf(move))}`);
+    await this.#mover.attempt(`step ${number}`, move);
+    await world.runFor(move.pauseMs);
+    for (const each of world.tactics) each.noteRivals();
   }
 
-  async #refusable(what: string, work: () => unknown): Promise<void> {
-    try {
-      await work();
-    } catch (error) {
-      if (!(error instanceof RunnelError)) throw error;
-      this.#mesh.trace(() => `${what} was refused: ${error.message}`);
+  /** Gives whatever still waits the time to end or to get an alarm. Returns a fault for each that has done neither. */
+  async #waitForAlarms(): Promise<string[]> {
+    const world = this.#world;
+    const honest = this.#honest;
+    for (const owner of honest) {
+      for (const { nodeId } of honest.filter((peer) => owner.channelWith(peer)?.isUsable))
+        await owner.ask((api) => api.keysend({ nodeId, amountMsat: TRIAL_MSAT }));
+    }
+    await world.runFor(BLOCK_MS);
+    const answering = new Set(honest.map(({ nodeId }) => nodeId));
+    const lasting = async (list: (owner: Owner) => Wait[], wait: () => Promise<void>): Promise<string[]> => {
+      const before = honest.flatMap(list);
+      if (before.length === 0) return [];
+      await wait();
+      return stuckFaults(before, honest.flatMap(list));
+    };
+    const waitForBlocks = async (): Promise<void> => {
+      for (let left: number = PATIENCE.blocks; left > 0;)
+        left -= await world.nextBlocks(Math.min(left, world.suspense.quietBlocks));
+      await world.runFor(BLOCK_MS);
+    };
+    return [
+      ...(await lasting(
+        (owner) => waitsForPeers(owner, answering),
+        () => world.runFor(PATIENCE.minutes * 60_000),
+      )),
+      ...(await lasting((owner) => waitsForBlocks(owner, world.blocks), waitForBlocks)),
+    ];
+  }
+
+  /** Lets fees fall to the lowest feerate, and all delays pass. The victim's owner force closes each channel with a splice. */
+  async #playOut(): Promise<void> {
+    const world = this.#world;
+    const { chain } = world.mesh;
+    chain.estimator = () => FLOOR_FEERATE_PER_KW;
+    const spliced = world.tactics.filter(({ peer, closing }) => peer.splices.size > 0 && closing === undefined);
+    for (const { peer } of spliced) this.#mover.forceClose(peer);
+    if (spliced.length > 0) await world.runFor(BLOCK_MS);
+    const isLeft = (): boolean =>
+      chain.hasUnconfirmed ||
+      spliced.some(({ closing }) => closing === undefined) ||
+      this.#holdingsOf(world.victim).unswept.some(({ kind }) => !kind.endsWith('anchor')) ||
+      this.#honest.some(({ node }) => [...node.channels.all()].some(({ data }) => data.outputs.some(isUnswept)));
+    for (let count = 0, portion = 0; count < CALM_BLOCKS && isLeft(); count += portion) {
+      portion = chain.hasUnconfirmed ? 1 : Math.min(CALM_PORTION, world.suspense.quietBlocks);
+      await world.calmBlocks(portion);
     }
   }
 
-  #do(move: Move): unknown {
-    const [payments, market] = [this.#payments, this.#market];
-    const peer = (name: NeighbourName): Neighbour => this.#of(name).peer;
-    switch (move.kind) {
-      case 'forward':
-        return payments.forward(
-          peer(move.from),
-          peer(move.to),
-          toMsat(BigInt(move.sat)),
-          move.count,
-          move.expiry,
-          move,
-        );
-      case 'receive':
-        return payments.receive(peer(move.from), toMsat(BigInt(move.sat)), move.count, move.expiry);
-      case 'send':
-        return payments.send(peer(move.to), toMsat(BigInt(move.sat)), move);
-      case 'offline':
-        return peer(move.peer).goOffline();
-      case 'comeBack':
-        return peer(move.peer).comeBack();
-      case 'stall':
-        return peer(move.peer).stallAt(move.at, move.passed);
-      case 'feerate':
-        return this.#setFeerate(peer(move.peer), move.perKw, move.thenBack);
-      case 'broadcast':
-        return this.#of(move.peer).broadcast(move);
-      case 'pin':
-        return (this.#of(move.peer).pin = move.pin);
-      case 'cycle':
-        return (this.#of(move.peer).cyclesCommitments = true);
-      case 'spike':
-        return market.spike(move);
-      case 'noEstimates':
-        return market.loseEstimates(move.blocks);
-      case 'forceClose':
-        return this.#forceClose(peer(move.peer));
-      case 'withdraw':
-        return this.#withdraw(move.percent === 100 ? undefined : (this.#coinsSat * BigInt(move.percent)) / 100n);
-      case 'restart':
-        this.#victim.crash();
-        return this.#start();
-      case 'reorg':
-        return this.#reorg(move);
-      default:
-        return this.#splicing.do(move, this.#of(move.peer));
-    }
+  #holdingsOf(owner: Owner): Holdings {
+    const { mesh, blocks, tactics, victim } = this.#world;
+    return new Holdings(owner, mesh.chain, blocks, owner === victim ? tactics : []);
   }
 
-  async #setFeerate(peer: Neighbour, feeratePerKw: number, thenBack: boolean): Promise<void> {
-    const before = peer.context.data.feeratePerKw;
-    peer.setFeerate(feeratePerKw);
-    if (!thenBack) return;
-    await this.#mesh.runFor(500);
-    peer.setFeerate(before);
-  }
-
-  #forceClose({ nodeId }: Neighbour): void {
-    const { channels, dispatcher } = this.#victim.node;
-    for (const { index: channelIndex } of channels.ofPeer(nodeId))
-      dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'forceClose' } });
-  }
-
-  #withdraw(amountSat: Sat | undefined, feeratePerKw?: number): Promise<unknown> {
-    const amount = amountSat === undefined ? { all: true } : { amountSat };
-    return this.#mesh.outcome(
-      walletApi(this.#victim.node).withdraw({ address: ELSEWHERE_ADDRESS, feeratePerKw, ...amount }),
-    );
-  }
-
-  #of(name: NeighbourName): Tactics {
-    return this.#tactics[NEIGHBOURS.indexOf(name)] as Tactics;
+  async #judge(owner: Owner): Promise<Verdict> {
+    const { mesh, blocks, weather, deeds, owners, victim, tactics, payments, chronicle } = this.#world;
+    const statement = await statementOf(owner, mesh);
+    const verdict = judge({
+      owner,
+      everybody: owners,
+      deeds,
+      chain: mesh.chain,
+      blocks,
+      weather,
+      statement,
+      holdings: this.#holdingsOf(owner),
+      tactics: owner === victim ? tactics : [],
+      payments: owner === victim ? payments.all : [],
+      isPlayedOut: this.#plan.isPlayedOut,
+    });
+    chronicle.end(owner.name, verdict);
+    return verdict;
   }
 }
 
-/** A life goes on for these moves, even if nothing is at stake before them. */
-const EVENTFUL: ReadonlySet<Move['kind']> = new Set([
-  'forward',
-  'receive',
-  'send',
-  'broadcast',
-  'feerate',
-  'splice',
-  'peerSplice',
-  'bumpSplice',
-  'peerBumpSplice',
-  'release',
-  'doubleSpend',
-  'reorg',
-]);
+const isUnswept = ({ kind, outpoint, spend }: OutputRow): boolean =>
+  kind !== 'anchor' && kind !== 'htlc' && outpoint !== undefined && spend === undefined;
 
-const isIdle = ({ kind }: Move): boolean => !EVENTFUL.has(kind);
+/** A life does not go on for these moves if nothing is at stake before them. */
+const IDLE: ReadonlySet<Move['kind']> = new Set([
+  'offline',
+  'comeBack',
+  'stall',
+  'pin',
+  'cycle',
+  'spike',
+  'noEstimates',
+  'forceClose',
+  'withdraw',
+  'restart',
+  'join',
+  'abort',
+  'withhold',
+]);

@@ -1,9 +1,10 @@
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import type { Seeded } from '../seeded.ts';
 /**
  * Models the fee market by the feerate that each block asks, in place of the thousands of transactions that fill it.
  * Feerates are in sat per 1,000 weight units. Blocks are counted from the beginning of a life.
  */
-import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import type { Seeded } from '../seeded.ts';
+import type { Note } from './effects.ts';
 
 /** 500 sat/vB. Mainnet's blocks have asked more only for hours. */
 const MAX_FEERATE_PER_KW = 125_000;
@@ -32,14 +33,18 @@ export interface Spike {
 export class FeeMarket {
   readonly #climate: Climate;
   readonly #random: Seeded;
+  readonly #note: Note;
   /** What the blocks so far have asked, with those before the life. */
   readonly #asked: number[] = [];
   readonly #spikes: (Spike & { readonly start: number })[] = [];
   #mood = 0;
   #floor = 0;
   #blindUntil = -Infinity;
+  /** A node has asked in vain in the time without estimates that ends at this block. */
+  #askedBlind = -Infinity;
 
-  constructor(climate: Climate, random: Seeded) {
+  constructor(climate: Climate, random: Seeded, note: Note = () => {}) {
+    this.#note = note;
     this.#climate = climate;
     this.#random = random;
     for (let count = 0; count < PAST_BLOCKS; count++) this.next();
@@ -54,9 +59,19 @@ export class FeeMarket {
     return this.#floor > FLOOR_FEERATE_PER_KW ? Math.round(this.#floor) : 0;
   }
 
+  /** Blocks do not take this feerate, and a rising floor does not evict it at once. */
+  get lowestPerKw(): number {
+    return Math.max(Math.ceil(1.4 * this.floorPerKw), FLOOR_FEERATE_PER_KW);
+  }
+
   /** Returns what a block has asked; by default the last one. */
   askedPerKw(block = this.#block): number {
     return this.#asked[PAST_BLOCKS + block - 1] ?? MAX_FEERATE_PER_KW;
+  }
+
+  /** Returns so many percent of what the last block has asked, or the lowest feerate. */
+  percentPerKw(percent: number): number {
+    return Math.max(Math.round((this.askedPerKw() * percent) / 100), FLOOR_FEERATE_PER_KW);
   }
 
   spike(spike: Spike): void {
@@ -73,11 +88,20 @@ export class FeeMarket {
     const { usualPerKw, floorPercent } = this.#climate;
     this.#mood = 0.9 * this.#mood + 0.12 * (this.#random.next() - 0.5);
     const times = Math.max(1, ...this.#spikes.map((spike) => factorOf(spike, this.#block + 1 - spike.start)));
+    if (this.#spikes.some(({ start }) => start === this.#block) && times > 1) this.#note('spike');
     const wanted = Math.round(usualPerKw * times * Math.exp(this.#mood));
     const asked = Math.min(Math.max(wanted, FLOOR_FEERATE_PER_KW), MAX_FEERATE_PER_KW);
     this.#floor = Math.min(asked, this.#floor + FLOOR_PACE * ((asked * floorPercent) / 100 - this.#floor));
     this.#asked.push(asked);
     return this.#random.chance(EMPTY_PERCENT) ? undefined : asked;
+  }
+
+  /** Answers a node that asks for an estimate. */
+  answerPerKw(target: number): number | undefined {
+    const estimate = this.estimatePerKw(target);
+    if (estimate === undefined && this.#askedBlind !== this.#blindUntil) this.#note('noEstimates');
+    if (estimate === undefined) this.#askedBlind = this.#blindUntil;
+    return estimate;
   }
 
   /**

@@ -1,9 +1,11 @@
-/** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
 import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import { Seeded } from '../seeded.ts';
+import { scaled, Seeded, weighted } from '../seeded.ts';
 import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type NeighbourName } from './layouts.ts';
 import type { Climate, Spike } from './market.ts';
+/** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
+import type { OwnerDeed } from './owners/deeds.ts';
+import type { Member, OwnerName } from './owners/members.ts';
 import type { SpliceDeed } from './splice-moves.ts';
 
 /** The descendants that keep a transaction in the mempool: two small ones, as many as allowed, or a large one. */
@@ -29,6 +31,7 @@ export type Choice = 'latest' | 'previous' | 'richest' | 'dearest' | number;
 
 export type Deed =
   | SpliceDeed
+  | OwnerDeed
   | ({
       readonly kind: 'forward';
       readonly from: NeighbourName;
@@ -38,7 +41,7 @@ export type Deed =
       Answer)
   | ({ readonly kind: 'receive'; readonly from: NeighbourName; readonly expiry: number } & Amounts)
   | ({ readonly kind: 'send'; readonly to: NeighbourName; readonly sat: number } & Answer)
-  | { readonly kind: 'offline' | 'comeBack' | 'forceClose'; readonly peer: NeighbourName }
+  | { readonly kind: 'offline' | 'comeBack' | 'forceClose' | 'error'; readonly peer: NeighbourName }
   | { readonly kind: 'stall'; readonly peer: NeighbourName; readonly at: string; readonly passed: number }
   | { readonly kind: 'feerate'; readonly peer: NeighbourName; readonly perKw: number; readonly thenBack: boolean }
   | {
@@ -53,7 +56,12 @@ export type Deed =
   | { readonly kind: 'cycle'; readonly peer: NeighbourName }
   | ({ readonly kind: 'spike' } & Spike)
   | { readonly kind: 'noEstimates'; readonly blocks: number }
-  | { readonly kind: 'withdraw'; readonly percent: number }
+  /** No block comes for so long. */
+  | { readonly kind: 'wait'; readonly minutes: number }
+  /** When all else is over, the victim sees no blocks and no peers. The first block holds a commitment of the neighbour. */
+  | { readonly kind: 'sleep'; readonly blocks: number; readonly peer: NeighbourName; readonly which: Choice }
+  /** The owner is the victim's by default. */
+  | { readonly kind: 'withdraw'; readonly percent: number; readonly owner?: OwnerName }
   | { readonly kind: 'restart' };
 
 /** A deed is done after this block of the life. The next one may follow before its messages have arrived. */
@@ -73,6 +81,8 @@ export interface Circumstances {
 
 export interface LifePlan extends Circumstances {
   readonly seed: number;
+  /** The whole nodes, the victim first. By default it is the only one, and has no feature on. */
+  readonly members?: readonly Member[];
   readonly moves: readonly Move[];
 }
 
@@ -86,15 +96,6 @@ const MESSAGES = [
   'update_fail_htlc',
   'channel_reestablish',
 ];
-
-/** Each order of magnitude is as likely as any other. */
-export const scaled = (random: Seeded, least: number, most: number): number =>
-  Math.round(least * (most / least) ** random.next());
-
-export function weighted<Item>(random: Seeded, choices: readonly (readonly [weight: number, Item])[]): Item {
-  let roll = random.next() * choices.reduce((total, [weight]) => total + weight, 0);
-  return random.pick(choices.filter(([weight]) => roll >= 0 && (roll -= weight) < 0))[1];
-}
 
 export function lifeOf(seed: number): LifePlan {
   const random = new Seeded(`life ${seed}`);

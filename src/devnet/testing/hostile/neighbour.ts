@@ -1,7 +1,3 @@
-/**
- * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
- * of a node, does nothing by itself, and keeps every commitment that it ever had.
- */
 import type { Transaction } from 'bitcoinjs-lib';
 import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
 import {
@@ -36,6 +32,11 @@ import type { Network } from '../../../lightning/network/network.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { signerOf } from '../simulated/signers.ts';
 import { Commitment } from './commitment.ts';
+/**
+ * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
+ * of a node, does nothing by itself, and keeps every commitment that it ever had.
+ */
+import type { Note } from './effects.ts';
 import type { NeighbourName } from './layouts.ts';
 import type { FeeMarket } from './market.ts';
 import { PURSE_SCRIPT } from './purse.ts';
@@ -81,6 +82,7 @@ export class Neighbour {
   /** The neighbour sends no tx_signatures, and broadcasts no splice by itself. */
   withholds = false;
   readonly #mesh: Mesh;
+  readonly #note: Note;
   readonly #victimId: NodeId;
   readonly #network: Network;
   readonly #kept = new WeakSet<CommitmentSignatures>();
@@ -97,7 +99,7 @@ export class Neighbour {
   #isSilent = false;
   #hasLeft = false;
 
-  constructor(name: NeighbourName, isHonest: boolean, snapshot: ChannelSnapshot, mesh: Mesh) {
+  constructor(name: NeighbourName, isHonest: boolean, snapshot: ChannelSnapshot, mesh: Mesh, note: Note) {
     this.name = name;
     this.isHonest = isHonest;
     this.signer = signerOf(name);
@@ -108,6 +110,7 @@ export class Neighbour {
       onchain: this.signer.onchain,
     };
     this.#mesh = mesh;
+    this.#note = note;
     this.#victimId = hexOf(snapshot.data.remoteNodeId);
     this.#network = mesh.hub.network(this.nodeId);
     this.#actor = restoreChannel(snapshot, {
@@ -143,6 +146,10 @@ export class Neighbour {
     return !this.#hasLeft && snapshot.matches({ lifecycle: 'normal', connection: 'online', quiescence: 'active' });
   }
 
+  get #isConnected(): boolean {
+    return this.#actor.getSnapshot().matches({ connection: 'online' });
+  }
+
   get spendableMsat(): Msat {
     return affordableMsat(negotiated(this.context.data), this.context.htlcs, 'local');
   }
@@ -173,8 +180,8 @@ export class Neighbour {
     this.#abortsAt = type;
   }
 
-  /** Proposes this feerate, or the highest that the neighbour can pay. */
-  setFeerate(wantedPerKw: number): void {
+  /** Proposes this feerate, or the highest that the neighbour can pay. Tells whether it has sent another than the present one. */
+  setFeerate(wantedPerKw: number): boolean {
     const { data, htlcs } = this.context;
     const weight = commitmentWeight(FORMAT, htlcs.size);
     const feeratePerKw = Math.min(
@@ -182,6 +189,7 @@ export class Neighbour {
       Math.max(data.feeratePerKw, Math.floor(Number(this.spendableMsat) / weight)),
     );
     if (this.isUsable && data.isOpener) this.tell({ type: 'setFeerate', feeratePerKw });
+    return feeratePerKw !== data.feeratePerKw && this.context.data.feeUpdates.length > data.feeUpdates.length;
   }
 
   /** Keeps the commitments of a channel that it opened above the mempool's floor, as lnd and eclair do. */
@@ -191,18 +199,31 @@ export class Neighbour {
     if (feeUpdates.length === 0 && wanted > 2 * feeratePerKw) this.setFeerate(wanted);
   }
 
+  /** Tells the victim to close the channel, and leaves that to it. */
+  sendError(): void {
+    if (!this.#isConnected || this.#hasLeft) return;
+    this.#send({ type: 'error', channelId: channelIdOf(this.context.data), data: new Uint8Array() });
+    this.#note('error');
+    this.leave();
+  }
+
   goOffline(): void {
+    if (this.#isConnected && !this.#isSilent) this.#note('offline');
     this.#mesh.hub.cut(this.nodeId, this.#victimId);
   }
 
   /** Ends a stall or an absence with a new connection. */
   comeBack(): void {
+    const wasAway = this.#isSilent || !this.#isConnected;
     if (this.#isSilent) this.goOffline();
     this.#mesh.hub.heal(this.nodeId, this.#victimId);
     this.#mesh.clock.setTimer(100, () => {
       this.#stallsAt = undefined;
       this.#isSilent = false;
-      this.#network.connect(this.#victimId).catch(() => {});
+      this.#network.connect(this.#victimId).then(
+        () => wasAway && this.#note('comeBack'),
+        () => {},
+      );
     });
   }
 
@@ -266,19 +287,28 @@ export class Neighbour {
     if (message === undefined) return effect.type.startsWith('htlc');
     if (message.type === this.#stallsAt && !this.#isSilent && this.#passesLeft-- === 0) {
       this.#isSilent = true;
+      this.#note('stall');
       this.#mesh.trace(() => `${this.name} keeps its ${message.type} back, and falls silent`);
     }
     const isOfPayment =
       message.type === 'commitment_signed' && !this.#actor.getSnapshot().matches({ funding: 'signing' });
     if (message.type === this.#abortsAt && !isOfPayment) {
       [this.#abortsAt, this.#abort] = [undefined, 'due'];
+      this.#note('abort');
       this.#mesh.trace(() => `${this.name} aborts in place of its ${message.type}`);
     }
     if (this.#isSilent || this.#abort === 'due') return false;
+    // The serial ids of the side that has not begun a splice are odd (BOLT 2, "The tx_add_input Message").
+    if (message.type === 'tx_add_input' && message.serialId % 2n === 1n) this.#note('join');
     if (message.type !== 'tx_signatures') this.#send(message);
-    else if (this.withholds) this.#mesh.trace(() => `${this.name} keeps its tx_signatures back`);
+    else if (this.withholds) this.#withhold();
     else this.#send({ ...message, witnesses: message.witnesses.map(() => encodeWitness([PURSE_SCRIPT])) });
     return false;
+  }
+
+  #withhold(): void {
+    this.#note('withhold');
+    this.#mesh.trace(() => `${this.name} keeps its tx_signatures back`);
   }
 
   /** The neighbour's inputs are coins of the purse, or pass for such. */

@@ -1,4 +1,3 @@
-/** Makes the payments of a life, lets the neighbours answer them, and notes what each neighbour has seen of them. */
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { forwardingFeeMsat } from '../../../../machines/forwarding/rules.ts';
@@ -7,12 +6,15 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { randomSecretKey } from '../../../../protocols/crypto/secret-key.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
+import type { Invoice, RouteHint } from '../../../../protocols/invoice/invoice.ts';
 import { decodeFinalPayload, encodePayload, type HopPayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion, peelOnion } from '../../../../protocols/onion/sphinx.ts';
 import { minOf, type Msat } from '../../../../protocols/units.ts';
 import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
+/** Makes the payments of a life, lets the neighbours answer them, and notes what each neighbour has seen of them. */
+import type { Note } from './effects.ts';
 import type { Answer } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 
@@ -29,7 +31,8 @@ export interface Payment {
   readonly number: number;
   readonly hash: Uint8Array;
   readonly height: number;
-  readonly kind: 'forward' | 'receive' | 'send';
+  /** A payment `onward` goes through the victim to another whole node, so no neighbour sees its second HTLC. */
+  readonly kind: 'forward' | 'receive' | 'send' | 'onward';
   readonly answer: Answer | undefined;
   /** The payee's preimage, unless the victim is the payee. */
   preimage?: Uint8Array | undefined;
@@ -37,13 +40,18 @@ export interface Payment {
   outgoing?: Leg;
 }
 
+/** A payer adds so many blocks to the expiry that an invoice demands. */
+const SPARE_BLOCKS = 6;
+
 export class Payments {
   readonly #byHash = new Map<string, Payment>();
   readonly #mesh: Mesh;
   readonly #victim: MeshNode;
   readonly #random: Seeded;
+  readonly #noteEffect: Note;
 
-  constructor(mesh: Mesh, victim: MeshNode) {
+  constructor(mesh: Mesh, victim: MeshNode, note: Note) {
+    this.#noteEffect = note;
     this.#mesh = mesh;
     this.#victim = victim;
     this.#random = mesh.random.fork('payments');
@@ -55,6 +63,11 @@ export class Payments {
 
   of({ paymentHash }: Pick<HtlcDetails, 'paymentHash'>): Payment | undefined {
     return this.#byHash.get(hexOf(paymentHash));
+  }
+
+  /** Tells whether neighbours see all HTLCs of the payment with this hash. */
+  isSeenWhole(paymentHash: string): boolean {
+    return (this.#byHash.get(paymentHash)?.kind ?? 'onward') !== 'onward';
   }
 
   forward(from: Neighbour, to: Neighbour, wantedMsat: Msat, count: number, blocks: number, answer: Answer): void {
@@ -94,6 +107,53 @@ export class Payments {
     if (from.isUsable) from.tell(...offers);
   }
 
+  /** Lets a neighbour pay invoices of any whole node. It pays none a second time, since a payment has one HTLC here. */
+  payInvoices(from: Neighbour, invoices: readonly Invoice[]): void {
+    const offers = invoices.flatMap((invoice) => {
+      const { paymentHash, paymentSecret = new Uint8Array(), amountMsat = 0n, payeeNodeId } = invoice;
+      const hints = this.#hintsTo(invoice);
+      if (hints === undefined || this.of(invoice) !== undefined || !from.isUsable) return [];
+      const leg = {
+        peer: from,
+        amountMsat,
+        expiry: this.#mesh.chain.height + invoice.minFinalCltvExpiryDelta + SPARE_BLOCKS,
+      };
+      const paymentData = { paymentSecret, totalMsat: amountMsat };
+      const last = { amtToForwardMsat: amountMsat, outgoingCltvValue: leg.expiry, paymentData };
+      const route: [{ readonly nodeId: string }, HopPayload][] = [[{ nodeId: hexOf(payeeNodeId) }, last]];
+      for (const { nodeId, shortChannelId, ...policy } of hints.toReversed()) {
+        route.unshift([
+          { nodeId: hexOf(nodeId) },
+          { shortChannelId, amtToForwardMsat: leg.amountMsat, outgoingCltvValue: leg.expiry },
+        ]);
+        leg.amountMsat += forwardingFeeMsat(leg.amountMsat, policy);
+        leg.expiry += policy.cltvExpiryDelta;
+      }
+      return [
+        this.#offer(this.#note(hints.length === 0 ? 'receive' : 'onward', paymentHash, undefined), leg, ...route),
+      ];
+    });
+    from.tell(...offers);
+  }
+
+  /** Returns the channels from the victim to the payee of an invoice, by its hints. */
+  #hintsTo({ payeeNodeId, routeHints }: Invoice): readonly RouteHint[] | undefined {
+    const { nodeId, isUp } = this.#victim;
+    if (!isUp) return undefined;
+    if (hexOf(payeeNodeId) === nodeId) return [];
+    const { node } = this.#victim;
+    const [hint] = routeHints.flatMap((hints) => (hints[0] === undefined ? [] : [[hints[0], hints] as const]));
+    if (hint === undefined || hexOf(hint[0].nodeId) === nodeId) return hint?.[1];
+    const shortChannelId = node.channels.ofPeer(hexOf(hint[0].nodeId))[0]?.data.localAlias;
+    const first = { nodeId: bytesOf(nodeId), ...node.options.forwardingPolicy };
+    return shortChannelId === undefined ? undefined : [{ shortChannelId, ...first }, ...hint[1]];
+  }
+
+  /** Notes a payment that a wallet app has asked the victim for. */
+  expectSend(paymentHash: Uint8Array, answer: Answer): Payment {
+    return this.#note('send', paymentHash, answer);
+  }
+
   async send(to: Neighbour, wantedMsat: Msat, answer: Answer): Promise<void> {
     const amountMsat = minOf(wantedMsat, (this.#sendableMsat(to) * 99n) / 100n);
     if (amountMsat <= 0n) return;
@@ -104,7 +164,9 @@ export class Payments {
   /** Must be called with each notice of a neighbour's chart. */
   notice(peer: Neighbour, notice: HtlcNotice): void {
     if (notice.type === 'htlcReceived') return peer.tell(...this.#answerTo(peer, notice.htlc));
-    const leg = 'htlc' in notice ? this.of(notice.htlc)?.incoming : undefined;
+    const payment = 'htlc' in notice ? this.of(notice.htlc) : undefined;
+    const leg = payment?.incoming;
+    if (payment?.kind === 'receive' && notice.type === 'htlcFulfilled') this.#noteEffect('receive');
     if (leg !== undefined && notice.type === 'htlcFulfilled') leg.removal = 'fulfilled';
     if (leg !== undefined && notice.type === 'htlcFailed') leg.removal ??= 'failed';
   }
@@ -118,7 +180,9 @@ export class Payments {
   /** Returns the payment of an HTLC that the victim has offered, as the neighbour knows it from then on. */
   outgoing(peer: Neighbour, htlc: Pick<HtlcDetails, 'paymentHash' | 'amountMsat' | 'cltvExpiry'>): Payment | undefined {
     const payment = this.of(htlc);
-    if (payment !== undefined) payment.outgoing ??= { peer, amountMsat: htlc.amountMsat, expiry: htlc.cltvExpiry };
+    if (payment === undefined || payment.outgoing !== undefined) return payment;
+    payment.outgoing = { peer, amountMsat: htlc.amountMsat, expiry: htlc.cltvExpiry };
+    if (payment.kind === 'forward' || payment.kind === 'send') this.#noteEffect(payment.kind);
     return payment;
   }
 

@@ -2,6 +2,7 @@ import type { ScenarioInput } from '../scenarios/scenario.ts';
 import { NEIGHBOURS, VICTIM } from './layouts.ts';
 import { playLife, stepsOfLife } from './life.ts';
 import { lifeOf, type LifePlan } from './moves.ts';
+import { wholeLifeOf } from './owners/moves.ts';
 import { splicingLifeOf } from './splice-moves.ts';
 
 const scenarioOf = (description: string, planOf: (seed: number) => LifePlan): ScenarioInput => ({
@@ -12,7 +13,11 @@ const scenarioOf = (description: string, planOf: (seed: number) => LifePlan): Sc
 
 export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
   hostile: scenarioOf(
-    'A node with default settings must lose nothing among dishonest peers, fee spikes and a poor wallet',
+    'Honest nodes with any features on must lose nothing among dishonest peers, buyers, providers and apps',
+    wholeLifeOf,
+  ),
+  'hostile-channels': scenarioOf(
+    'Only the channels of that world: one node with default settings among dishonest peers, in fee spikes and poor',
     lifeOf,
   ),
   'hostile-splices': scenarioOf(

@@ -1,11 +1,17 @@
 /** Draws the life of a seed with splices in it. Its other moves are those of the same seed without splices. */
-import { Seeded } from '../seeded.ts';
+import { scaled, Seeded, weighted } from '../seeded.ts';
 import { spliceWays, type SpliceWay } from '../simulated/splices.ts';
 import { NEIGHBOURS, type NeighbourName } from './layouts.ts';
-import { lifeOf, PINS, scaled, weighted, type Choice, type Deed, type LifePlan, type Move } from './moves.ts';
+import { lifeOf, PINS, type Choice, type Deed, type LifePlan, type Move } from './moves.ts';
 
-/** A neighbour brings one of its coins into a splice, an output that does not exist, or a coin of the victim. */
-export type Input = 'coin' | 'madeUp' | 'victims';
+/** A neighbour brings a confirmed or an unconfirmed coin into a splice, an output that does not exist, or a coin of the victim. */
+export type Input = 'coin' | 'unconfirmed' | 'madeUp' | 'victims';
+
+/** A dishonest neighbour's splice may have so many more outputs, or a lock time so many blocks ahead. */
+interface Extremes {
+  readonly payouts?: number | undefined;
+  readonly lockBlocks?: number | undefined;
+}
 
 interface Attempt {
   /** The feerate is so many percent of what the last block asked. A replacement pays at least what it must. */
@@ -17,7 +23,8 @@ interface Attempt {
 export type SpliceDeed = { readonly peer: NeighbourName } & (
   | ({ readonly kind: 'splice'; readonly way: SpliceWay; readonly sat: number } & Attempt)
   /** A negative amount is taken out. A `decoy` is an output that looks like the victim's anchor. */
-  | ({ readonly kind: 'peerSplice'; readonly sat: number; readonly input: Input; readonly decoy: boolean } & Attempt)
+  | ({ readonly kind: 'peerSplice'; readonly sat: number; readonly input: Input; readonly decoy: boolean } & Attempt &
+      Extremes)
   | ({ readonly kind: 'bumpSplice' | 'peerBumpSplice' } & Attempt)
   | { readonly kind: 'join'; readonly input: Input }
   | { readonly kind: 'abort'; readonly at: string }
@@ -53,10 +60,12 @@ export function splicingLifeOf(seed: number): LifePlan {
 class SpliceDice {
   readonly moves: Move[] = [];
   readonly #random: Seeded;
+  readonly #extremes: Seeded;
   readonly #plan: LifePlan;
 
   constructor(random: Seeded, plan: LifePlan) {
     this.#random = random;
+    this.#extremes = random.fork('extremes');
     this.#plan = plan;
   }
 
@@ -75,7 +84,10 @@ class SpliceDice {
     const decoy = isVillain && random.chance(20);
     const own = { kind: 'splice', peer, way: random.pick(spliceWays), sat: Math.ceil(sat / 4) } as const;
     const theirs = { kind: 'peerSplice', peer, sat: random.chance(60) ? sat : -sat, input, decoy } as const;
-    this.#add(block, { ...(isOwners ? own : theirs), ...this.#attempt() });
+    const move = { ...(isOwners ? own : theirs), ...this.#attempt() };
+    this.#add(block, move.kind === 'peerSplice' && isVillain ? { ...move, ...this.#extreme(move) } : move);
+    if (isVillain && this.#extremes.chance(15))
+      this.moves.push({ kind: 'error', peer, block: block + this.#extremes.between(0, 2), pauseMs: 1_000 });
     // Each payment revokes a commitment on every funding, before the lock and after it. A life goes on until the second.
     for (const after of [0, 4])
       if (after > 0 || random.chance(60))
@@ -87,6 +99,15 @@ class SpliceDice {
           expiry: 30,
         });
     for (let count = random.between(1, 3); count > 0; count--) this.#sequel(block, peer, isOwners);
+  }
+
+  #extreme({ input }: { readonly input: Input }): Extremes & { readonly input: Input } {
+    const random = this.#extremes;
+    return {
+      input: input === 'coin' && random.chance(15) ? 'unconfirmed' : input,
+      payouts: random.chance(50) ? scaled(random, 2, 250) : undefined,
+      lockBlocks: random.chance(10) ? scaled(random, 1, 400_000_000) : undefined,
+    };
   }
 
   #trick(block: number, peer: NeighbourName, messages: readonly string[]): void {

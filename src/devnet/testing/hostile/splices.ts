@@ -1,4 +1,3 @@
-/** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { negotiated } from '../../../../machines/channel/context.ts';
@@ -7,20 +6,25 @@ import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { withdrawableSat } from '../../../../machines/channel/splice/negotiation-rules.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { anchorScript, p2wpkh, p2wsh } from '../../../../machines/commitment/scripts.ts';
-import type { Output } from '../../../../machines/interactive/construction.ts';
+import { totalSat, type Output } from '../../../../machines/interactive/construction.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { minOf, type Sat } from '../../../../protocols/units.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
-import { leastFeerateAfter, replacementOf, spliceOut, weightOf } from '../../../node/channels/splice-plans.ts';
+import { leastFeerateAfter, replacementOf, weightOf } from '../../../node/channels/splice-plans.ts';
 import type { Blocks, Mined } from './blocks.ts';
+/** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
+import type { Note } from './effects.ts';
+import type { FeeMarket } from './market.ts';
 import type { Neighbour } from './neighbour.ts';
-import { PURSE_OUTPUT, spend, type Coin, type Purse, type ShownCoin } from './purse.ts';
+import { PURSE_OUTPUT, restOf, spend, type Coin, type Purse, type ShownCoin } from './purse.ts';
 import type { Input, SpliceDeed } from './splice-moves.ts';
 
 export interface SpliceArena {
   readonly blocks: Blocks;
+  readonly market: FeeMarket;
   readonly purse: Purse;
+  readonly note: Note;
   readonly victimsCoin: () => ShownCoin | undefined;
   readonly victimsRow: (peer: Neighbour) => ChannelData | undefined;
   readonly tell: (line: string) => void;
@@ -38,6 +42,8 @@ const MADE_UP_SAT = 50_000_000n;
 /** An output of this amount can pay for the largest pin. */
 const PINNING_SAT = 10_000_000n;
 const DOUBLE_SPEND_FEE_SAT = 1_000n;
+/** The parent of an unconfirmed coin has so many outputs that only make it large. */
+const PARENT_BALLAST = 200;
 const PATH = { chain: 0, index: 0 } as const;
 
 export class Splices {
@@ -59,6 +65,10 @@ export class Splices {
     peer.onSigned = (transaction) => {
       this.#signed.set(transaction.getId(), transaction);
       this.#tell(`has all signatures for the splice ${transaction.getId()}`);
+      const splice = peer.splices.get(transaction.getId());
+      const isFirst = peer.context.data.splices?.length === 1;
+      if (splice?.isInitiator === true) arena.note(isFirst ? 'peerSplice' : 'peerBumpSplice');
+      else arena.note(isFirst ? 'splice' : 'bumpSplice');
       if (!peer.withholds) arena.blocks.offer(transaction);
     };
   }
@@ -103,17 +113,21 @@ export class Splices {
     }
   }
 
-  begin({ sat, input, decoy }: Extract<SpliceDeed, { kind: 'peerSplice' }>, feeratePerKw: number): void {
+  begin(move: Extract<SpliceDeed, { kind: 'peerSplice' }>, feeratePerKw: number): void {
+    const { sat, input, decoy, payouts = 0, lockBlocks } = move;
     const peer = this.#peer;
     if (!peer.isUsable || peer.context.data.splices !== undefined) return;
     const script = p2wsh(anchorScript(negotiated(peer.context.data).remote.fundingPubkey));
+    const others = Array.from({ length: payouts }, () => ({ script: PURSE_OUTPUT, amountSat: LEAST_OUTPUT_SAT }));
+    const decoys = decoy ? [{ script, amountSat: LEAST_OUTPUT_SAT }] : [];
     const request =
       sat > 0
-        ? this.#bringing(input, BigInt(sat), decoy ? [{ script, amountSat: LEAST_OUTPUT_SAT }] : [], feeratePerKw)
-        : this.#taking(BigInt(-sat), decoy ? script : PURSE_OUTPUT, feeratePerKw);
+        ? this.#bringing(input, BigInt(sat), [...decoys, ...others], feeratePerKw)
+        : this.#taking(BigInt(-sat), decoy ? script : PURSE_OUTPUT, others, feeratePerKw);
     if (request === undefined) return;
     this.#previousTransactions = request.previousTransactions;
-    peer.tell({ type: 'splice', ...request });
+    const locktime = lockBlocks === undefined ? 0 : this.#arena.blocks.height + lockBlocks;
+    peer.tell({ type: 'splice', ...request, locktime });
   }
 
   replace(wantedPerKw: number): void {
@@ -130,7 +144,7 @@ export class Splices {
     });
   }
 
-  /** The neighbour adds an input and its change to each splice of the victim. With a large one, the victim signs first. */
+  /** The neighbour adds an input and its change to each splice of the victim. The victim must abort each of those. */
   join(input: Input): void {
     this.#peer.joins = (feeratePerKw) => this.#bringing(input, 0n, [], feeratePerKw);
   }
@@ -144,6 +158,7 @@ export class Splices {
     if (transaction === undefined) return;
     if (to === 'miner') blocks.favour(transaction);
     else blocks.offer(transaction);
+    this.#arena.note('release');
     this.#tell(`gives the splice ${transaction.getId()} to the ${to}`);
   }
 
@@ -151,8 +166,8 @@ export class Splices {
   doubleSpend(): void {
     const [coin] = [...this.#peer.splices.values()].at(-1)?.contribution.inputs ?? [];
     const transaction = coin && spend({ coin, leastFeeSat: DOUBLE_SPEND_FEE_SAT });
-    if (transaction === undefined || !this.#arena.blocks.isMinable(transaction)) return;
-    this.#arena.blocks.favour(transaction);
+    if (transaction === undefined || !this.#arena.blocks.favourIfValid(transaction)) return;
+    this.#arena.note('doubleSpend');
     this.#tell('spends its input of the splice otherwise');
   }
 
@@ -164,8 +179,7 @@ export class Splices {
   }
 
   #bringing(input: Input, wantedSat: Sat, others: readonly Output[], feeratePerKw: number): SpliceRequest | undefined {
-    const { purse, victimsCoin } = this.#arena;
-    const coin = input === 'coin' ? purse.coin() : input === 'victims' ? victimsCoin() : madeUpCoin();
+    const coin = this.#coinFor(input);
     if (coin === undefined) return undefined;
     const { madeBy, ...spent } = coin;
     // The chart signs for this script, and `Neighbour` then puts the purse's witness in its place.
@@ -181,11 +195,27 @@ export class Splices {
     return { contribution, previousTransactions: [madeBy.toBuffer()], feeratePerKw, locktime: 0 };
   }
 
-  #taking(wantedSat: Sat, script: Uint8Array, feeratePerKw: number): SpliceRequest | undefined {
-    const mostSat = withdrawableSat(this.#peer.context) + spliceOut({ script, amountSat: 0n }, feeratePerKw).amountSat;
+  #taking(
+    wantedSat: Sat,
+    script: Uint8Array,
+    others: readonly Output[],
+    feeratePerKw: number,
+  ): SpliceRequest | undefined {
+    const feeSat = feeFor(weightOf({ inputs: [], outputs: [{ script, amountSat: 0n }, ...others] }), feeratePerKw);
+    const mostSat = withdrawableSat(this.#peer.context) - feeSat - totalSat(others);
     if (mostSat < LEAST_OUTPUT_SAT) return undefined;
-    const contribution = spliceOut({ script, amountSat: minOf(wantedSat, mostSat) }, feeratePerKw);
+    const outputs = [{ script, amountSat: minOf(wantedSat, mostSat) }, ...others];
+    const contribution = { amountSat: -totalSat(outputs) - feeSat, inputs: [], outputs };
     return { contribution, previousTransactions: [], feeratePerKw, locktime: 0 };
+  }
+
+  #coinFor(input: Input): ShownCoin | undefined {
+    const { purse, victimsCoin, blocks, market } = this.#arena;
+    if (input === 'madeUp') return madeUpCoin();
+    const coin = input === 'victims' ? victimsCoin() : purse.coin();
+    if (input !== 'unconfirmed' || coin === undefined) return coin;
+    const madeBy = spend({ coin, ballast: PARENT_BALLAST, feeratePerKw: market.lowestPerKw });
+    return blocks.offer(madeBy) ? { madeBy, ...restOf(madeBy) } : undefined;
   }
 
   #tell(what: string): void {

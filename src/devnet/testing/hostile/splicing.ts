@@ -1,11 +1,7 @@
 /** Does the moves of a life that concern splices, those of the victim's owner as well as those of a neighbour. */
-import type { Transaction } from 'bitcoinjs-lib';
-import { confirmedSplice } from '../../../../machines/channel/splice/fundings.ts';
-import { totalSat } from '../../../../machines/interactive/construction.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
-import { maxOf, sumOf, type Sat } from '../../../../protocols/units.ts';
+import { maxOf } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { SpliceOrder } from '../../../node/channels/splicer.ts';
 import type { Mesh } from '../simulated/mesh.ts';
@@ -32,20 +28,6 @@ export class Splicing {
     this.#market = market;
   }
 
-  /** The victim cannot spend so much of its coins, since they are in splices that no block holds. */
-  get heldSat(): Sat {
-    const rows = this.#victim.isUp ? [...this.#victim.node.channels.all()].map(({ data }) => data) : [];
-    const waiting = rows.filter((row) => confirmedSplice(row) === undefined && row.fundingSpend === undefined);
-    return sumOf(waiting.map(({ splices }) => totalSat(splices?.at(-1)?.contribution.inputs ?? [])));
-  }
-
-  /** Returns what a splice in a block has brought to the victim's wallet, or taken from it. */
-  gainSat(transaction: Transaction): Sat {
-    const { wallet } = this.#victim.node;
-    const spent = wallet.coinsSpentBy(transaction).filter((coin) => coin !== undefined);
-    return sumOf(transaction.outs.map(({ script, value }) => (wallet.owns(script) ? value : 0n))) - totalSat(spent);
-  }
-
   /** Returns the victim's largest coin, which anybody can read off the chain. */
   victimsCoin(blocks: Blocks): ShownCoin | undefined {
     const coins = this.#victim.isUp ? this.#victim.node.wallet.listUnspent() : [];
@@ -58,8 +40,7 @@ export class Splicing {
 
   async do(move: Exclude<SpliceDeed, { kind: 'reorg' }>, tactics: Tactics): Promise<void> {
     const { peer, splices } = tactics;
-    const wanted = 'percent' in move ? Math.round((this.#market.askedPerKw() * move.percent) / 100) : 0;
-    const feeratePerKw = Math.max(wanted, FLOOR_FEERATE_PER_KW);
+    const feeratePerKw = this.#market.percentPerKw('percent' in move ? move.percent : 0);
     switch (move.kind) {
       case 'splice':
         this.#order(tactics, (channel) =>

@@ -1,8 +1,11 @@
-/** Says how long a life must go on, and which of its blocks may pass together. Blocks are most of what a life costs. */
 import { equals } from 'uint8arrays';
 import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { owedMsat } from '../../../services/stream-channels/money.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import type { Blocks } from './blocks.ts';
+/** Says how long a life must go on, and which of its blocks may pass together. Blocks are most of what a life costs. */
+import type { Owner } from './owners/owner.ts';
 import type { Leg, Payment, Payments } from './payments.ts';
 import type { Tactics } from './tactics.ts';
 
@@ -12,28 +15,48 @@ const MAX_WAITING_BLOCKS = 6;
 /** Blocks come one by one from so many before a deadline. */
 const MARGIN_BLOCKS = 2;
 
+/** Nobody waits longer than this after the expiry of an HTLC. All HTLCs upstream have expired then. */
+const LATEST_BLOCKS = 110;
+/** A payee closes a stream channel so long before its expiry, on regtest. */
+const STREAM_CLOSING_BLOCKS = 20;
+
+/** Something is decided between these heights, and may go on until the last one. */
+interface Span {
+  readonly from: number;
+  readonly to: number;
+  readonly last: number;
+}
+
 export class Suspense {
+  readonly #owners: readonly Owner[];
   readonly #victim: MeshNode;
   readonly #blocks: Blocks;
   readonly #payments: Payments;
   readonly #tactics: readonly Tactics[];
 
-  constructor(victim: MeshNode, blocks: Blocks, payments: Payments, tactics: readonly Tactics[]) {
-    this.#victim = victim;
+  constructor(owners: readonly Owner[], blocks: Blocks, payments: Payments, tactics: readonly Tactics[]) {
+    this.#owners = owners.filter(({ member }) => member.isHonest);
+    this.#victim = (owners[0] as Owner).self;
     this.#blocks = blocks;
     this.#payments = payments;
     this.#tactics = tactics;
   }
 
-  /** Tells whether the victim can still lose a payment, or something of a revoked commitment. */
+  /** Tells whether an honest node can still lose a payment, or something of a revoked commitment. */
   get isAtStake(): boolean {
-    return this.#tactics.some(({ isCheating }) => isCheating) || this.#payments.all.some((each) => this.#canLose(each));
+    return (
+      this.#tactics.some(({ isCheating }) => isCheating) ||
+      this.#payments.all.some((each) => this.#canLose(each)) ||
+      this.#spans.length > 0
+    );
   }
 
-  /** Tells whether any HTLC is left, be it one that can no longer cost the victim anything. */
+  /** Tells whether any HTLC is left, be it one that can no longer cost anything, unless the victim waits for lower fees for it. */
   get hasHtlcs(): boolean {
     return this.#payments.all.some((payment) =>
-      [payment.incoming, payment.outgoing].some((leg) => leg !== undefined && this.#isPending(payment, leg)),
+      [payment.incoming, payment.outgoing].some(
+        (leg) => leg !== undefined && this.#isPending(payment, leg) && !this.#isPostponed(payment, leg),
+      ),
     );
   }
 
@@ -53,8 +76,55 @@ export class Suspense {
       ];
     });
     const lootHeights = this.#tactics.flatMap(({ loot }) => loot.map((each) => each.height - MAX_QUIET_BLOCKS));
+    dueHeights.push(...this.#spans.flatMap(({ from, to }) => (to > height ? from : [])));
     const most = isMempoolEmpty ? MAX_QUIET_BLOCKS : MAX_WAITING_BLOCKS;
     return Math.max(1, Math.min(most, ...[...dueHeights, ...lootHeights].map((due) => due - height)));
+  }
+
+  /** Lists what is contested beside the payments that neighbours see whole. */
+  get #spans(): Span[] {
+    const spans = this.#owners.flatMap((owner) => [...this.#htlcSpans(owner), ...this.#streamSpans(owner)]);
+    return spans.filter(({ last }) => this.#blocks.height < last);
+  }
+
+  #htlcSpans({ node }: Owner): Span[] {
+    return [...node.channels.all()].flatMap(({ data, htlcs, nodeId }) => {
+      const unspent = data.outputs.filter(({ outpoint, spend }) => outpoint !== undefined && spend === undefined);
+      const open =
+        data.fundingSpend === undefined
+          ? [...htlcs.rows()].map(({ details }) => details)
+          : unspent.flatMap(({ htlc }) => htlc ?? []);
+      const isNeighbour = this.#tactics.some(({ peer }) => peer.nodeId === nodeId);
+      const penalties = isNeighbour ? [] : unspent.filter(({ kind }) => kind.startsWith('revoked'));
+      return [
+        ...open
+          .filter(({ paymentHash }) => !this.#payments.isSeenWhole(hexOf(paymentHash)))
+          .map(({ direction, cltvExpiry }) => ({
+            from: cltvExpiry - MARGIN_BLOCKS - (direction === 'received' ? FULFILMENT_BLOCKS : 0),
+            to: cltvExpiry + MAX_WAITING_BLOCKS,
+            last: cltvExpiry + LATEST_BLOCKS,
+          })),
+        ...penalties.map(({ blockHeight }) => ({
+          from: blockHeight,
+          to: blockHeight + MARGIN_BLOCKS,
+          last: blockHeight + LATEST_BLOCKS,
+        })),
+      ];
+    });
+  }
+
+  #streamSpans({ node }: Owner): Span[] {
+    return node.streamStore.live().flatMap((stream) => {
+      const { expiryHeight: to } = stream.terms;
+      return owedMsat(stream) > 0n
+        ? { from: to - STREAM_CLOSING_BLOCKS - MARGIN_BLOCKS, to, last: to + MAX_WAITING_BLOCKS }
+        : [];
+    });
+  }
+
+  #isPostponed(payment: Payment, leg: Leg): boolean {
+    const outpoint = this.#outpointOf(payment, leg);
+    return outpoint !== undefined && this.#victim.node.sweeper.isPostponed(outpoint);
   }
 
   #canLose(payment: Payment): boolean {

@@ -7,11 +7,10 @@ import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
-import { toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { claimSignerOf, type ClaimSigner } from '../../../bitcoin/sweep/claim-signer.ts';
 import type { Mined, Waiting } from './blocks.ts';
 import { chosen, type Commitment } from './commitment.ts';
-import type { FeeMarket } from './market.ts';
 import type { Choice, Deed, Pin } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 import type { Payment, Payments } from './payments.ts';
@@ -32,7 +31,6 @@ const SPITE = 2n;
 const PATIENCE_BLOCKS = 80;
 
 export interface Arena extends SpliceArena {
-  readonly market: FeeMarket;
   readonly payments: Payments;
   readonly isVictims: (txid: string) => boolean;
   /** Returns how many of its commitments a neighbour has revoked, as far as the victim has heard. */
@@ -60,6 +58,10 @@ export class Tactics {
   closing: Closing | undefined;
   /** The neighbour has offered these fees to push the victim's transactions out of the mempool. */
   cyclingSat = 0n;
+  /** The neighbour has kept a claim by a preimage in the mempool. */
+  hasPinnedClaim = false;
+  /** To replace what the neighbour had in the mempool on the funding has cost so much at most. */
+  rivalsFeeSat = 0n;
   /** The neighbour pins any commitment or splice in the mempool so. */
   pin: Pin | undefined;
   /** The neighbour pushes the victim's commitment out of the mempool whenever a block might take it. */
@@ -149,6 +151,7 @@ export class Tactics {
       const commitment = this.#commitmentOf(mined.txid);
       const isRevoked = !commitment.isVictims && commitment.number < numRevoked(peer);
       this.closing = { commitment, mined, isRevoked };
+      if (commitment === this.#published?.commitment) this.#arena.note('broadcast');
       peer.leave();
     }
     // A pin must be in the mempool before the victim's own transaction.
@@ -157,9 +160,17 @@ export class Tactics {
 
   /** Must be called before each block, when the victim has done all that it wants to. */
   beforeBlock(): void {
+    this.noteRivals();
     if (this.closing === undefined) this.#getCommitmentMined();
     else if (this.closing.isRevoked) this.#cheat(this.closing);
     else for (const output of this.#unspentHtlcs(this.closing)) this.#takeHtlc(this.closing.commitment, output);
+    this.noteRivals();
+  }
+
+  /** Must be called whenever the neighbour may have changed the mempool. */
+  noteRivals(): void {
+    const rival = this.#arena.blocks.waiting(this.splices.funding);
+    this.rivalsFeeSat = maxOf(this.rivalsFeeSat, rival?.feeSatBeside(this.#arena.isVictims) ?? 0n);
   }
 
   #getCommitmentMined(): void {
@@ -207,7 +218,7 @@ export class Tactics {
       const claim = commitment.anchorClaim();
       const coin = purse.coin();
       if (claim === undefined || coin === undefined || blocks.waiting(this.splices.funding) !== undefined) return;
-      const leastFeeSat = BigInt(Math.ceil(((transaction.weight() + 800) * this.#lowestPerKw) / 1_000));
+      const leastFeeSat = BigInt(Math.ceil(((transaction.weight() + 800) * this.#arena.market.lowestPerKw) / 1_000));
       if (!blocks.offer(transaction, this.#spend(claim, { coin, leastFeeSat }))) return;
     }
     this.#tell(`puts its commitment ${commitment.number} into the mempool`);
@@ -243,6 +254,7 @@ export class Tactics {
       if (claim === undefined || claim === 'miner' || claim === 'cycle' || preimage === undefined) continue;
       if (blocks.height < output.htlc.cltvExpiry || blocks.waiting(commitment.outpoint(output)) !== undefined) continue;
       const what = `its claim by the preimage of payment ${payments.of(output.htlc)?.number}`;
+      this.hasPinnedClaim = true;
       this.#pinned(commitment.htlcClaim(output, preimage), [0, ...this.#descendants(claim)], what);
     }
   }
@@ -255,7 +267,7 @@ export class Tactics {
   #pinned(claim: Claim, [ballast = 0, ...others]: readonly number[], what: string): void {
     const coin = this.#arena.purse.coin();
     if (coin === undefined) return;
-    const first = this.#spend(claim, { coin, ballast, feeratePerKw: this.#lowestPerKw });
+    const first = this.#spend(claim, { coin, ballast, feeratePerKw: this.#arena.market.lowestPerKw });
     if (!this.#arena.blocks.offer(first)) return;
     const size = Math.max(ballast, ...others) > 0 ? 'large' : 'small';
     this.#tell(`pins ${what} with ${size} descendants`);
@@ -265,9 +277,14 @@ export class Tactics {
   #descend(coin: Coin, [ballast, ...others]: readonly number[]): void {
     if (ballast === undefined) return;
     // A replacement must pay all fees of a large descendant, so that pays as much as it can without getting mined.
-    const feeratePerKw = Math.max(this.#lowestPerKw, ballast > 0 ? Math.floor(this.#arena.market.askedPerKw() / 2) : 0);
+    const feeratePerKw = Math.max(
+      this.#arena.market.lowestPerKw,
+      ballast > 0 ? Math.floor(this.#arena.market.askedPerKw() / 2) : 0,
+    );
     const child = spend({ coin, ballast, feeratePerKw });
-    if (this.#arena.blocks.offer(child)) this.#descend(restOf(child), others);
+    if (!this.#arena.blocks.offer(child)) return;
+    this.#arena.note('pin');
+    this.#descend(restOf(child), others);
   }
 
   #takeHtlc(commitment: Commitment, output: HtlcOutput): void {
@@ -309,6 +326,7 @@ export class Tactics {
     const leastFeeSat = (blocks.waiting(coin)?.feeSat ?? 0n) + 200n;
     if (!blocks.offer(spend({ coin, leastFeeSat }))) return;
     this.cyclingSat += leastFeeSat;
+    if (parent !== undefined) this.#arena.note('cycle');
     this.#tell(`cycles ${rival.transaction.txid.slice(0, 8)} out of the mempool, for ${leastFeeSat} sat`);
   }
 
@@ -361,11 +379,6 @@ export class Tactics {
     const found = this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
     if (found === undefined) throw new Error(`${txid} spends the funding of ${this.peer.name}, and is no commitment`);
     return found;
-  }
-
-  /** Returns a feerate that blocks do not take, and that a rising floor does not evict at once. */
-  get #lowestPerKw(): number {
-    return Math.max(Math.ceil(1.4 * this.#arena.market.floorPerKw), FLOOR_FEERATE_PER_KW);
   }
 
   #spend(claim: Claim, terms: Omit<Spending, 'claim'> = {}): Transaction {

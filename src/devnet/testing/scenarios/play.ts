@@ -41,6 +41,8 @@ export interface Outcome {
   readonly skipped: readonly string[];
   /** The documented bounds within which a node has lost money. */
   readonly tolerated?: readonly string[];
+  /** How often each kind of move took effect, in a world that counts them. */
+  readonly effects?: Readonly<Record<string, number>>;
   readonly story: string;
 }
 

@@ -24,6 +24,8 @@ export interface Totals {
   readonly skipped: Record<string, number>;
   /** In so many seeds a node lost money within each documented bound. */
   readonly tolerated: Record<string, number>;
+  /** Each kind of move took effect so often. */
+  readonly effects: Record<string, number>;
 }
 
 export interface Failure {
@@ -63,7 +65,7 @@ export async function search(
   onFailure?: (outcome: Outcome) => void,
 ): Promise<{ readonly totals: Totals; readonly failed: Outcome | undefined }> {
   const sums = { numPassed: 0, numSteps: 0, numPayments: 0, numPaid: 0, simulatedMs: 0 };
-  const totals: Totals = { ...sums, skipped: {}, tolerated: {} };
+  const totals: Totals = { ...sums, skipped: {}, tolerated: {}, effects: {} };
   const failures: Outcome[] = [];
   let next = first;
   const isOver = (): boolean => failures.length > 0 && onFailure === undefined;
@@ -76,6 +78,8 @@ export async function search(
       for (const key of ['numSteps', 'numPayments', 'numPaid', 'simulatedMs'] as const) totals[key] += outcome[key];
       for (const kind of outcome.skipped) totals.skipped[kind] = (totals.skipped[kind] ?? 0) + 1;
       for (const bound of outcome.tolerated ?? []) totals.tolerated[bound] = (totals.tolerated[bound] ?? 0) + 1;
+      for (const [kind, count] of Object.entries(outcome.effects ?? {}))
+        totals.effects[kind] = (totals.effects[kind] ?? 0) + count;
       onProgress(totals);
     }
   };

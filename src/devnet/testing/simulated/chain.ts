@@ -141,11 +141,13 @@ export class MeshChain {
 
   /** What a confirmed transaction paid to the miner. */
   feeSat(transaction: Transaction): bigint {
-    const outSat = transaction.outs.reduce((total, { value }) => total + value, 0n);
-    return (
-      transaction.ins.reduce((total, { hash, index }) => total + this.#output(displayHash(hash), index).value, 0n) -
-      outSat
-    );
+    const totalSat = (outputs: Transaction['outs']): bigint => outputs.reduce((total, { value }) => total + value, 0n);
+    return totalSat(this.spentBy(transaction)) - totalSat(transaction.outs);
+  }
+
+  /** Returns the outputs that a confirmed transaction spends. */
+  spentBy({ ins }: Transaction): Transaction['outs'] {
+    return ins.map(({ hash, index }) => this.#output(displayHash(hash), index));
   }
 
   /** Pays these outputs from the faucet, whose coin is the first coinbase, and mines a block. */

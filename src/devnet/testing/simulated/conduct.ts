@@ -10,7 +10,7 @@ import type { MeshChain } from './chain.ts';
  * These messages of BOLT 2 and BOLT 7 begin with the id of a funded channel. `tx_complete` is left out, since it answers
  * each input and output of the peer.
  */
-const OF_CHANNEL =
+export const OF_CHANNEL =
   /^(update_|closing_|channel_re|(funding|commitment)_signed|revoke_and_ack|shutdown|stfu|splice_|start_batch|tx_(?!complete)|announcement_signatures)/;
 /** A node that says the same of a channel so often in a row goes in circles with its peer. */
 const MAX_REPEATS = 20;
@@ -98,5 +98,5 @@ export class Conduct {
   }
 }
 
-const isOfFunding = (witness: readonly Uint8Array[]): boolean =>
+export const isOfFunding = (witness: readonly Uint8Array[]): boolean =>
   FUNDING_SCRIPT.test(hexOf(witness.at(-1) ?? new Uint8Array()));

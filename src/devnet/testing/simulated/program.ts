@@ -54,6 +54,8 @@ export abstract class MeshProgram<Running> {
   isFullNode = false;
   /** If true, the program's chain backend does not answer. */
   isChainAway = false;
+  /** A dishonest program keeps a transaction from the mempool if this returns true, and takes it for broadcast. */
+  keepsBack: (transaction: Transaction) => boolean = () => false;
   /** These are called when the present process ends, and are forgotten then. */
   readonly endListeners = new Set<() => void>();
   /** The chain backend answers this much later. */
@@ -286,6 +288,8 @@ export abstract class MeshProgram<Running> {
         const raw = method === 'sendrawtransaction' || method === 'submitpackage' ? [parameters].flat(2) : [];
         const transactions = raw.flatMap((hex) => (typeof hex === 'string' ? [Transaction.fromHex(hex)] : []));
         for (const transaction of transactions) this.broadcasts.add(transaction.getId());
+        const [kept] = transactions.filter((transaction) => this.keepsBack(transaction));
+        if (kept !== undefined && method === 'sendrawtransaction') return kept.getId();
         const answer = rpc.call(method, parameters);
         if (transactions.length > 0)
           void answer.then(describe, String).then((text) => this.answered(transactions, text));

@@ -6,6 +6,7 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { MeshTower } from '../../../../src/devnet/testing/simulated/tower.ts';
 import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { sampled } from '../../../harness/effort.ts';
 import { mineOnly } from '../../../harness/mesh/adversity.ts';
@@ -19,7 +20,6 @@ import {
   pays,
   type Trio,
 } from '../../../harness/opening/trio.ts';
-import { MeshTower } from '../../../harness/towers/mesh-tower.ts';
 
 async function opened(seed: string, announce = true): Promise<Trio> {
   const trio = await gatherTrio(seed);

@@ -1,11 +1,13 @@
 /** States what docs/operating/security.md allows a node to lose. The figures are written out, so that no fault in the node moves them. */
-import type { Sat } from '../../../../protocols/units.ts';
-import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
+import type { Sat } from '../../../../../protocols/units.ts';
+import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 
 /** HTLCs that are too small for an output may add up to this in one commitment. */
 export const DUST_EXPOSURE_SAT = 50_000n;
 /** A node whose coins cannot enforce them still receives payments up to this sum. A pending splice has it too. */
 export const UNENFORCED_SAT = 250_000n;
+/** A buyer trusts all providers together with this much. */
+export const TRUSTED_SAT = 250_000n;
 /** BOLT 2, "`cltv_expiry_delta` Selection": a node goes on chain 18 blocks before an expiry, and 12 of these may pass. */
 const LAST_BLOCKS = 18;
 const BLOCKS_TO_CONFIRM = 12;
@@ -15,6 +17,10 @@ export const CHILD_WEIGHT = 720;
 export const HTLC_CLAIM_WEIGHT = 1_110;
 /** A penalty of one output weighs this much. */
 export const PENALTY_WEIGHT = 620;
+/** The close of a stream channel weighs this much. */
+export const STREAM_CLOSING_WEIGHT = 750;
+/** No claim is made whose output would be smaller. */
+export const LEAST_OUTPUT_SAT = 330n;
 
 /** Returns what a commitment may leave to the miner, by the highest estimate in its channel's life. */
 export const feeExposureSat = (estimatePerKw: number): Sat =>

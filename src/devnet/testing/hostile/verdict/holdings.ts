@@ -1,19 +1,20 @@
-/** Reads off the chain and the channels' balances what the victim owns, and what became of each HTLC. */
-import type { Transaction } from 'bitcoinjs-lib';
+/** Reads off the chain and the balances with its neighbours what a node owns, and what became of each HTLC. */
+import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { feeOf, onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
-import type { CommitmentOutput } from '../../../../machines/commitment/commitment-transaction.ts';
-import type { Outpoint } from '../../../../machines/onchain/claim.ts';
-import { txidOf } from '../../../../protocols/hex.ts';
-import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import type { MeshChain } from '../simulated/chain.ts';
-import type { MeshNode } from '../simulated/node.ts';
-import { ELSEWHERE } from '../simulated/splices.ts';
-import { keyOf, type Blocks, type Mined } from './blocks.ts';
-import type { Neighbour } from './neighbour.ts';
-import type { Leg, Payment } from './payments.ts';
-import type { MinedSplice } from './splices.ts';
-import type { Closing, Tactics } from './tactics.ts';
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { feeOf, onFirstFunding } from '../../../../../machines/channel/splice/fundings.ts';
+import type { CommitmentOutput } from '../../../../../machines/commitment/commitment-transaction.ts';
+import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
+import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
+import { sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import type { MeshChain } from '../../simulated/chain.ts';
+import { isOfFunding } from '../../simulated/conduct.ts';
+import { keyOf, type Blocks, type Mined } from '../blocks.ts';
+import type { Neighbour } from '../neighbour.ts';
+import type { Owner } from '../owners/owner.ts';
+import type { Leg, Payment } from '../payments.ts';
+import type { MinedSplice } from '../splices.ts';
+import type { Closing, Tactics } from '../tactics.ts';
 
 /** An HTLC's amount went to one of these. In a revoked commitment no single HTLC counts, since all is the victim's. */
 export type Fate = 'victim' | 'peer' | 'miner' | 'revoked';
@@ -26,16 +27,18 @@ export interface Stake {
   readonly closing: Closing;
 }
 
-export class Books {
+const P2WPKH_BYTES = 22;
+
+export class Holdings {
   /** The outputs of the ended channels, by their keys. */
   readonly stakes = new Map<string, Stake>();
-  readonly #victim: MeshNode;
+  readonly #owner: Owner;
   readonly #chain: MeshChain;
   readonly #blocks: Blocks;
   readonly #tactics: readonly Tactics[];
 
-  constructor(victim: MeshNode, chain: MeshChain, blocks: Blocks, tactics: readonly Tactics[]) {
-    this.#victim = victim;
+  constructor(owner: Owner, chain: MeshChain, blocks: Blocks, tactics: readonly Tactics[]) {
+    this.#owner = owner;
     this.#chain = chain;
     this.#blocks = blocks;
     this.#tactics = tactics;
@@ -47,18 +50,35 @@ export class Books {
     return this.#tactics.flatMap(({ closing }) => closing ?? []);
   }
 
-  closingOf(peer: Neighbour): Closing | undefined {
-    return this.#tactics.find((each) => each.peer === peer)?.closing;
+  /** Returns the victim's end of a neighbour's channel, also if that is over. */
+  rowOf({ nodeId }: Neighbour): ChannelData | undefined {
+    return this.#owner.snapshots.find(({ data }) => hexOf(data.remoteNodeId) === nodeId)?.data;
+  }
+
+  /** Returns the transaction that opened a channel, if a block of this life holds it. */
+  fundingOf(data: ChannelData): Mined | undefined {
+    const { funding } = onFirstFunding(data);
+    return funding && this.#blocks.find(displayTxid(funding.txid));
+  }
+
+  /** Returns the transaction in a block that the node takes for the end of a channel. */
+  closingOf({ fundingSpend }: ChannelData): Mined | undefined {
+    return fundingSpend && this.#blocks.find(Transaction.fromBuffer(fundingSpend.transaction).getId());
   }
 
   get splices(): MinedSplice[] {
     return this.#tactics.flatMap(({ splices }) => splices.mined);
   }
 
-  /** The victim's transactions in blocks, without commitments and splices. */
+  /** The node's transactions in blocks, without those that spend a funding, and those of others that it has passed on. */
   get own(): Mined[] {
-    const shared = new Set([...this.closings, ...this.splices].map(({ mined }) => mined.txid));
-    return this.#blocks.mined.filter(({ txid }) => this.#victim.broadcasts.has(txid) && !shared.has(txid));
+    const { wallet } = this.#owner.node;
+    return this.#blocks.mined.filter(({ txid, transaction }) => {
+      if (!this.#owner.self.broadcasts.has(txid) || transaction.ins.some(({ witness }) => isOfFunding(witness)))
+        return false;
+      const coins = this.#chain.spentBy(transaction).filter(({ script }) => script.length === P2WPKH_BYTES);
+      return coins.every(({ script }) => wallet.owns(script));
+    });
   }
 
   feeSat({ transaction }: Mined): Sat {
@@ -70,18 +90,23 @@ export class Books {
     return this.feeSat(mined) - feeOf(splice.contribution);
   }
 
+  /** Blocks have paid this to the owner's outside address and to cold storage. */
   get withdrawnSat(): Sat {
+    const owner = this.#owner;
+    const outputs = this.#blocks.mined.flatMap(({ transaction }) => transaction.outs);
     return sumOf(
-      [...this.own, ...this.splices.map(({ mined }) => mined)].map(({ transaction }) => withdrawnBy(transaction)),
+      outputs.flatMap(({ script, value }) => (owner.isWithdrawal(script) || owner.isCold(script) ? value : [])),
     );
   }
 
   get walletSat(): Sat {
-    const { wallet } = this.#victim.node;
+    const { wallet } = this.#owner.self.node;
     const coins = this.#blocks.mined.flatMap(({ transaction, txid }) =>
       transaction.outs.filter(
         ({ script }, outputIndex) =>
-          script.length === 22 && wallet.owns(script) && !this.#blocks.spender({ txid: txidOf(txid), outputIndex }),
+          script.length === P2WPKH_BYTES &&
+          wallet.owns(script) &&
+          !this.#blocks.spender({ txid: txidOf(txid), outputIndex }),
       ),
     );
     return sumOf(coins.map(({ value }) => value));
@@ -90,7 +115,7 @@ export class Books {
   /** The victim's balances in the channels that no block has ended, on the fundings that the chain has. */
   get balancesSat(): Sat {
     const open = this.#tactics.filter(({ closing }) => closing === undefined);
-    const channels = open.flatMap(({ peer }) => this.#victim.node.channels.ofPeer(peer.nodeId));
+    const channels = open.flatMap(({ peer }) => this.#owner.self.node.channels.ofPeer(peer.nodeId));
     // An HTLC leaves the balance only when both commitments have dropped it.
     const paid = channels
       .flatMap(({ htlcs }) => [...htlcs.rows()])
@@ -108,7 +133,7 @@ export class Books {
   }
 
   fateOf(payment: Payment, leg: Leg): Fate {
-    const closing = this.closingOf(leg.peer);
+    const closing = this.#tactics.find(({ peer }) => peer === leg.peer)?.closing;
     const isIncoming = leg === payment.incoming;
     const offChain = (leg.removal === 'fulfilled') === isIncoming ? 'victim' : 'peer';
     if (closing === undefined) return offChain;
@@ -120,7 +145,7 @@ export class Books {
     if (output === undefined) return offChain;
     const spender = this.#blocks.spender(commitment.outpoint(output));
     if (spender === undefined) return isIncoming ? 'peer' : 'victim';
-    return this.#victim.broadcasts.has(spender.txid) ? 'victim' : 'peer';
+    return this.#owner.self.broadcasts.has(spender.txid) ? 'victim' : 'peer';
   }
 
   #stakesOf(closing: Closing): Stake[] {
@@ -131,7 +156,7 @@ export class Books {
       if (kind !== 'htlc')
         return kind === balance || kind === anchor || (isRevoked && kind === 'to_local') ? [stake] : [];
       const spender = this.#blocks.spender(stake.outpoint);
-      const isByOwner = spender !== undefined && this.#victim.broadcasts.has(spender.txid) === commitment.isVictims;
+      const isByOwner = spender !== undefined && this.#owner.self.broadcasts.has(spender.txid) === commitment.isVictims;
       if (!isByOwner || !(commitment.isVictims || isRevoked)) return [stake];
       // BOLT 3, "HTLC-Timeout and HTLC-Success Transactions": the output has the index of the input.
       const outpoint = { txid: txidOf(spender.txid), outputIndex: spender.spends.indexOf(keyOf(stake.outpoint)) };
@@ -139,6 +164,3 @@ export class Books {
     });
   }
 }
-
-export const withdrawnBy = ({ outs }: Transaction): Sat =>
-  sumOf(outs.filter(({ script }) => equals(script, ELSEWHERE)).map(({ value }) => value));

@@ -1,23 +1,25 @@
-import type { TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
-import { loadScriptVerifier } from '../../../src/adapters/bitcore/load-verifier.ts';
-import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
-import { Alarms } from '../../../src/common/alarms/alarms.ts';
-import type { Database } from '../../../src/common/storage/database.ts';
-import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import type { MeshProcess } from '../../../src/devnet/testing/simulated/process.ts';
-import { MeshProgram } from '../../../src/devnet/testing/simulated/program.ts';
-import type { Account } from '../../../src/services/watchtower/server/guests/accounts.ts';
-import type { GuestOffer } from '../../../src/services/watchtower/server/guests/guest-door.ts';
-import { nodeCashier } from '../../../src/services/watchtower/server/guests/node-cashier.ts';
-import { Tower } from '../../../src/services/watchtower/server/tower.ts';
-import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
+import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
+import { loadScriptVerifier } from '../../../adapters/bitcore/load-verifier.ts';
+import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
+import { CHAIN_HASHES } from '../../../bitcoin/chain/chain-hashes.ts';
+import { Alarms } from '../../../common/alarms/alarms.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import type { Account } from '../../../services/watchtower/server/guests/accounts.ts';
+import type { GuestOffer } from '../../../services/watchtower/server/guests/guest-door.ts';
+import { nodeCashier } from '../../../services/watchtower/server/guests/node-cashier.ts';
+import { Tower } from '../../../services/watchtower/server/tower.ts';
+import type { Mesh } from './mesh.ts';
+import type { MeshNode } from './node.ts';
+import type { MeshProcess } from './process.ts';
+import { MeshProgram, type Launched } from './program.ts';
 
-// Virtual time would race ahead while the first drill waits for this module.
-await loadScriptVerifier();
+interface Running {
+  readonly tower: Tower;
+  readonly alarms: Alarms;
+}
 
-/** A tower beside a mesh, through all its lives. */
-export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly alarms: Alarms }> {
+/** Simulates a watchtower beside a mesh, through all its processes. */
+export class MeshTower extends MeshProgram<Running> {
   database: Database = openDatabase({ path: ':memory:' });
   /** From the tower's next start on, this node takes the payments of guests. */
   beside: MeshNode | undefined;
@@ -32,6 +34,8 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
 
   /** A tower that runs. The mesh waits for it to see each block, as it does for its nodes. */
   static async create(mesh: Mesh, name: string, irrevocableDepth = 3): Promise<MeshTower> {
+    // Virtual time would race ahead while the first drill waits for this module.
+    await loadScriptVerifier();
     const tower = new MeshTower(mesh, name, irrevocableDepth);
     mesh.watchers.push(tower);
     tower.start();
@@ -72,7 +76,7 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
     await this.#mesh.outcome(node.towers.add({ address: this.ownAddress, isOwn: true, name: this.name }));
   }
 
-  protected launch(process: MeshProcess) {
+  protected launch(process: MeshProcess): Launched<Running> {
     const surroundings = this.surroundings(process);
     const alarms = new Alarms(surroundings);
     const database = process.database(this.database);
@@ -80,7 +84,7 @@ export class MeshTower extends MeshProgram<{ readonly tower: Tower; readonly ala
       ...surroundings,
       database,
       chain: this.chainOf(process, database),
-      chainHash: REGTEST_CHAIN_HASH,
+      chainHash: Buffer.from(CHAIN_HASHES.regtest, 'hex'),
       transport: this.world.towers.transport(process),
       listen: { type: 'dns', host: this.name, port: 9911 },
       alarms,

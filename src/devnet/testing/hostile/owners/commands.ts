@@ -1,0 +1,120 @@
+/** Gives the commands by which owners open, splice and close channels, raise fees, and pay over stream channels. */
+import type { Transaction } from 'bitcoinjs-lib';
+import { channelIdOf } from '../../../../../machines/channel/context.ts';
+import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
+import { minOf, toMsat, type Sat } from '../../../../../protocols/units.ts';
+import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
+import { draftOf, finished, signed } from '../../simulated/outside-wallet.ts';
+import type { CommandDeed } from './deeds.ts';
+import type { Owner } from './owner.ts';
+import type { Stage } from './stage.ts';
+
+/** A funding with one coin and its change weighs this much. */
+const FUNDING_WEIGHT = 612;
+
+type Of<Kind> = CommandDeed & { readonly kind: Kind };
+
+export class Commands {
+  /** The first output of this transaction is the coin of the outside wallet. */
+  outsideCoin: Transaction | undefined;
+  /** The outside wallet has signed these fundings, by their txids. */
+  readonly outsideFundings = new Map<string, { readonly owner: Owner; readonly amountSat: Sat }>();
+  readonly #stage: Stage;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+  }
+
+  async do(move: CommandDeed): Promise<void> {
+    const { owner, market, note } = this.#stage;
+    const feeratePerKw = move.percent === undefined ? undefined : market.percentPerKw(move.percent);
+    if ((await this.#give(owner(move.owner), move, feeratePerKw)) !== undefined) note(move.kind);
+  }
+
+  /** Resolves with the node's answer, or with undefined if the command did nothing. */
+  async #give(owner: Owner, move: CommandDeed, feeratePerKw: number | undefined): Promise<unknown> {
+    const peer = 'peer' in move ? this.#stage.owner(move.peer) : owner;
+    const { nodeId } = peer;
+    const data = owner.channelWith(peer)?.data;
+    const channel = data && hexOf(channelIdOf(data));
+    if (peer !== owner && channel === undefined) await owner.ask(() => this.#stage.mesh.connect(owner.self, peer.self));
+    if (move.kind === 'close' || move.kind === 'spliceWith') owner.touchedPeers.add(nodeId);
+    switch (move.kind) {
+      case 'open':
+      case 'openZeroConf': {
+        const terms = { amountSat: BigInt(move.sat), pushMsat: toMsat(BigInt(move.pushSat)), private: true };
+        return owner.ask((api) => api.open({ nodeId, zeroConf: move.kind === 'openZeroConf', feeratePerKw, ...terms }));
+      }
+      case 'openByPsbt':
+        return this.#openByPsbt(owner, peer, move, feeratePerKw);
+      case 'close': {
+        const how = move.force ? { force: true } : { feeratePerKw };
+        return channel && owner.ask((api) => api.close({ channel, breakLease: !owner.member.isHonest, ...how }));
+      }
+      case 'spliceWith': {
+        if (channel === undefined) return undefined;
+        const terms = {
+          channel,
+          feeratePerKw,
+          ...(move.sat === 'all' ? { all: true } : { amountSat: BigInt(move.sat) }),
+        };
+        const out = { breakLease: !owner.member.isHonest, ...(move.way === 'toAddress' && { address: owner.address }) };
+        return owner.ask((api) => (move.way === 'in' ? api.spliceIn(terms) : api.spliceOut({ ...terms, ...out })));
+      }
+      case 'bumpfee': {
+        const txid = this.#stage.mesh.random.pickIfAny(waitingTxids(owner));
+        return txid && this.#ordered(owner, (api) => api.bumpfee({ txid, feeratePerKw }));
+      }
+      case 'consolidate':
+        return this.#ordered(owner, (api) => api.consolidate({ feeratePerKw }));
+      case 'openStream':
+        return owner.ask((api) => api.openstream({ nodeId, capacitySat: BigInt(move.sat), feeratePerKw }));
+      case 'payStream':
+        return this.#payStream(owner, move);
+      case 'closeStream': {
+        const open = (await owner.ask((api) => api.streams({})))?.streams.find(({ state }) => state === 'open');
+        return open && owner.ask((api) => api.closestream({ channel: open.channel }));
+      }
+    }
+  }
+
+  #ordered(owner: Owner, command: (api: Owner['api']) => Promise<{ readonly txid: string }>): Promise<unknown> {
+    return owner.ask(async (api) => owner.orderedTxids.add((await command(api)).txid));
+  }
+
+  async #openByPsbt(owner: Owner, peer: Owner, move: Of<'openByPsbt'>, feeratePerKw = 1_000): Promise<unknown> {
+    const { outsideCoin } = this;
+    if (outsideCoin === undefined || !owner.self.isUp) return undefined;
+    const amountSat = BigInt(move.sat);
+    const payment = { script: owner.node.wallet.newAddress().script, amountSat };
+    const psbt = draftOf(outsideCoin, [payment], feeOf(FUNDING_WEIGHT, feeratePerKw)).toBase64();
+    const channels = [{ nodeId: peer.nodeId, amountSat }];
+    const opening = await owner.ask((api) => api.psbtOpen({ psbt, channels, private: true }));
+    if (opening === undefined) return undefined;
+    this.outsideFundings.set(opening.fundingTxid, { owner, amountSat });
+    if (move.ending === 'send') return owner.ask((api) => api.psbtSend({ psbt: signed(opening.psbt).toBase64() }));
+    if (move.ending !== 'broadcast') await owner.ask((api) => api.psbtCancel({ txid: opening.fundingTxid }));
+    if (move.ending !== 'cancel') this.#stage.blocks.offer(finished(opening.psbt));
+    return opening;
+  }
+
+  async #payStream(owner: Owner, { sat, count }: Of<'payStream'>): Promise<unknown> {
+    const listed = await owner.ask((api) => api.streams({}));
+    const stream = listed?.streams.find(({ role, leftMsat }) => role === 'payer' && leftMsat > 0n);
+    if (stream === undefined) return undefined;
+    const payment = {
+      channel: stream.channel,
+      amountMsat: minOf(toMsat(BigInt(sat)), stream.leftMsat / BigInt(count)),
+    };
+    return owner.ask((api) => Promise.all(Array.from({ length: count }, () => api.paystream(payment))));
+  }
+}
+
+/** Lists the transactions of the wallet and the splices that wait for a block. */
+function waitingTxids({ node }: Owner): string[] {
+  const splices = [...node.channels.all()].flatMap(({ data }) => data.splices?.at(-1) ?? []);
+  return [
+    ...node.wallet.unconfirmedTransactions().map((transaction) => transaction.getId()),
+    ...splices.map(({ funding }) => displayTxid(funding.txid)),
+  ];
+}

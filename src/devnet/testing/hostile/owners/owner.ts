@@ -1,0 +1,232 @@
+/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
+import { networks } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
+import { confirmedSplice } from '../../../../../machines/channel/splice/fundings.ts';
+import { totalSat } from '../../../../../machines/interactive/construction.ts';
+import { RunnelError } from '../../../../../protocols/errors.ts';
+import { hexOf } from '../../../../../protocols/hex.ts';
+import { maxOf, sumOf, toSatFloor, type NodeId, type Sat } from '../../../../../protocols/units.ts';
+import type { NodeApi } from '../../../../api/contract.ts';
+import { parseDescriptor } from '../../../../bitcoin/cold/descriptor.ts';
+import { segwitAddress } from '../../../../bitcoin/wallet/address.ts';
+import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
+import { nodeApi } from '../../../../node/api/node-api.ts';
+import { defaultBuying } from '../../../../node/liquidity/buying/settings.ts';
+import { defaultSelling } from '../../../../node/liquidity/selling/settings.ts';
+import type { NodeOptions } from '../../../../node/node-options.ts';
+import type { Node } from '../../../../node/node.ts';
+import { optionsOf } from '../../in-process/node-options.ts';
+import { isOfFunding } from '../../simulated/conduct.ts';
+import type { Mesh } from '../../simulated/mesh.ts';
+import type { MeshNode } from '../../simulated/node.ts';
+import { account } from '../../simulated/outside-wallet.ts';
+import { ProcessEnded } from '../../simulated/process.ts';
+import { ELSEWHERE } from '../../simulated/splices.ts';
+import type { Mined } from '../blocks.ts';
+import { VICTIM } from '../layouts.ts';
+import { PROVIDER, SHOP, type Member, type OwnerName } from './members.ts';
+
+/** An owner waits this long for an answer, and then goes on while the command is still under way. */
+const PATIENCE_MS = 12_000;
+const CAPITAL_SAT = 20_000_000n;
+/** No life pays to more addresses of cold storage than the node may leave unused. */
+const COLD_ADDRESSES = 20;
+const NAMES: readonly OwnerName[] = [VICTIM, SHOP, PROVIDER];
+
+/** The wallet had this at one height. */
+export interface Coins {
+  /** The confirmed coins that the owner has left in the wallet, before any fee of a force close. */
+  readonly coinsSat: Sat;
+  /** So much of these coins is in splices that no block holds. */
+  readonly heldSat: Sat;
+}
+
+/** The node has received an HTLC at this height. */
+export interface Arrival {
+  readonly height: number;
+  readonly expiry: number;
+  readonly amountSat: Sat;
+}
+
+const descriptorOf = (name: OwnerName): string =>
+  `wpkh(${account.deriveChild(10 + NAMES.indexOf(name)).publicExtendedKey}/<0;1>/*)`;
+
+const coldScripts = new Map<OwnerName, ReadonlySet<string>>();
+
+function coldScriptsOf(name: OwnerName): ReadonlySet<string> {
+  let scripts = coldScripts.get(name);
+  if (scripts === undefined) {
+    const descriptor = parseDescriptor(descriptorOf(name), 'regtest');
+    scripts = new Set(Array.from({ length: COLD_ADDRESSES }, (_, index) => hexOf(descriptor.scriptAt(index))));
+    coldScripts.set(name, scripts);
+  }
+  return scripts;
+}
+
+export class Owner {
+  readonly member: Member;
+  readonly self: MeshNode;
+  /** The node began with this, in its wallet and its channels. */
+  startSat: Sat = 0n;
+  /** The owner has asked for these transactions at these feerates, so no budget of the node bounds their fees. */
+  readonly orderedTxids = new Set<string>();
+  /** The owner has bought channels with these payment hashes, which count against no budget. */
+  readonly orderedHashes = new Set<string>();
+  /** The owner has closed or spliced channels with these peers. */
+  readonly touchedPeers = new Set<string>();
+  /** The most that the node has shown as at risk with each peer. */
+  readonly shownSat = new Map<NodeId, Sat>();
+  /** The HTLCs that the node had received when a block came, by their payment hashes. */
+  readonly arrivals = new Map<string, Arrival>();
+  readonly #mesh: Mesh;
+  readonly #coins = new Map<number, Coins>();
+  readonly #elsewhere: Uint8Array;
+  #api: { readonly node: Node; readonly api: NodeApi } | undefined;
+
+  constructor(member: Member, mesh: Mesh, members: readonly Member[]) {
+    this.member = member;
+    this.self = mesh.named(member.name);
+    this.#mesh = mesh;
+    this.self.isFullNode = member.isLight !== true;
+    this.#elsewhere = ELSEWHERE.with(2, 2 + NAMES.indexOf(member.name));
+    const others = members.filter((each) => each !== member);
+    const idsOf = (some: readonly Member[]): NodeId[] => some.map(({ name }) => mesh.named(name).nodeId);
+    this.self.options = settingsOf(member, idsOf(others), idsOf(others.filter(({ selling }) => selling)));
+  }
+
+  get name(): OwnerName {
+    return this.member.name;
+  }
+
+  get nodeId(): NodeId {
+    return this.self.nodeId;
+  }
+
+  get node(): Node {
+    return this.self.node;
+  }
+
+  get api(): NodeApi {
+    const { node } = this;
+    if (this.#api?.node !== node) this.#api = { node, api: nodeApi(node) };
+    return this.#api.api;
+  }
+
+  /** The owner's withdrawals go here. */
+  get address(): string {
+    return segwitAddress(this.#elsewhere, networks.regtest);
+  }
+
+  /** Returns all channels, also those that are over. */
+  get snapshots(): ChannelSnapshot[] {
+    const { channelStore: store } = this.node;
+    return [...store.indexes('live'), ...store.indexes('ended')].flatMap((index) => store.load(index) ?? []);
+  }
+
+  /** Returns the newest channel with a peer that no block has ended. */
+  channelWith({ nodeId }: { readonly nodeId: NodeId }): LiveChannel | undefined {
+    return this.node.channels.ofPeer(nodeId).findLast(({ data }) => data.funding && data.fundingSpend === undefined);
+  }
+
+  isWithdrawal(script: Uint8Array): boolean {
+    return equals(script, this.#elsewhere);
+  }
+
+  isCold(script: Uint8Array): boolean {
+    return this.member.cold !== undefined && coldScriptsOf(this.name).has(hexOf(script));
+  }
+
+  async start(): Promise<void> {
+    this.self.start();
+    await this.#mesh.until(`${this.name} is up`, () => this.self.isReady);
+  }
+
+  /** Gives a command. Resolves with its answer, or with undefined if the node refuses it, ends, or takes too long. */
+  async ask<Answer>(command: (api: NodeApi) => Promise<Answer>): Promise<Answer | undefined> {
+    const mesh = this.#mesh;
+    if (!this.self.isUp) return undefined;
+    let outcome: { readonly answer?: Answer } | undefined;
+    Promise.resolve(this.api)
+      .then(command)
+      .then(
+        (answer) => void (outcome = { answer }),
+        (error: unknown) => {
+          outcome = {};
+          if (error instanceof RunnelError) mesh.trace(() => `${this.name} refuses: ${error.message}`);
+          else if (!(error instanceof ProcessEnded) && this.self.isUp && this.member.isHonest)
+            mesh.world.problem(`a command of ${this.name} threw ${error instanceof Error ? error.stack : error}`);
+        },
+      );
+    const untilMs = mesh.clock.now() + PATIENCE_MS;
+    await mesh.clock.run({ untilMs, until: () => outcome !== undefined || !this.self.isUp });
+    return outcome?.answer;
+  }
+
+  /** Notes what the node shows as at risk, and which HTLCs it has. Must be called before each block. */
+  watch(): void {
+    const { risk, channels } = this.node;
+    for (const [peer, amountSat] of risk.byPeer())
+      this.shownSat.set(peer, maxOf(amountSat, this.shownSat.get(peer) ?? 0n));
+    const { height } = this.#mesh.chain;
+    for (const { htlcs } of channels.all()) {
+      for (const { details } of htlcs.rows()) {
+        const hash = hexOf(details.paymentHash);
+        if (details.direction === 'received' && !this.arrivals.has(hash))
+          this.arrivals.set(hash, { height, expiry: details.cltvExpiry, amountSat: toSatFloor(details.amountMsat) });
+      }
+    }
+  }
+
+  /** Notes the coins after the last block, which holds these transactions. */
+  noteBlock(mined: readonly Mined[], givenSat: Sat = 0n): void {
+    const { height } = this.#mesh.chain;
+    const rows = [...this.node.channels.all()].map(({ data }) => data);
+    const waiting = rows.filter((row) => confirmedSplice(row) === undefined && row.fundingSpend === undefined);
+    this.#coins.set(height, {
+      coinsSat:
+        (this.#coins.get(height - 1)?.coinsSat ?? 0n) + givenSat + sumOf(mined.map((each) => this.#gainSat(each))),
+      heldSat: sumOf(waiting.map(({ splices }) => totalSat(splices?.at(-1)?.contribution.inputs ?? []))),
+    });
+  }
+
+  /** The wallet is taken to stay as it was after the last block that was noted. */
+  coinsAt(height: number): Coins {
+    const heights = [...this.#coins.keys()];
+    return this.#coins.get(Math.min(Math.max(height, heights[0] ?? 0), heights.at(-1) ?? 0)) as Coins;
+  }
+
+  /** Returns what a withdrawal, a funding, a splice or a cooperative close has brought to the wallet, or taken from it. */
+  #gainSat({ transaction }: Mined): Sat {
+    const { wallet } = this.node;
+    const own = (outputs: typeof transaction.outs): typeof outputs =>
+      outputs.filter(({ script }) => wallet.owns(script));
+    const [spent, made] = [own(this.#mesh.chain.spentBy(transaction)), own(transaction.outs)];
+    const paysOthers = spent.length === transaction.ins.length && made.length < transaction.outs.length;
+    if (!paysOthers && !transaction.ins.some(({ witness }) => isOfFunding(witness))) return 0n;
+    return sumOf(made.map(({ value }) => value)) - sumOf(spent.map(({ value }) => value));
+  }
+}
+
+function settingsOf(member: Member, others: readonly NodeId[], providers: readonly NodeId[]): Partial<NodeOptions> {
+  const { name, dustLimitSat, selling, buying, takesZeroConf, streamBlocks, cold } = member;
+  const channel = dustLimitSat === undefined ? undefined : { dustLimitSat: BigInt(dustLimitSat) };
+  return {
+    ...optionsOf({ name, channel }),
+    ...(takesZeroConf === true && { zeroConfPeers: others }),
+    ...(streamBlocks !== undefined && { streamMargins: { mostBlocks: streamBlocks } }),
+    ...(selling && { selling: { ...defaultSelling, capitalSat: CAPITAL_SAT, ...inSat(selling) } }),
+    ...(buying && { buying: { ...defaultBuying, providers, ...inSat(buying) } }),
+    ...(cold && {
+      cold: {
+        descriptor: descriptorOf(name),
+        gapLimit: COLD_ADDRESSES,
+        firstIndex: 0,
+        rule: { ...cold, keepHotSat: BigInt(cold.keepHotSat), keepWalletSat: 100_000n, minMoveSat: 100_000n },
+      },
+    }),
+  };
+}
+
+const inSat = <Key extends string>(amounts: Readonly<Record<Key, number>>): Record<Key, Sat> =>
+  Object.fromEntries(Object.entries<number>(amounts).map(([key, sat]) => [key, BigInt(sat)])) as Record<Key, Sat>;

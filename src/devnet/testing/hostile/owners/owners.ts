@@ -1,0 +1,178 @@
+/** Sets up the whole nodes of a life with their features, and does their moves. */
+import { sumOf, toSatFloor } from '../../../../../protocols/units.ts';
+import { OUTSIDE_SCRIPT } from '../../simulated/outside-wallet.ts';
+import { MeshTower } from '../../simulated/tower.ts';
+import { VICTIM } from '../layouts.ts';
+import { Commands } from './commands.ts';
+import type { OwnerDeed } from './deeds.ts';
+import { PROVIDER } from './members.ts';
+import type { Owner } from './owner.ts';
+import type { Stage } from './stage.ts';
+import { Trade } from './trade.ts';
+import { Tricks } from './tricks.ts';
+import { WalletApp } from './wallet-app.ts';
+
+const OUTSIDE_COIN_SAT = 30_000_000n;
+/** The provider opens this channel to the victim, and gives it half. */
+const CAPACITY_SAT = 2_000_000n;
+/** A daemon's channels are ready at this depth, and its towers forget a channel at the next. */
+const [MINIMUM_DEPTH, IRREVOCABLE_DEPTH] = [3, 100];
+/** A peer dials again within this time. */
+const RECONNECT_MS = 70_000;
+
+export class Owners {
+  readonly trade: Trade;
+  readonly commands: Commands;
+  readonly app: WalletApp;
+  readonly #stage: Stage;
+  readonly #tricks: readonly Tricks[];
+  #tower: MeshTower | undefined;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.trade = new Trade(stage);
+    this.commands = new Commands(stage);
+    this.app = new WalletApp(stage);
+    this.#tricks = stage.owners.map((owner) => new Tricks(owner, stage));
+    const { self, member } = stage.owner(VICTIM);
+    if (member.appBudgetSat !== undefined) self.options = { ...self.options, nostr: this.app };
+  }
+
+  /** Starts the nodes, fills their wallets, and turns their features on. The blocks for that take any transaction. */
+  async begin(): Promise<void> {
+    const { mesh, owners, owner, note } = this.#stage;
+    const victim = owner(VICTIM);
+    for (const each of owners) {
+      await each.start();
+      each.noteBlock([], each.startSat);
+      each.startSat += toSatFloor(sumOf([...each.node.channels.all()].map(({ data }) => data.toLocalMsat)));
+      if (each.node.options.chain.light !== undefined) note('lightNode');
+    }
+    if (owners.length > 1) await this.#fund();
+    if (owners.some(({ name }) => name === PROVIDER)) {
+      const provider = owner(PROVIDER);
+      const terms = { amountSat: CAPACITY_SAT, pushMsat: CAPACITY_SAT * 500n, private: true };
+      await mesh.outcome(mesh.connect(provider.self, victim.self));
+      await mesh.outcome(provider.api.open({ nodeId: victim.nodeId, ...terms }));
+      for (let depth = 0; depth < MINIMUM_DEPTH; depth++) await this.#mineAll();
+      await mesh.until('the provider has its channel', () => provider.channelWith(victim)?.lifecycle === 'normal');
+    }
+    const { tower, appBudgetSat } = victim.member;
+    if (tower !== undefined) await this.#addTower(victim, tower === 'own');
+    if (appBudgetSat !== undefined) await this.app.connect(victim, appBudgetSat);
+  }
+
+  async do(move: OwnerDeed): Promise<void> {
+    switch (move.kind) {
+      case 'order':
+      case 'invoice':
+      case 'holdInvoice':
+      case 'probe':
+      case 'decide':
+      case 'buy':
+        return this.trade.do(move);
+      case 'appPay':
+      case 'replay':
+        return this.app.do(move);
+      case 'garble':
+        return this.#garble();
+      case 'outage':
+      case 'fallSilent':
+      case 'skim':
+      case 'resume':
+      case 'bribe':
+      case 'hideFunding':
+      case 'spendFunding':
+      case 'publishRevoked':
+        return this.#tricks.find(({ owner }) => owner.name === move.owner)?.do(move);
+      default:
+        return this.commands.do(move);
+    }
+  }
+
+  /** Lets time pass until each machine that has failed is back. No block comes meanwhile. */
+  async recover(): Promise<void> {
+    const { mesh } = this.#stage;
+    for (let down; (down = this.#tricks.find(({ downMinutes }) => downMinutes > 0));) {
+      await mesh.runFor(down.downMinutes * 60_000);
+      down.downMinutes = 0;
+      await down.owner.start();
+      await mesh.runFor(RECONNECT_MS);
+    }
+    for (const each of this.#tricks) each.keepCommitments();
+  }
+
+  /** No machine fails from now on. */
+  spare(): void {
+    for (const each of this.#tricks) each.spare();
+  }
+
+  /** Must be called before blocks come that the nodes see together. */
+  watch(): void {
+    for (const each of this.#stage.owners) if (each.member.isHonest) each.watch();
+  }
+
+  /** Must be called before each block. What the victim's tower broadcasts counts as the victim's. */
+  beforeBlock(): void {
+    const { owner } = this.#stage;
+    for (const each of this.#tricks) each.beforeBlock();
+    for (const txid of this.#tower?.broadcasts ?? []) owner(VICTIM).self.broadcasts.add(txid);
+  }
+
+  /** Notes what the nodes have done by themselves. */
+  noteAutomatic(): void {
+    const { owners, blocks, note } = this.#stage;
+    for (const { node, member } of owners) {
+      for (const { kind, paidAtMs } of node.provider.sales.store.list())
+        if (paidAtMs !== undefined) note(kind === 'jit' ? 'jitSale' : 'orderedSale');
+      for (const { kind, isAutomatic, feePaidMsat } of node.buyer.purchases.all())
+        if (kind === 'order' && isAutomatic && feePaidMsat > 0n) note('inboundRule');
+      if (member.cold !== undefined && node.wallet.cold.receivedSat() > 0n) note('coldMove');
+    }
+    for (const txid of this.#tower?.broadcasts ?? []) if (blocks.find(txid) !== undefined) note('towerPenalty');
+  }
+
+  async #fund(): Promise<void> {
+    const { mesh, owners, blocks } = this.#stage;
+    const coins = owners.flatMap(({ member, node }) =>
+      member.coinsSat.map((sat) => ({ script: node.wallet.newAddress().script, amountSat: BigInt(sat) })),
+    );
+    mesh.chain.fund([{ script: OUTSIDE_SCRIPT, amountSat: OUTSIDE_COIN_SAT }, ...coins]);
+    const mined = blocks.noteTip();
+    this.commands.outsideCoin = mined.find(
+      ({ transaction }) => transaction.outs[0]?.value === OUTSIDE_COIN_SAT,
+    )?.transaction;
+    for (const each of owners) {
+      const givenSat = sumOf(each.member.coinsSat.map(BigInt));
+      each.startSat += givenSat;
+      each.noteBlock(mined, givenSat);
+    }
+    await mesh.everybodySees();
+  }
+
+  async #mineAll(): Promise<void> {
+    const { mesh, owners, blocks } = this.#stage;
+    await mesh.runFor(200);
+    const mined = blocks.mine(0);
+    for (const each of owners) each.noteBlock(mined);
+    await mesh.everybodySees();
+  }
+
+  async #addTower(victim: Owner, isOwn: boolean): Promise<void> {
+    const { mesh } = this.#stage;
+    const tower = (this.#tower = await MeshTower.create(mesh, 'tower', IRREVOCABLE_DEPTH));
+    const address = isOwn ? tower.ownAddress : await tower.invite(VICTIM);
+    await mesh.outcome(victim.node.towers.add({ address, isOwn, name: tower.name }));
+  }
+
+  /** From now on a third of the messages between the victim and its tower are lost or have a wrong byte. */
+  #garble(): void {
+    const { mesh, note } = this.#stage;
+    const random = mesh.random.fork('garbled');
+    mesh.world.towers.alter = (message) => {
+      if (random.chance(67)) return message;
+      note('garble');
+      return random.chance(30) ? undefined : message.with(random.below(message.length), random.below(256));
+    };
+  }
+}

@@ -1,0 +1,200 @@
+/** Makes a whole node fail as machines do, or cheat. A cheater runs the node's own code, and is steered from outside. */
+import type { Transaction } from 'bitcoinjs-lib';
+import { negotiated } from '../../../../../machines/channel/context.ts';
+import { localCommitment } from '../../../../../machines/channel/requests.ts';
+import { displayTxid } from '../../../../../protocols/hex.ts';
+import { sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
+import { REPLACEABLE, unsignedTransaction } from '../../../../bitcoin/wallet/transaction-builder.ts';
+import { signedCommitment } from '../../../../lightning/channels/channel-wire.ts';
+import { isOfFunding, OF_CHANNEL } from '../../simulated/conduct.ts';
+import { firstInputOf } from '../blocks.ts';
+import { PURSE_OUTPUT } from '../purse.ts';
+import type { TrickDeed } from './deeds.ts';
+import type { Owner } from './owner.ts';
+import type { Stage } from './stage.ts';
+
+const DOUBLE_SPEND_FEE_SAT = 1_000n;
+/** A payee goes on chain 18 blocks before its HTLC expires, and the HTLC upstream expires 80 blocks after that. */
+const LATE_BLOCKS = 102;
+/** These messages move money too, beside those of a funded channel. */
+const OPENING = /^(open_channel|accept_channel|funding_created|tx_complete|lsps|stream_)/;
+
+/** A cheater has signed this commitment of its own while it was the latest. */
+interface Kept {
+  readonly channelIndex: number;
+  readonly number: number;
+  readonly balanceMsat: Msat;
+  readonly transaction: Transaction;
+}
+
+export class Tricks {
+  readonly owner: Owner;
+  /** The machine has failed, and is back after so many minutes. */
+  downMinutes = 0;
+  readonly #stage: Stage;
+  readonly #kept: Kept[] = [];
+  /** The node has broadcast these at some height, and no miner has been paid for them yet. */
+  readonly #broadcast = new Map<string, { readonly transaction: Transaction; readonly height: number }>();
+  /** The node's transactions that pay a channel's funding or a stream channel from its wallet. */
+  readonly #fundings: Transaction[] = [];
+  #outage: { message: number; readonly minutes: number } | undefined;
+  #silentAt: string | undefined;
+  #isSilent = false;
+  #bribes = false;
+  #hidesFundings = false;
+
+  constructor(owner: Owner, stage: Stage) {
+    this.owner = owner;
+    this.#stage = stage;
+    owner.self.loses = (type) => this.#loses(type);
+    if (!owner.member.isHonest) owner.self.keepsBack = (transaction) => this.#keepsBack(transaction);
+  }
+
+  do(move: TrickDeed): void {
+    switch (move.kind) {
+      case 'outage':
+        return void (this.#outage = { message: move.message, minutes: move.minutes });
+      case 'fallSilent':
+        return void (this.#silentAt = move.at);
+      case 'resume':
+        return this.#resume();
+      case 'bribe':
+        return void (this.#bribes = true);
+      case 'hideFunding':
+        return void (this.#hidesFundings = true);
+      case 'spendFunding':
+        return this.#spendFunding();
+      case 'publishRevoked':
+        return this.#publishRevoked();
+      case 'skim':
+        return this.#skim(toMsat(BigInt(move.sat)));
+    }
+  }
+
+  spare(): void {
+    this.#outage = undefined;
+  }
+
+  /** Must be called after each move. A cheater keeps its commitments, since its signer refuses to sign a revoked one. */
+  keepCommitments(): void {
+    if (this.owner.member.isHonest) return;
+    for (const { data, htlcs, keys, index: channelIndex, lifecycle } of this.owner.node.channels.all()) {
+      const { localCommitmentNumber: number, localSignatures, toLocalMsat: balanceMsat } = data;
+      const isKept = this.#kept.some((each) => each.channelIndex === channelIndex && each.number === number);
+      if (isKept || lifecycle !== 'normal' || localSignatures === undefined) continue;
+      const request = localCommitment(
+        negotiated(data),
+        htlcs,
+        (each) => keys.channel.perCommitmentPoint(each),
+        'latest',
+      );
+      const transaction = signedCommitment(request, localSignatures.signature, keys);
+      this.#kept.push({ channelIndex, number, balanceMsat, transaction });
+    }
+  }
+
+  /**
+   * Must be called before each block. A miner that is bribed takes the node's transactions whatever they pay. It takes
+   * an unconfirmed funding for a commitment only when all HTLCs upstream have expired.
+   */
+  beforeBlock(): void {
+    const { blocks, note } = this.#stage;
+    const made = [...this.#broadcast.values()];
+    for (const { transaction, height } of this.#bribes ? made : []) {
+      const isCommitment = isOfFunding(transaction.ins[0]?.witness ?? []);
+      const funding = isCommitment && blocks.height >= height + LATE_BLOCKS && blocks.parentOf(transaction);
+      if (funding) blocks.favourIfValid(funding);
+      if (blocks.favourIfValid(transaction)) note('bribe');
+      if (!isCommitment || blocks.spender(firstInputOf(transaction))) this.#broadcast.delete(transaction.getId());
+    }
+  }
+
+  #loses(type: string): boolean {
+    const { mesh, note } = this.#stage;
+    const outage = this.#outage;
+    if (outage !== undefined && (OF_CHANNEL.test(type) || OPENING.test(type)) && (outage.message -= 1) === 0) {
+      [this.#outage, this.downMinutes] = [undefined, outage.minutes];
+      this.#tell(`fails in place of sending ${type}, for ${outage.minutes} minutes`);
+      mesh.clock.setTimer(0, () => this.owner.self.crash());
+      note('outage');
+    }
+    if (type === this.#silentAt && !this.#isSilent) {
+      this.#isSilent = true;
+      this.#tell(`keeps its ${type} back, and falls silent`);
+      note('fallSilent');
+    }
+    return this.#isSilent || this.downMinutes > 0;
+  }
+
+  #resume(): void {
+    const { mesh, owners, note } = this.#stage;
+    this.#silentAt = undefined;
+    if (!this.#isSilent) return;
+    this.#isSilent = false;
+    for (const { self } of owners.filter((each) => each !== this.owner)) {
+      mesh.cut(self, this.owner.self);
+      mesh.heal(self, this.owner.self);
+    }
+    note('resume');
+  }
+
+  #keepsBack(transaction: Transaction): boolean {
+    const isFromWallet = this.owner.node.wallet.coinsSpentBy(transaction).every((coin) => coin !== undefined);
+    const isFunding = isFromWallet && transaction.outs.some(({ script }) => script.length === PURSE_OUTPUT.length);
+    const isNew = this.#fundings.at(-1)?.getId() !== transaction.getId();
+    if (isFunding && isNew) this.#fundings.push(transaction);
+    if (!isFunding && !this.#broadcast.has(transaction.getId()))
+      this.#broadcast.set(transaction.getId(), { transaction, height: this.#stage.blocks.height });
+    if (isFunding && isNew && this.#hidesFundings) this.#stage.note('hideFunding');
+    return isFunding && this.#hidesFundings;
+  }
+
+  /** Has a miner spend the coins of the last funding otherwise, if no block holds that yet. */
+  #spendFunding(): void {
+    const { blocks, note } = this.#stage;
+    const { wallet } = this.owner.node;
+    const funding = this.#fundings.at(-1);
+    if (funding === undefined || blocks.find(funding.getId()) !== undefined) return;
+    const inputs = funding.ins.map(({ hash, index }) => ({
+      txid: displayTxid(hash),
+      outputIndex: index,
+      sequence: REPLACEABLE,
+    }));
+    const amountSat = sumOf(funding.outs.map(({ value }) => value)) - DOUBLE_SPEND_FEE_SAT;
+    const transaction = unsignedTransaction(inputs, [{ script: wallet.newAddress().script, amountSat }], 0);
+    wallet.signInputs(transaction);
+    if (!blocks.favourIfValid(transaction)) return;
+    this.#tell(`spends the coins of its funding ${funding.getId()} otherwise`);
+    note('spendFunding');
+  }
+
+  #publishRevoked(): void {
+    const { blocks, note } = this.#stage;
+    const { channels } = this.owner.node;
+    const revoked = this.#kept
+      .filter(({ channelIndex, number }) => number < (channels.get(channelIndex)?.data.localCommitmentNumber ?? 0))
+      .toSorted((a, b) => Number(b.balanceMsat - a.balanceMsat));
+    const published = revoked.find(({ transaction }) => blocks.favourIfValid(transaction));
+    if (published === undefined) return;
+    this.#tell(`gives its revoked commitment ${published.number} to a miner`);
+    note('publishRevoked');
+  }
+
+  /** Keeps so much more of each HTLC from which the node deducts the price of a channel. */
+  #skim(moreMsat: Msat): void {
+    const { channels } = this.owner.node;
+    const handle = channels.handle.bind(channels);
+    channels.handle = (addressed, turn) => {
+      const { event } = addressed;
+      if (event.type !== 'addHtlc' || event.extraFeeMsat === undefined || event.amountMsat <= moreMsat)
+        return handle(addressed, turn);
+      this.#stage.note('skim');
+      const less = { amountMsat: event.amountMsat - moreMsat, extraFeeMsat: event.extraFeeMsat + moreMsat };
+      handle({ ...addressed, event: { ...event, ...less } }, turn);
+    };
+  }
+
+  #tell(what: string): void {
+    this.#stage.mesh.trace(() => `${this.owner.name} ${what}`);
+  }
+}

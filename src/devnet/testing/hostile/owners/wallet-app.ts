@@ -1,0 +1,95 @@
+/** Plays a wallet app of the victim, which asks for more than its budget, and a relay in memory that replays requests. */
+import * as nip44 from 'nostr-tools/nip44';
+import { finalizeEvent, type NostrEvent } from 'nostr-tools/pure';
+import { sha256 } from '../../../../../protocols/crypto/hash.ts';
+import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
+import type { Clock } from '../../../../common/runtime/clock.ts';
+import { KINDS, secondsOf } from '../../../../node/nwc/envelope.ts';
+import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../../node/nwc/transport.ts';
+import type { Seeded } from '../../seeded.ts';
+import type { Payment } from '../payments.ts';
+import type { AppDeed } from './deeds.ts';
+import type { Owner } from './owner.ts';
+import type { Stage } from './stage.ts';
+
+const DELAY_MS = 5;
+const ANSWER_MS = 1_000;
+
+export class WalletApp implements NostrTransport {
+  readonly clock: Clock;
+  /** The app has asked for these. */
+  readonly payments: Payment[] = [];
+  readonly #stage: Stage;
+  readonly #random: Seeded;
+  readonly #requests: NostrEvent[] = [];
+  #keys: { readonly secret: Uint8Array; readonly wallet: string; readonly conversation: Uint8Array } | undefined;
+  #deliver: ((request: NostrEvent) => void) | undefined;
+  #numAnswers = 0;
+
+  constructor(stage: Stage) {
+    this.clock = stage.mesh.clock;
+    this.#stage = stage;
+    this.#random = stage.mesh.random.fork('wallet app');
+  }
+
+  defaultRelays(): Promise<readonly string[]> {
+    return Promise.resolve(['wss://relay.invalid']);
+  }
+
+  /** Each new subscription gets all requests again, also after a restart of the node. */
+  open(_url: string, handlers: RelayHandlers): RelaySocket {
+    let isOpen = true;
+    const soon = (call: () => void): void => void this.clock.setTimer(DELAY_MS, () => isOpen && call());
+    const say = (...message: unknown[]): void => soon(() => handlers.onMessage(JSON.stringify(message)));
+    soon(() => handlers.onOpen());
+    const send = (text: string): void => {
+      const [type, subject, filter] = JSON.parse(text) as [string, NostrEvent, { kinds?: number[] }?];
+      if (type === 'EVENT' && subject.kind === KINDS.response) this.#numAnswers += 1;
+      if (type === 'EVENT') say('OK', subject.id, true, '');
+      if (filter?.kinds?.includes(KINDS.request) === true) {
+        this.#deliver = (request) => say('EVENT', subject, request);
+        this.#requests.forEach(this.#deliver);
+      }
+      if (type === 'REQ') say('EOSE', subject);
+    };
+    return { send, close: () => void (isOpen = false) };
+  }
+
+  async connect(owner: Owner, budgetSat: number): Promise<void> {
+    // Virtual time would race ahead while the node waits for this module.
+    await import('../../../../node/nwc/service.ts');
+    const limits = { name: 'app', budgetSat: BigInt(budgetSat), per: 'total' } as const;
+    const { uri, walletPubkey: wallet } = await this.#stage.mesh.outcome(owner.api.createnwc(limits));
+    const secret = bytesOf(uri.slice(uri.lastIndexOf('=') + 1));
+    this.#keys = { secret, wallet, conversation: nip44.getConversationKey(secret, wallet) };
+  }
+
+  async do(move: AppDeed): Promise<void> {
+    const { mesh, note } = this.#stage;
+    const numBefore = this.#numAnswers;
+    const asked = move.kind === 'appPay' ? Array.from({ length: move.count }, () => this.#keysend(move)) : [];
+    for (const request of this.#requests.slice(-asked.length)) this.#deliver?.(request);
+    await mesh.runFor(ANSWER_MS);
+    if (move.kind === 'replay' ? numBefore > 0 : asked.some(({ outgoing }) => outgoing !== undefined)) note(move.kind);
+  }
+
+  #keysend(move: Extract<AppDeed, { kind: 'appPay' }>): Payment {
+    const { payments, neighbours } = this.#stage;
+    if (this.#keys === undefined) throw new Error('expected a wallet app that is connected');
+    const { secret, wallet, conversation } = this.#keys;
+    const preimage = this.#random.bytes(32);
+    const pubkey = neighbours.find(({ name }) => name === move.to)?.nodeId;
+    const params = { pubkey, amount: 1_000 * move.sat, preimage: hexOf(preimage) };
+    const json = JSON.stringify({ method: 'pay_keysend', params });
+    const content = nip44.encrypt(json, conversation, this.#random.bytes(32));
+    const tags = [
+      ['p', wallet],
+      ['encryption', 'nip44_v2'],
+    ];
+    const template = { kind: KINDS.request, created_at: secondsOf(this.clock.now()), tags, content };
+    this.#requests.push(finalizeEvent(template, secret));
+    const payment = payments.expectSend(sha256(preimage), move);
+    this.payments.push(payment);
+    return payment;
+  }
+}

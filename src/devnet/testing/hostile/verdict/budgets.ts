@@ -1,0 +1,88 @@
+/** Checks that the budgets which an owner has set have held: for a wallet app, for buying, for selling and for cold storage. */
+import { hexOf } from '../../../../../protocols/hex.ts';
+import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
+import { isOfFunding } from '../../simulated/conduct.ts';
+import type { Payment } from '../payments.ts';
+import * as bounds from './bounds.ts';
+import type { Evidence, Loss } from './evidence.ts';
+import { accountOf, netMsat } from './statement.ts';
+
+/** The budget of a provider may count a sale at this share of what it has cost, since it does not know each fee exactly. */
+const COUNTED_PERCENT = 90n;
+
+export function budgetFaults(
+  evidence: Evidence,
+  losses: readonly Loss[],
+  isPaid: (payment: Payment) => boolean,
+): string[] {
+  const { owner, deeds, statement } = evidence;
+  const { appBudgetSat, buying } = owner.member;
+  const appSat = toSatFloor(
+    sumOf(
+      deeds.app.payments.map((each) => (appBudgetSat !== undefined && isPaid(each) && each.outgoing?.amountMsat) || 0n),
+    ),
+  );
+  const automatic = statement.entries.filter(
+    ({ kind, reference }) => kind === 'liquidityFee' && !owner.orderedHashes.has(reference),
+  );
+  const pricesSat = automatic.map(({ amountMsat }) => toSatFloor(-amountMsat));
+  const trustedSat = owner.member.takesZeroConf
+    ? 0n
+    : sumOf(losses.flatMap(({ excuse, amountSat }) => (excuse === 'unconfirmed funding' ? amountSat : [])));
+  const limits: [what: string, spentSat: Sat, mostSat: Sat][] = [
+    ['the budget of its wallet app', appSat, BigInt(appBudgetSat ?? 0)],
+    ['its monthly budget for channels', sumOf(pricesSat), BigInt(buying?.monthlyBudgetSat ?? 0)],
+    ['its highest price for a channel', pricesSat.reduce(maxOf, 0n), BigInt(buying?.maxPriceSat ?? 0)],
+    ['its limit of trust in providers', trustedSat, bounds.TRUSTED_SAT],
+    ...saleLimits(evidence),
+    ...coldLimits(evidence),
+  ];
+  return limits.flatMap(([what, spentSat, mostSat]) =>
+    spentSat > mostSat ? `${owner.name} exceeded ${what}: ${spentSat} sat, for ${mostSat} at most` : [],
+  );
+}
+
+/** A provider's budget counts what its sold channels have cost beyond their prices, and bounds what buyers can burn in them. */
+function saleLimits({ owner, statement }: Evidence): [string, Sat, Sat][] {
+  const { selling } = owner.member;
+  if (selling === undefined) return [];
+  const { sales } = owner.node.provider;
+  const sold = sales.store.list().flatMap(({ channelIndex, paidAtMs, feeMsat }) => {
+    const data = statement.channels.find((each) => each.data.channelIndex === channelIndex)?.data;
+    if (data?.funding === undefined) return [];
+    const entries = statement.entries.filter(({ account }) => account === accountOf(data));
+    const priceMsat = paidAtMs === undefined ? 0n : feeMsat;
+    const dust = data.outputs.filter(({ kind, htlc }) => kind === 'no_output' && htlc?.direction === 'offered');
+    const dustSat = sumOf(dust.map(({ amountSat }) => amountSat));
+    const feesSat = toSatFloor(-netMsat(entries, 'openFee', 'closeFee', 'sweepFee'));
+    // What the provider's own owner has done with a channel is not the buyer's doing.
+    const isOwners = owner.touchedPeers.has(hexOf(data.remoteNodeId));
+    const beyondPrice = (costSat: Sat): Sat => maxOf(costSat - toSatFloor(priceMsat), 0n);
+    return {
+      costSat: isOwners ? 0n : beyondPrice(((feesSat + dustSat) * COUNTED_PERCENT) / 100n),
+      burntSat: beyondPrice(dustSat),
+    };
+  });
+  return [
+    ['what its budget for sales has counted', sumOf(sold.map(({ costSat }) => costSat)), statement.budgetUsedSat],
+    ['its budget for sales by dust', sumOf(sold.map(({ burntSat }) => burntSat)), BigInt(selling.unpaidBudgetSat)],
+  ];
+}
+
+/** The rule's withdrawals and splices keep to its feerate. A close that pays to cold storage is not the rule's. */
+function coldLimits({ owner, blocks, holdings, chain, statement }: Evidence): [string, Sat, Sat][] {
+  const { cold } = owner.member;
+  if (cold === undefined || owner.orderedTxids.size > 0) return [];
+  const closes = new Set(statement.channels.map(({ data }) => holdings.closingOf(data)));
+  const moves = blocks.mined.filter((mined) => {
+    const { ins, outs } = mined.transaction;
+    const isSplice = ins.some(({ witness }) => isOfFunding(witness)) && !closes.has(mined);
+    const isWithdrawal = chain.spentBy(mined.transaction).every(({ script }) => owner.node.wallet.owns(script));
+    return outs.some(({ script }) => owner.isCold(script)) && (isSplice || isWithdrawal);
+  });
+  // Signatures may be shorter than was reckoned, and change that would be dust goes to the fee.
+  const mostSat = (weight: number): Sat =>
+    feeOf(Math.ceil(1.02 * weight), cold.maxFeeratePerKw) + bounds.LEAST_OUTPUT_SAT;
+  return moves.map((mined) => ['the fee of a move to cold storage', holdings.feeSat(mined), mostSat(mined.weight)]);
+}

@@ -1,0 +1,100 @@
+/** Checks each transaction that a node has made by itself: it keeps to its budget, and pays for nothing of a peer's. */
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
+import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
+import { sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
+import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
+import type { Evidence } from './evidence.ts';
+import type { Stake } from './holdings.ts';
+
+/** Without a deadline a node pays an estimate. A replacement of its own transaction may cost so many times that. */
+const REPLACEMENT_FACTOR = 2;
+
+export function feeFaults(evidence: Evidence): string[] {
+  const { holdings, owner, chain } = evidence;
+  const budgets = claimBudgets(evidence);
+  // An owner who raises a fee by hand sets the feerate of all later attempts too.
+  const made = owner.orderedTxids.size > 0 ? [] : holdings.own;
+  return made.flatMap((mined) => {
+    const { transaction, txid, weight, spends } = mined;
+    const claims = spends.flatMap((key) => budgets.get(key) ?? []);
+    const paysOthers =
+      chain.spentBy(transaction).every(({ script }) => owner.node.wallet.owns(script)) &&
+      transaction.outs.some(({ script }) => !owner.node.wallet.owns(script));
+    const feeSat = holdings.feeSat(mined);
+    // At the lowest feerate a node takes even the smallest output, so that its channel can end.
+    if (paysOthers || feeSat <= feeOf(weight + 40, 2 * FLOOR_FEERATE_PER_KW)) return [];
+    const budgetSat = claims.length > 0 ? sumOf(claims) : unclaimingBudgetSat(evidence, mined);
+    const mostSat = ownPartSat(evidence, mined);
+    const paid = `${feeSat} sat in ${txid.slice(0, 8)}`;
+    return [
+      ...(feeSat > budgetSat ? [`${owner.name} paid more than its budget: ${paid}, for ${budgetSat} at most`] : []),
+      ...(feeSat > mostSat
+        ? [`${owner.name} paid for a transaction of its peer: ${paid}, where ${mostSat} pay for its own`]
+        : []),
+    ];
+  });
+}
+
+/** Returns the budget of each output that the node may claim, by its key. */
+function claimBudgets({ holdings, statement }: Evidence): Map<string, Sat> {
+  const budgets = new Map<string, Sat>();
+  for (const { data } of statement.channels) {
+    for (const { kind, outpoint, amountSat } of data.outputs) {
+      const whole = kind === 'anchor' ? 2n * ANCHOR_SAT + data.fundingSatoshis : amountSat;
+      if (outpoint !== undefined) budgets.set(keyOf(outpoint), kind.startsWith('revoked') ? whole : whole / 2n);
+    }
+  }
+  for (const { terms, role, spend } of statement.streams) {
+    const earnedSat = terms.capacitySat - (spend?.returnedSat ?? 0n);
+    budgets.set(keyOf(terms.outpoint), role === 'payee' ? earnedSat : terms.capacitySat / 2n);
+    // BIP 69 does not order the outputs of a close, so what it pays back may be either of them.
+    for (const outputIndex of spend === undefined || role === 'payee' ? [] : [0, 1])
+      budgets.set(keyOf({ txid: spend?.txid ?? terms.outpoint.txid, outputIndex }), (spend?.returnedSat ?? 0n) / 2n);
+  }
+  for (const [key, stake] of holdings.stakes) budgets.set(key, budgetOf(stake));
+  return budgets;
+}
+
+/** A claim may pay half of its value, a penalty all, and a commitment's child half of the victim's money in that. */
+function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake): Sat {
+  if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
+  const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
+  return ANCHOR_SAT + sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat))) / 2n;
+}
+
+/**
+ * A transaction without a claim frees a coin for one, and may pay a quarter of what is at stake. The child of a funding
+ * or of a cooperative close may pay half of what the channel holds.
+ */
+function unclaimingBudgetSat({ owner, payments, statement, holdings }: Evidence, { transaction }: Mined): Sat {
+  const parents = transaction.ins.map(({ hash }) => displayTxid(hash));
+  const served = statement.channels.filter(({ data }) =>
+    [holdings.fundingOf(data), holdings.closingOf(data)].some((each) => each && parents.includes(each.txid)),
+  );
+  const sentMsat = sumOf(payments.map(({ incoming, outgoing }) => (incoming ? 0n : (outgoing?.amountMsat ?? 0n))));
+  const inFlightSat = toSatFloor(sentMsat) + sumOf([...owner.arrivals.values()].map(({ amountSat }) => amountSat));
+  return inFlightSat / 4n + sumOf(served.map(({ data }) => data.fundingSatoshis / 2n));
+}
+
+/**
+ * Returns the most that the child of a commitment without HTLCs may pay: an estimate for itself, the commitment and the
+ * node's own funding or splice, and what it costs to replace a rival.
+ */
+function ownPartSat(evidence: Evidence, child: Mined): Sat {
+  const { statement, holdings, weather, tactics, blocks } = evidence;
+  const isAnchor = (data: ChannelData): boolean =>
+    data.outputs.some(({ kind, outpoint }) => kind === 'anchor' && outpoint && child.spends.includes(keyOf(outpoint)));
+  const data = statement.channels.find((each) => isAnchor(each.data))?.data;
+  const commitment = data && holdings.closingOf(data);
+  if (data === undefined || commitment === undefined || data.outputs.some(({ htlc }) => htlc !== undefined))
+    return 2n ** 62n;
+  const neighbour = tactics.find(({ peer }) => peer.nodeId === hexOf(data.remoteNodeId));
+  const parent = blocks.find(displayTxid(firstInputOf(commitment.transaction).txid));
+  const isPeers = parent === undefined || neighbour?.peer.splices.get(parent.txid)?.isInitiator === true;
+  const weight = child.weight + commitment.weight + (isPeers ? 0 : parent.weight);
+  const feeratePerKw = REPLACEMENT_FACTOR * weather.highestPerKw('nextPerKw', child.height);
+  return feeOf(weight, feeratePerKw) + (neighbour?.rivalsFeeSat ?? 0n);
+}

@@ -1,0 +1,150 @@
+/** Follows each payment that the victim's neighbours have seen, and each commitment that they have had mined. */
+import { displayTxid } from '../../../../../protocols/hex.ts';
+import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { VICTIM } from '../layouts.ts';
+import type { Payment } from '../payments.ts';
+import type { Closing, Tactics } from '../tactics.ts';
+import * as bounds from './bounds.ts';
+import type { Evidence, Excuse, Loss } from './evidence.ts';
+import type { Excuses } from './excuses.ts';
+
+export class NeighbourLosses {
+  readonly losses: readonly Loss[];
+  readonly #evidence: Evidence;
+  readonly #excuses: Excuses;
+  readonly #lossOf = new Map<Payment, Loss>();
+
+  constructor(evidence: Evidence, excuses: Excuses) {
+    this.#evidence = evidence;
+    this.#excuses = excuses;
+    for (const payment of evidence.payments) {
+      const loss = payment.kind === 'onward' ? undefined : this.#findLoss(payment);
+      if (loss !== undefined) this.#lossOf.set(payment, loss);
+    }
+    this.losses = [...this.#lossOf.values(), ...evidence.holdings.closings.flatMap((closing) => this.#lootOf(closing))];
+  }
+
+  /** The payments change what the victim should own by this much. */
+  get dueSat(): Sat {
+    return sumOf(this.#evidence.payments.map((payment) => this.#dueSat(payment)));
+  }
+
+  get faults(): string[] {
+    const { holdings, tactics } = this.#evidence;
+    return [
+      ...holdings.closings.flatMap((closing) => this.#exposureFaults(closing)),
+      ...tactics.flatMap((each) => this.#spliceFaults(each)),
+    ];
+  }
+
+  /** Tells whether the payee has given its preimage for the payment. */
+  isPaid(payment: Payment): boolean {
+    const { holdings } = this.#evidence;
+    const leg = payment.kind === 'receive' ? payment.incoming : payment.outgoing;
+    if (leg === undefined) return false;
+    return (
+      leg.removal === 'fulfilled' || holdings.fateOf(payment, leg) === (leg === payment.incoming ? 'victim' : 'peer')
+    );
+  }
+
+  /** Returns by how much a payment changes what the victim should own. A forward's fee is not counted on. */
+  #dueSat(payment: Payment): Sat {
+    const { kind, incoming, outgoing, hash } = payment;
+    if (kind === 'receive') return this.isPaid(payment) ? toSatFloor(incoming?.amountMsat ?? 0n) : 0n;
+    const isSent =
+      kind === 'send' &&
+      outgoing !== undefined &&
+      this.#evidence.owner.node.payments.getPayment(hash).status === 'succeeded';
+    return isSent ? -toSatFloor(outgoing?.amountMsat ?? 0n) : 0n;
+  }
+
+  #findLoss(payment: Payment): Loss | undefined {
+    const { holdings } = this.#evidence;
+    const { incoming, outgoing, kind, number } = payment;
+    const [came, went] = [incoming, outgoing].map((leg) => leg && holdings.fateOf(payment, leg));
+    const gotMsat = came === 'victim' || came === 'revoked' ? (incoming?.amountMsat ?? 0n) : 0n;
+    const gaveMsat = went === 'peer' || went === 'miner' ? (outgoing?.amountMsat ?? 0n) : 0n;
+    const amountSat = this.#dueSat(payment) + toSatFloor(gaveMsat) - toSatFloor(gotMsat);
+    if (amountSat <= 0n) return undefined;
+    const fates = [
+      ...(incoming ? [`the HTLC from ${incoming.peer.name} went to the ${came}`] : []),
+      ...(outgoing ? [`the HTLC to ${outgoing.peer.name} went to the ${went}`] : []),
+    ];
+    const excuse = came === 'miner' || went === 'miner' ? 'dust' : this.#excuseOf(payment, amountSat);
+    return { what: `of a ${kind} (payment ${number}): ${fates.join(', and ')}`, amountSat, excuse };
+  }
+
+  #excuseOf({ incoming, outgoing, height, kind }: Payment, amountSat: Sat): Excuse | undefined {
+    if (incoming === undefined) return undefined;
+    const channelIndexes = [incoming, outgoing].flatMap(
+      (leg) => (leg && this.#evidence.holdings.rowOf(leg.peer)?.channelIndex) ?? [],
+    );
+    return this.#excuses.of({
+      amountSat,
+      height,
+      expiry: incoming.expiry,
+      isForward: kind !== 'receive',
+      channelIndexes,
+    });
+  }
+
+  /** Lists the outputs that a cheater got away with. No penalty takes one that costs more than it brings. */
+  #lootOf(closing: Closing): Loss[] {
+    const { holdings, blocks, owner, weather } = this.#evidence;
+    if (!closing.isRevoked) return [];
+    return [...holdings.stakes.values()].flatMap(({ closing: its, kind, outpoint, amountSat }): Loss[] => {
+      const taker = its === closing && kind !== 'htlc' ? blocks.spender(outpoint) : undefined;
+      if (taker === undefined || owner.self.broadcasts.has(taker.txid)) return [];
+      const isWorthIt = (height: number): boolean =>
+        weather.priceSat(bounds.PENALTY_WEIGHT, height) + bounds.LEAST_OUTPUT_SAT <= amountSat;
+      const excuse = bounds.wasOutOfReach(taker.height - 1, isWorthIt) ? 'over budget' : undefined;
+      return [{ what: `of a revoked commitment: the cheater took its ${kind}`, amountSat, excuse }];
+    });
+  }
+
+  #spliceFaults({ peer, splices, closing }: Tactics): string[] {
+    const { holdings, owner, isPlayedOut } = this.#evidence;
+    const { wallet } = owner.node;
+    // The rule for cold storage splices without a preview, and has a budget of its own.
+    const ordered = splices.mined.filter(
+      ({ mined }) => !mined.transaction.outs.some(({ script }) => owner.isCold(script)),
+    );
+    const dearest = ordered.map((each) => holdings.spliceFeeSat(each)).reduce(maxOf, 0n);
+    const isFooled = [...peer.splices].some(
+      ([txid, { contribution }]) =>
+        wallet.expects(txid) &&
+        contribution.inputs.some((coin) => wallet.coinSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
+    );
+    const isStuck = isPlayedOut && peer.splices.size > 0 && closing === undefined && splices.lost.length === 0;
+    return [
+      ...(dearest > splices.agreedFeeSat
+        ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${splices.agreedFeeSat}`]
+        : []),
+      ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
+      ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),
+    ];
+  }
+
+  /** Checks what a commitment has left to the miner at the victim's expense. */
+  #exposureFaults({ commitment, isRevoked, mined }: Closing): string[] {
+    const { built, request } = commitment;
+    const estimatePerKw = this.#evidence.weather.highestPerKw('latePerKw', mined.height);
+    const lostDust = this.#evidence.payments.filter(
+      (payment) =>
+        built.trimmedHtlcs.some(({ paymentHash }) => Buffer.compare(paymentHash, payment.hash) === 0) &&
+        this.#lossOf.get(payment)?.excuse === 'dust',
+    );
+    const dustSat = sumOf(
+      lostDust.map(({ incoming, outgoing }) => toSatFloor((outgoing ?? incoming)?.amountMsat ?? 0n)),
+    );
+    const { feeratePerKw } = request.spec;
+    const isTooDear =
+      built.feeSatoshis > bounds.feeExposureSat(estimatePerKw) ||
+      (request.parameters.localIsOpener && feeratePerKw > bounds.highestFeeratePerKw(estimatePerKw));
+    const terms = `${built.feeSatoshis} sat at ${feeratePerKw} sat/kw, while no estimate was above ${estimatePerKw}`;
+    return [
+      ...(dustSat > bounds.DUST_EXPOSURE_SAT ? [`${VICTIM} lost more dust than its limit: ${dustSat} sat`] : []),
+      ...(isRevoked && isTooDear ? [`a revoked commitment burnt more than the fee exposure allows: ${terms}`] : []),
+    ];
+  }
+}

@@ -1,0 +1,157 @@
+import { equals } from 'uint8arrays';
+import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
+/** Holds a node's wallet, books and feed against the chain, and against each other. */
+import type { OutputRow } from '../../../../../machines/onchain/output.ts';
+import { hexOf, txidOf } from '../../../../../protocols/hex.ts';
+import { sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
+import { WALLET } from '../../../../services/accounting/entry.ts';
+import type { Mined } from '../blocks.ts';
+import type { Evidence } from './evidence.ts';
+import { accountOf, netMsat } from './statement.ts';
+
+type Comparison = readonly [what: string, gotMsat: Msat, leastMsat: Msat, mostMsat?: Msat];
+
+export function recordFaults(evidence: Evidence): string[] {
+  const { owner, statement, holdings, deeds } = evidence;
+  const { books, entries, events } = statement;
+  const walletMsat = toMsat(holdings.walletSat);
+  const closingMsat = (name: string): Msat => books.accounts.find(({ account }) => account === name)?.closingMsat ?? 0n;
+  const ofLife = entries.filter(({ reference }) => evidence.blocks.find(reference) !== undefined);
+  const sumOfEvents = (amountOf: (event: (typeof events)[number]) => Msat | undefined): Msat =>
+    sumOf(events.map((each) => amountOf(each) ?? 0n));
+  const lightning = entries.filter(({ blockHeight }) => blockHeight === undefined);
+  const paidOrders = new Set(
+    entries.flatMap(({ reference }) =>
+      events.some((each) => each.type === 'payment.succeeded' && each.data.paymentHash === reference) ? reference : [],
+    ),
+  );
+  const comparisons: Comparison[] = [
+    coinsComparison(evidence),
+    ["the books' balance of the wallet", closingMsat(WALLET), walletMsat],
+    ["the books' withdrawals", -netMsat(ofLife, 'withdrawal', 'coldStorage'), toMsat(holdings.withdrawnSat)],
+    ...books.accounts.map(({ type, remainderMsat }): Comparison => [
+      `the books' remainder of a ${type}`,
+      remainderMsat,
+      0n,
+    ]),
+    ...statement.channels.flatMap((channel): Comparison[] => {
+      const range = channel.data.funding && rangeOf(evidence, channel);
+      return range
+        ? [
+            [
+              `the books' balance of a channel, number ${channel.data.channelIndex},`,
+              closingMsat(accountOf(channel.data)),
+              ...range,
+            ],
+          ]
+        : [];
+    }),
+    [
+      "the feed's sum of transactions",
+      sumOfEvents(({ type, data }) =>
+        'inSat' in data ? toMsat(data.inSat - data.outSat) * (type === 'onchain.reversed' ? -1n : 1n) : 0n,
+      ),
+      walletMsat,
+    ],
+    [
+      "the feed's sum of payments",
+      sumOfEvents(({ type, data }) => (type === 'payment.succeeded' ? data.amountMsat + data.feeMsat : 0n)),
+      -netMsat(
+        lightning.filter(({ reference }) => paidOrders.has(reference)),
+        'payment',
+        'paymentFee',
+        'liquidityFee',
+      ),
+    ],
+  ];
+  const paid = new Set(events.flatMap((event) => (event.type === 'invoice.paid' ? event.data.paymentHash : [])));
+  const told = new Set(events.flatMap(({ data }) => ('paymentHash' in data ? data.paymentHash : [])));
+  const untold = [
+    ...lightning.flatMap(({ kind, reference }) =>
+      (kind === 'receipt' && !paid.has(reference)) || (kind === 'payment' && !told.has(reference)) ? reference : [],
+    ),
+    ...evidence.payments.flatMap(({ kind, hash, incoming }) =>
+      kind === 'receive' && incoming?.removal === 'fulfilled' && !paid.has(hexOf(hash)) ? hexOf(hash) : [],
+    ),
+  ];
+  const paidTwice = [...deeds.trade.orders].filter(
+    ([, hashes]) => [...hashes].filter((hash) => paid.has(hash)).length > 1,
+  );
+  return [
+    ...comparisons.flatMap(([what, gotMsat, leastMsat, mostMsat = leastMsat]) => {
+      const expected = leastMsat === mostMsat ? leastMsat : `${leastMsat} to ${mostMsat}`;
+      return leastMsat <= gotMsat && gotMsat <= mostMsat
+        ? []
+        : `${owner.name}: ${what} is ${gotMsat} msat, expected ${expected}`;
+    }),
+    ...untold.map((hash) => `${owner.name}: the feed lacks a payment, ${hash.slice(0, 8)}`),
+    ...paidTwice.map(([label]) => `${owner.name} was paid twice for its ${label}`),
+  ];
+}
+
+/** The wallet lists the coins that the chain has for it, but for those that a transaction of its own is about to spend. */
+function coinsComparison({ owner, holdings, statement }: Evidence): Comparison {
+  const { wallet } = owner.node;
+  const confirmed = wallet.listUnspent().filter(({ confirmations }) => confirmations > 0);
+  const maySpend =
+    wallet.unconfirmedTransactions().length > 0 ||
+    statement.channels.some(
+      ({ value, data }) => value.lifecycle === 'failed' || data.splices || data.outputs.some(isOpenHtlc),
+    );
+  const chainMsat = toMsat(holdings.walletSat);
+  const listedMsat = toMsat(sumOf(confirmed.map(({ amountSat }) => amountSat)));
+  return ["the sum of the wallet's coins", listedMsat, maySpend ? 0n : chainMsat, chainMsat];
+}
+
+const isOpenHtlc = ({ kind, spend }: OutputRow): boolean => kind === 'htlc' && spend === undefined;
+
+/** Returns the least and the most that a channel can hold for the node, by the chain and by the peer's end. */
+function rangeOf(evidence: Evidence, { data, value }: ChannelSnapshot): [Msat, Msat] | undefined {
+  const { holdings, blocks, chain, owner } = evidence;
+  const closing = holdings.closingOf(data);
+  if (closing !== undefined) {
+    const own = data.outputs.filter(
+      ({ kind, outpoint }) => kind !== 'htlc' && kind !== 'anchor' && outpoint && !blocks.spender(outpoint),
+    );
+    return [toMsat(sumOf(own.map(({ amountSat }) => amountSat))), unspentMsat(evidence, closing)];
+  }
+  const { funding } = data;
+  if (funding === undefined || !chain.has(funding.txid)) return value.lifecycle === 'abandoned' ? [0n, 0n] : undefined;
+  const peers = peersRow(evidence, data);
+  const spender = blocks.spender(funding);
+  if (spender !== undefined)
+    return data.splices?.some((each) => equals(each.funding.txid, txidOf(spender.txid))) ? undefined : [0n, 0n];
+  if (peers?.funding === undefined || !equals(peers.funding.txid, funding.txid))
+    return [0n, toMsat(data.fundingSatoshis)];
+  // Either end may be ahead of the other by the HTLCs that it still has, and a forward counts only when both have ended.
+  const htlcs = [...owner.node.channels.all()].flatMap((channel) => [...channel.htlcs.rows()]);
+  const doubtMsat = sumOf([...htlcs, ...peers.htlcs].map(({ details }) => details.amountMsat));
+  const restMsat = toMsat(data.fundingSatoshis) - peers.toLocalMsat;
+  return [restMsat - doubtMsat, restMsat + doubtMsat];
+}
+
+function peersRow(
+  { tactics, everybody }: Evidence,
+  data: ChannelData,
+): (ChannelData & Pick<ChannelSnapshot, 'htlcs'>) | undefined {
+  const peer = hexOf(data.remoteNodeId);
+  const context = tactics.find((each) => each.peer.nodeId === peer)?.peer.context;
+  if (context !== undefined) return { ...context.data, htlcs: [...context.htlcs.rows()] };
+  const ends = everybody.find(({ nodeId }) => nodeId === peer)?.snapshots;
+  const end = ends?.find((each) => each.data.funding !== undefined && accountOf(each.data) === accountOf(data));
+  return end && { ...end.data, htlcs: end.htlcs };
+}
+
+/** Adds up the unspent outputs of a close and of its HTLC transactions. An HTLC may have up to a satoshi more than its output. */
+function unspentMsat(evidence: Evidence, { txid, transaction }: Mined, isSecondStage = false): Msat {
+  return sumOf(
+    transaction.outs.map(({ value }, outputIndex) => {
+      const outpoint: Outpoint = { txid: txidOf(txid), outputIndex };
+      const spender = evidence.blocks.spender(outpoint);
+      if (spender === undefined) return toMsat(value + 1n);
+      return isSecondStage ? 0n : unspentMsat(evidence, spender, true);
+    }),
+  );
+}

@@ -1,0 +1,84 @@
+/** Finds what is stuck at an honest node, and tells whether an alarm names it. */
+import { matchesState } from 'xstate';
+import { displayTxid } from '../../../../../protocols/hex.ts';
+import type { Alarm } from '../../../../common/alarms/alarms.ts';
+import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
+import type { Blocks } from '../blocks.ts';
+import type { Owner } from '../owners/owner.ts';
+
+/** Something waits for a peer or for a block. It is stuck if it still does after `PATIENCE`. */
+export interface Wait {
+  readonly owner: Owner;
+  readonly what: string;
+  readonly isNamedBy: (alarm: Alarm) => boolean;
+}
+
+/** A node raises its alarms after five minutes, or after 36 blocks. */
+export const PATIENCE = { minutes: 11, blocks: 40 } as const;
+
+/** Lists the channels that wait for their peers. A peer that is away holds up nothing but a splice. */
+export function waitsForPeers(owner: Owner, answering: ReadonlySet<string>): Wait[] {
+  return [...owner.node.channels.all()].flatMap((channel) => {
+    const { lifecycle, value, nodeId, htlcs, isUsable, isFunded, data } = channel;
+    const isSigning = matchesState('signing', value.funding ?? 'single') && data.splices !== undefined;
+    if (lifecycle !== 'normal') return [];
+    if (isSigning) return waitOf(owner, channel, 'signs a splice');
+    if (!answering.has(nodeId) || !isFunded) return [];
+    if (!isUsable) return waitOf(owner, channel, 'takes no payments');
+    return htlcs.hasUnsigned ||
+      htlcs.hasUncommitted ||
+      [...htlcs.rows()].some(({ state }) => !state.endsWith('ADD_ACK_REVOCATION'))
+      ? waitOf(owner, channel, 'has an update that does not end')
+      : [];
+  });
+}
+
+/** Lists the transactions that hold money of the node and that no block has. */
+export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
+  const { channels, wallet } = owner.node;
+  const ofChannels = [...channels.all()].flatMap((channel) => {
+    const { lifecycle, data, isConfirmed } = channel;
+    if (data.fundingSpend !== undefined || data.toLocalMsat === 0n || lifecycle === 'opening') return [];
+    if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'waits for its funding') : [];
+    if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
+    const splices = data.splices ?? [];
+    const isWaiting = splices.length > 0 && splices.every(({ funding }) => !blocks.find(displayTxid(funding.txid)));
+    return isWaiting ? waitOf(owner, channel, 'waits for its splice') : [];
+  });
+  const waiting = wallet.unconfirmedTransactions();
+  const isFirst = ({ ins }: (typeof waiting)[number]): boolean =>
+    ins.every(({ hash }) => blocks.find(displayTxid(hash)));
+  const ofWallet = waiting
+    .filter((each) => isFirst(each) && wallet.coinsSpentBy(each).every(Boolean))
+    .map((transaction): Wait => {
+      const txid = transaction.getId();
+      return {
+        owner,
+        what: `the transaction ${txid.slice(0, 8)} waits for a block`,
+        isNamedBy: ({ message }) => message.includes(txid),
+      };
+    });
+  return [...ofChannels, ...ofWallet];
+}
+
+/** Returns a fault for each wait that has lasted, and that no alarm names. */
+export function stuckFaults(before: readonly Wait[], now: readonly Wait[]): string[] {
+  return now
+    .filter(({ owner, what }) => before.some((each) => each.owner === owner && each.what === what))
+    .filter(({ owner, isNamedBy }) => !owner.node.alarms.list().some(isNamedBy))
+    .map(({ owner, what }) => `${owner.name} has no alarm although ${what}`);
+}
+
+function waitOf(owner: Owner, channel: LiveChannel, what: string): Wait {
+  const { index, rivalTxids, bump, data } = channel;
+  const txids = [
+    ...rivalTxids,
+    ...(bump ? [bump.ownTxid] : []),
+    ...[data, ...(data.splices ?? [])].flatMap(({ funding }) => (funding ? displayTxid(funding.txid) : [])),
+  ];
+  return {
+    owner,
+    what: `a channel ${what}, number ${index}`,
+    isNamedBy: ({ channelIndex, message }) => channelIndex === index || txids.some((txid) => message.includes(txid)),
+  };
+}

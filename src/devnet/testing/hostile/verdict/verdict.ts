@@ -1,0 +1,105 @@
+/** Judges an honest node: it has lost nothing but fees, and what `bounds.ts` allows and the node has shown as at risk. */
+import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
+import { hexOf } from '../../../../../protocols/hex.ts';
+import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import type { Closing } from '../tactics.ts';
+import { budgetFaults } from './budgets.ts';
+import type { Evidence, Excuse, Loss } from './evidence.ts';
+import { Excuses } from './excuses.ts';
+import { feeFaults } from './fees.ts';
+import { NeighbourLosses } from './neighbour-losses.ts';
+import { OwnerLosses } from './owner-losses.ts';
+import { recordFaults } from './records.ts';
+
+export interface Verdict {
+  readonly faults: readonly string[];
+  readonly losses: readonly Loss[];
+  readonly numPaid: number;
+  readonly summary: string;
+}
+
+/** An output below this is not worth a transaction at any feerate. */
+const SWEEPABLE_SAT = 1_000n;
+
+/** The figure of money at risk leaves out fees, and what is no peer's doing. */
+const BESIDE_THE_FIGURE: ReadonlySet<Excuse> = new Set(['over budget', 'fee exposure', 'deep reorg']);
+
+const totalSat = (all: readonly { readonly amountSat: Sat }[]): Sat => sumOf(all.map(({ amountSat }) => amountSat));
+
+export function judge(evidence: Evidence): Verdict {
+  const { owner, holdings, payments, statement, isPlayedOut } = evidence;
+  const { name } = owner;
+  const excuses = new Excuses(evidence);
+  const [near, far] = [new NeighbourLosses(evidence, excuses), new OwnerLosses(evidence, excuses)];
+  const losses = [...near.losses];
+  const feesSat = sumOf([
+    ...holdings.own.map((each) => holdings.feeSat(each)),
+    ...holdings.splices.map((each) => holdings.spliceFeeSat(each)),
+    ...holdings.closings.map(closingCostSat),
+    far.sharedFeesSat,
+  ]);
+  const dueSat = owner.startSat - holdings.withdrawnSat + near.dueSat + far.dueSat;
+  const ownedSat = holdings.walletSat + holdings.balancesSat + totalSat(holdings.unswept) + far.ownedSat;
+  // Each HTLC and each balance is rounded down to a satoshi.
+  const roundingSat = BigInt(2 * Math.max(payments.length, statement.events.length) + 2 * statement.channels.length);
+  let missingSat = dueSat - feesSat - totalSat(losses) - ownedSat;
+  for (const bound of [...possibleLosses(evidence), ...far.possibleLosses]) {
+    const amountSat = minOf(missingSat, bound.amountSat);
+    if (missingSat <= roundingSat || amountSat <= 0n) continue;
+    losses.push({ ...bound, amountSat });
+    missingSat -= amountSat;
+  }
+  losses.push(...far.unbooked);
+  const lostSat = totalSat(losses);
+  const riskedSat = totalSat(losses.filter(({ excuse }) => excuse === undefined || !BESIDE_THE_FIGURE.has(excuse)));
+  const shownSat = sumOf([...owner.shownSat.values()]);
+  const left = isPlayedOut ? [...holdings.unswept, ...far.unswept] : [];
+  const faults = [
+    ...losses.flatMap(({ what, amountSat, excuse }) => (excuse ? [] : [`${name} lost ${amountSat} sat ${what}`])),
+    ...(missingSat > roundingSat ? [`${name} lacks ${missingSat} sat that no fee and no bound explains`] : []),
+    ...(riskedSat > shownSat + roundingSat
+      ? [`${name} showed too little at risk: ${shownSat} sat, and lost ${riskedSat}`]
+      : []),
+    ...near.faults,
+    ...feeFaults(evidence),
+    ...left.flatMap(({ kind, amountSat }) =>
+      amountSat < SWEEPABLE_SAT ? [] : `${name} never swept its ${kind} of ${amountSat} sat`,
+    ),
+    ...budgetFaults(evidence, losses, (payment) => near.isPaid(payment)),
+    ...recordFaults(evidence),
+    ...(owner.node.channels.hasFrozen ? [`a channel of ${name} is frozen`] : []),
+  ];
+  const outcome = lostSat === 0n ? 'nothing but fees is lost' : `${lostSat} sat are lost within the documented bounds`;
+  const paidHashes = statement.events.flatMap((event) => (event.type === 'invoice.paid' ? event.data.paymentHash : []));
+  return {
+    faults,
+    losses,
+    numPaid: payments.filter((each) => near.isPaid(each) || paidHashes.includes(hexOf(each.hash))).length,
+    summary: `${name} is due ${dueSat} sat, paid ${feesSat} in fees, and has ${ownedSat}${faults.length === 0 ? `: ${outcome}` : ''}`,
+  };
+}
+
+/** Lists what the victim may have lost to its neighbours without an HTLC, if money is missing. */
+function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
+  const broughtSat = sumOf(
+    tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)),
+  );
+  const burntSat = sumOf(holdings.closings.filter(({ isRevoked }) => isRevoked).map(burntBy));
+  return [
+    // No penalty reaches the fee of a revoked commitment. The cheater's own balance mostly makes up for it.
+    { what: 'as the fee of a revoked commitment', amountSat: burntSat, excuse: 'fee exposure' },
+    // A penalty on the old funding cannot take what the neighbour paid with the coins of a splice that is gone.
+    { what: 'with a locked splice', amountSat: broughtSat, excuse: 'deep reorg' },
+  ];
+}
+
+const burntBy = (closing: Closing): Sat =>
+  closing.commitment.built.feeSatoshis + 2n * ANCHOR_SAT - closingCostSat(closing);
+
+/** Returns what a commitment costs the victim: the opener's fee and anchors, and a balance too small for an output. */
+function closingCostSat({ commitment }: Closing): Sat {
+  const { built, request, isVictims } = commitment;
+  const balanceSat = toSatFloor(isVictims ? request.spec.toLocalMsat : request.spec.toRemoteMsat);
+  const output = built.outputs.find(({ kind }) => kind === (isVictims ? 'to_local' : 'to_remote'));
+  return balanceSat - (output?.amountSat ?? 0n);
+}

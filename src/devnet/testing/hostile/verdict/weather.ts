@@ -1,0 +1,53 @@
+/** Keeps what the fee market was like at each height of a life. */
+import type { Sat } from '../../../../../protocols/units.ts';
+import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
+import type { FeeMarket } from '../market.ts';
+
+export interface Weather {
+  /** The block asked this feerate; Infinity for an empty one. */
+  readonly askedPerKw: number;
+  /** The nodes had these estimates after the block, for the next blocks, for 6 and for 100. */
+  readonly nextPerKw: number;
+  readonly soonPerKw: number;
+  readonly latePerKw: number;
+}
+
+/** A node takes this while its backend has no estimate. */
+const FALLBACK_PER_KW = 2_500;
+
+export class Weathers {
+  readonly #byHeight = new Map<number, Weather>();
+
+  get firstHeight(): number {
+    return Math.min(...this.#byHeight.keys());
+  }
+
+  note(height: number, askedPerKw: number, market: FeeMarket): void {
+    const estimate = (target: number): number =>
+      Math.max(market.estimatePerKw(target) ?? FALLBACK_PER_KW, market.floorPerKw);
+    this.#byHeight.set(height, {
+      askedPerKw,
+      nextPerKw: estimate(1),
+      soonPerKw: estimate(6),
+      latePerKw: estimate(100),
+    });
+  }
+
+  /** A life may end before an expiry. The weather is then taken to stay. */
+  at(height: number): Weather {
+    const heights = [...this.#byHeight.keys()];
+    return this.#byHeight.get(Math.min(Math.max(height, heights[0] ?? 0), heights.at(-1) ?? 0)) as Weather;
+  }
+
+  /** Returns the highest estimate of one kind up to a height. */
+  highestPerKw(kind: 'nextPerKw' | 'latePerKw', height: number): number {
+    const before = [...this.#byHeight].filter(([each]) => each <= height).map(([, weather]) => weather[kind]);
+    return Math.max(this.at(height)[kind], ...before);
+  }
+
+  /** Returns what a block asked for so much weight. */
+  priceSat(weight: number, height: number): Sat {
+    const { askedPerKw } = this.at(height);
+    return askedPerKw === Infinity ? 2n ** 62n : feeOf(weight, askedPerKw);
+  }
+}
