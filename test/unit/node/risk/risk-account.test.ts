@@ -109,6 +109,18 @@ describe('the sum of the money at risk', { timeout: 120_000 }, () => {
     expect(partsOf(shop)).toEqual({ unbacked: 50_000n });
   });
 
+  it('has the price of an order until its channel has confirmed', async () => {
+    const street = await Street.create();
+    await street.giveBalance();
+    await street.buy();
+    await street.reaches('confirming');
+    await street.mesh.runFor(5_000);
+    // The price is 4,788 sat, and its routing may cost more.
+    expect(partsOf(street.shop).purchases).toBeGreaterThanOrEqual(4_788n);
+    await street.mine(3);
+    expect([street.states, partsOf(street.shop)]).toEqual([['leased'], {}]);
+  });
+
   it('is shown by `balance`, with parts and peers on request', async () => {
     const { mesh, alice, bob } = await line();
     await hold(mesh, alice, bob, 70_000n, 200n);

@@ -114,6 +114,16 @@ describe('dust in sold channels', { timeout: 240_000 }, () => {
     expect((await market.report()).unpaidBudgetUsedSat).toBeLessThanOrEqual(20_000n);
   });
 
+  it('has that budget too if the buyer sends it', async () => {
+    const market = await openMarket(5_000n);
+    const { mesh, provider } = market;
+    const { self } = await buyer(market);
+    await market.pay((await mesh.outcome(self.node.payments.createInvoice({ amountMsat: 40_000_000n }))).invoice!);
+    await mesh.outcome(Promise.all(Array.from({ length: 20 }, () => mesh.pay(self, provider, 999_000n, {}))));
+    await mesh.runFor(120_000);
+    expect(channelWith(self, provider).htlcs.size).toBe(3);
+  });
+
   it('lets an honest shop receive hundreds of micropayments at once', async () => {
     const street = await Street.create();
     await street.pay(await street.invoice(15_000n));
