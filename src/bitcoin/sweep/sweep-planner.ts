@@ -19,6 +19,7 @@ import {
   anchorJob,
   budgetFeerates,
   claimJob,
+  displacingFeerate,
   effectiveFeerate,
   type Job,
   largerHalf,
@@ -270,7 +271,8 @@ export class SweepPlanner {
   #wanted(job: Job, { estimates, height }: Round): number {
     const { deadline, claims } = job;
     const sinceHeight = this.#sinceHeight(claims, height);
-    return wantedFeerate(estimates, { height, deadline, sinceHeight }, budgetFeerates(job));
+    const wanted = wantedFeerate(estimates, { height, deadline, sinceHeight }, budgetFeerates(job));
+    return Math.max(wanted, displacingFeerate(job));
   }
 
   #sentAt(key: string, height: number): void {

@@ -37,6 +37,8 @@ interface Trial {
   isBlocked: boolean;
   /** A replacement was refused, so the next one assumes that its rivals pay this much. */
   displacedSat: Sat;
+  /** The replacement has been chosen at this height, by the node or for the owner. */
+  wasChosen?: true;
   /** The last child that the chain refused. */
   refused?: { readonly txid: DisplayTxid; readonly rejection: Rejection };
   /** A light node has offered the replacement at this height. It hears no refusal, so it does that only once. */
@@ -64,7 +66,7 @@ export class WayChooser {
     const { height } = request;
     this.#trials = new Map(request.bumps.map(({ channelIndex }) => [channelIndex, this.#trial(channelIndex, height)]));
     const bumps = request.bumps.map((each) => {
-      const bump = this.#replacement(each, height, estimates, asked);
+      const bump = this.#replacement(each, height, estimates, asked) ?? ownTurn(each, asked);
       return bump === undefined ? each : { channelIndex: each.channelIndex, bump };
     });
     return { ...request, bumps };
@@ -98,13 +100,17 @@ export class WayChooser {
     const trial = this.#trials.get(channelIndex);
     if (replacement?.anchor === undefined || bump.anchor === undefined || trial === undefined) return undefined;
     const own = { ...replacement, displacedSat: maxOf(replacement.displacedSat ?? 0n, trial.displacedSat) };
+    const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, height);
     // A way with a child stays. No package replaces a splice with two descendants, and the owner may have chosen it.
-    if (this.#isPaidFor(own, height)) return own;
-    if (this.#isPaidFor(bump, height) && !trial.isBlocked) return undefined;
+    // A light node's ways take turns, so there that holds for one block only.
+    const isLight = this.#options.isLight();
+    const isOutbidding = (this.#childOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
+    if (isOutbidding && (!isLight || trial.wasChosen)) return own;
+    const child = this.#childOf(bump);
+    if (child !== undefined && (isLight ? child.madeHeight === height : !trial.isBlocked)) return undefined;
     const isAsked = asked?.txid === own.ownTxid;
     if (!isAsked && (trial.offeredHeight ?? height) !== height) return undefined;
 
-    const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, height);
     const following = anchorJob({ channelIndex, claim: bump.anchor }, bump, height);
     const haste = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, haste, budgetFeerates(replacing));
@@ -113,7 +119,9 @@ export class WayChooser {
     // For the same price the mempool stays as it is.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
-    return isCheaper || trial.isBlocked ? own : undefined;
+    if (!isCheaper && !trial.isBlocked) return undefined;
+    trial.wasChosen = true;
+    return own;
   }
 
   #review({ channelIndex, bump, replacement }: ChannelBump, chosen: CommitmentBump): boolean {
@@ -140,15 +148,15 @@ export class WayChooser {
     return true;
   }
 
-  /** A light node's ways take turns, so there a child holds its way for one block only. */
-  #isPaidFor(bump: CommitmentBump, height: number): boolean {
-    const child = this.#childOf(bump);
-    return child !== undefined && (!this.#options.isLight() || child.madeHeight === height);
-  }
-
   #childOf({ anchor }: CommitmentBump): Sweep | undefined {
     return anchor && this.#options.book.takerOf(outpointKey(anchor.outpoint));
   }
+}
+
+/** In the turn of a light node's own commitment, the owner's fee must outbid the splice that the Bitcoin peers show. */
+function ownTurn({ bump, other, replacement }: ChannelBump, asked: Asked | undefined): CommitmentBump | undefined {
+  if (replacement !== undefined || asked?.txid !== bump.ownTxid || other?.splice === undefined) return undefined;
+  return { ...bump, displacedSat: other.splice.feeSat };
 }
 
 const childSat = (job: Job, feeratePerKw: number): Sat =>
