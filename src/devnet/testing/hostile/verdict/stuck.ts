@@ -43,7 +43,8 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
     const splices = data.splices ?? [];
     const isWaiting = splices.length > 0 && splices.every(({ funding }) => !blocks.find(displayTxid(funding.txid)));
-    return isWaiting ? waitOf(owner, channel, 'waits for its splice') : [];
+    // A replacement begins a new wait.
+    return isWaiting ? waitOf(owner, channel, `waits for attempt ${splices.length} of its splice`) : [];
   });
   const waiting = wallet.unconfirmedTransactions();
   const isFirst = ({ ins }: (typeof waiting)[number]): boolean =>
