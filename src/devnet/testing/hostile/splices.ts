@@ -84,6 +84,11 @@ export class Splices {
     }
   }
 
+  /** Tells whether the victim has signed a splice that the neighbour has begun. */
+  get hasOwnSigned(): boolean {
+    return [...this.#signed.keys()].some((txid) => this.#peer.splices.get(txid)?.isInitiator);
+  }
+
   get mined(): MinedSplice[] {
     return [...this.#peer.splices].flatMap(([txid, splice]) => {
       const mined = this.#arena.blocks.find(txid);

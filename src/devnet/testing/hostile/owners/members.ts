@@ -1,7 +1,7 @@
 /** Draws which features are on in a life, and the whole nodes that have them. */
 import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
 import { scaled, type Seeded } from '../../seeded.ts';
-import { VICTIM } from '../layouts.ts';
+import { NEIGHBOURS, VICTIM, type NeighbourName } from '../layouts.ts';
 import type { Climate } from '../market.ts';
 
 /** This node begins without a channel. It buys channels, and others open channels and stream channels to it. */
@@ -41,6 +41,8 @@ export interface Member {
   };
   /** The node takes zero-conf channels from the other whole nodes. */
   readonly takesZeroConf?: boolean;
+  /** The node takes splices from the other whole nodes and from these neighbours alone. */
+  readonly splicePeers?: readonly NeighbourName[];
   readonly cold?: { readonly keepHotSat: number; readonly maxFeeratePerKw: number };
   /** Stream channels that pay the node last so many blocks at most, so that they expire within a life. */
   readonly streamBlocks?: number;
@@ -100,6 +102,7 @@ export function membersOf(random: Seeded, features: ReadonlySet<Feature>, climat
     ...member(VICTIM, true, spends ? coins(random.between(1, 3), 1_000_000) : []),
     ...(has('selling') && selling()),
     ...(has('buying') && buying(2_000_000, 6_000_000)),
+    ...(has('splices') && random.fork('splice peers').chance(20) && { splicePeers: NEIGHBOURS.slice(0, 1) }),
     ...(has('tower') && { tower: random.pick(['own', 'own', 'guest'] as const) }),
     ...(has('apps') && { appBudgetSat: scaled(random, 1_000, 1_000_000) }),
   };

@@ -1,4 +1,3 @@
-/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
 import { networks } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
@@ -22,6 +21,8 @@ import type { Mesh } from '../../simulated/mesh.ts';
 import type { MeshNode } from '../../simulated/node.ts';
 import { account } from '../../simulated/outside-wallet.ts';
 import { ProcessEnded } from '../../simulated/process.ts';
+/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
+import { signerOf } from '../../simulated/signers.ts';
 import { ELSEWHERE } from '../../simulated/splices.ts';
 import type { Mined } from '../blocks.ts';
 import { VICTIM } from '../layouts.ts';
@@ -209,11 +210,12 @@ export class Owner {
 }
 
 function settingsOf(member: Member, others: readonly NodeId[], providers: readonly NodeId[]): Partial<NodeOptions> {
-  const { name, dustLimitSat, selling, buying, takesZeroConf, streamBlocks, cold } = member;
+  const { name, dustLimitSat, selling, buying, takesZeroConf, splicePeers, streamBlocks, cold } = member;
   const channel = dustLimitSat === undefined ? undefined : { dustLimitSat: BigInt(dustLimitSat) };
   return {
     ...optionsOf({ name, channel }),
     ...(takesZeroConf === true && { zeroConfPeers: others }),
+    ...(splicePeers && { splicePeers: [...others, ...splicePeers.map((each) => hexOf(signerOf(each).node.nodeId))] }),
     ...(streamBlocks !== undefined && { streamMargins: { mostBlocks: streamBlocks } }),
     ...(selling && { selling: { ...defaultSelling, capitalSat: CAPITAL_SAT, ...inSat(selling) } }),
     ...(buying && { buying: { ...defaultBuying, providers, ...inSat(buying) } }),

@@ -115,12 +115,14 @@ export class NeighbourLosses {
         wallet.expects(txid) &&
         contribution.inputs.some((coin) => wallet.coinSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
     );
+    const isForbidden = owner.member.splicePeers?.includes(peer.name) === false && splices.hasOwnSigned;
     const isStuck = isPlayedOut && peer.splices.size > 0 && closing === undefined && splices.lost.length === 0;
     return [
       ...(dearest > splices.agreedFeeSat
         ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${splices.agreedFeeSat}`]
         : []),
       ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
+      ...(isForbidden ? [`${VICTIM} signed a splice that his setting forbids, of ${peer.name}`] : []),
       ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),
     ];
   }
