@@ -5,6 +5,9 @@ import { amountIn } from '../common/input/bitcoin-address.ts';
 /** No amount is written like this. */
 const ADDRESS = /bitcoin:|[a-z0-9]{26}/i;
 
+/** A splice and a withdrawal take the word `all` in place of an amount. */
+export const isAll = (word: unknown): boolean => typeof word === 'string' && /^all$/i.test(word.trim());
+
 /**
  * Returns the input for the words after the channel. The amount may be `all`. The address may also stand first, as in
  * `runnel withdraw`, or alone with `--all` or as a link with an amount. `refuse` makes the error for a malformed amount.
@@ -19,7 +22,7 @@ export function readSplice(
   const input = { ...options, ...(address !== undefined && { address }) };
   if (amount === undefined)
     return given.all === true ? input : { ...input, amountSat: amountIn(address ?? '')?.toString() };
-  if (/^all$/i.test(amount.trim())) return { ...input, all: true };
+  if (isAll(amount)) return { ...input, all: true };
   try {
     return { ...input, amountSat: readSat(amount) };
   } catch (error) {

@@ -16,7 +16,7 @@ import { namesCurrency } from '../common/input/prices.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
 import { addToList } from './list-option.ts';
-import { readSplice } from './splice-words.ts';
+import { isAll, readSplice } from './splice-words.ts';
 import { parseTimeMs, TIME_FORMS } from './times.ts';
 import { topics } from './topics.ts';
 
@@ -166,6 +166,8 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       describeArgument(field, spec.cli.flags?.[key], takesPrice(key)),
     );
     if (field.choices !== undefined) argument.choices(field.choices);
+    else if (name === 'withdraw' && key === 'amountSat')
+      argument.argParser((text) => (isAll(text) ? text : read(key, field)(text)));
     else if (field.type !== 'list' && !isSplice(name)) argument.argParser(read(key, field));
     command.addArgument(argument);
     names.set(key, `<${title}>`);
@@ -256,13 +258,16 @@ const arrangers: Partial<Record<VerbName, (given: Record<string, unknown>) => Re
   connect: splitAddress,
   spliceIn: (given) => spliceInput(given, contract.spliceIn),
   spliceOut: (given) => spliceInput(given, contract.spliceOut),
-  withdraw: (given) =>
-    given.all === true
-      ? given
-      : { ...given, amountSat: given.amountSat ?? amountIn(String(given.address))?.toString() },
+  withdraw: withdrawalInput,
   openmany: withChannels,
   psbtOpen: withChannels,
 };
+
+function withdrawalInput(given: Record<string, unknown>): Record<string, unknown> {
+  if (isAll(given.amountSat)) return { ...given, amountSat: undefined, all: true };
+  if (given.all === true) return given;
+  return { ...given, amountSat: given.amountSat ?? amountIn(String(given.address))?.toString() };
+}
 
 function withChannels(given: Record<string, unknown>): Record<string, unknown> {
   return { ...given, channels: readChannels(given.channels as string[], (text) => fromText(fieldOf(sat), '', text)) };

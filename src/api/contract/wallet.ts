@@ -120,7 +120,10 @@ export const walletMethods = {
     http: { method: 'GET', path: '/v1/balance' },
     needs: ['read'],
     input: z.strictObject({
-      risk: z.boolean().optional().meta({ description: 'Show the parts of the money at risk, and its peers' }),
+      risk: z
+        .boolean()
+        .optional()
+        .meta({ description: 'Show the money at risk by its kind and by peer, with the limits' }),
     }),
     output: balance,
     cli: { args: [], example: 'runnel balance' },
@@ -197,8 +200,9 @@ export const walletMethods = {
     summary: 'Send bitcoin from the on-chain wallet to an address',
     description:
       'Name an amount, or --all for the whole confirmed balance less the fee. The wallet keeps 10,000 sat for each ' +
-      'channel (100,000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. On the ' +
-      'command line, a `bitcoin:` link gives the amount unless you name one.',
+      'channel (100,000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. After ' +
+      '--all this reserve is change, and counts again once it has confirmed. On the command line, the amount may be ' +
+      '`all`, and a `bitcoin:` link gives the amount unless you name one.',
     http: { method: 'POST', path: '/v1/wallet/withdraw' },
     needs: 'all',
     input: z

@@ -91,6 +91,10 @@ describe('what a verb asks the node', () => {
       ['withdraw', 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', '--all'],
       { address: 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', all: true },
     ],
+    [
+      ['withdraw', 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', 'All'],
+      { address: 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080', all: true },
+    ],
     [['bumpfee', 'ab'.repeat(32), '--feerate', '10 sat/vB'], { txid: 'ab'.repeat(32), feeratePerKw: 2_500 }],
     [['close', '1x1x0', '--feerate', '2500'], { channel: '1x1x0', feeratePerKw: 2_500 }],
   ])('%j', async (args, input) => {
