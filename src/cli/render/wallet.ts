@@ -6,11 +6,12 @@ import { withTotal } from './payments.ts';
 import { riskParagraphs } from './risk.ts';
 
 export function renderBalance({ onchain, channels, risk }: Output<'balance'>): string {
+  const isShort = onchain.reservedForFeesSat > onchain.confirmedSat;
   const balances = table(
     ['WHERE', 'SAT'],
     [
       ['on chain, confirmed', onchain.confirmedSat],
-      ['  of it kept for fees', onchain.reservedForFeesSat],
+      [isShort ? '  needed for fees' : '  of it kept for fees', onchain.reservedForFeesSat],
       ['on chain, unconfirmed', onchain.unconfirmedSat],
       ['on chain, immature', onchain.immatureSat],
       ['on chain, reserved', onchain.reservedSat],
@@ -23,7 +24,7 @@ export function renderBalance({ onchain, channels, risk }: Output<'balance'>): s
     ],
     '',
   );
-  const explained = [balances, ...balanceNotes(onchain), ...(risk ? riskParagraphs(risk) : [])].join('\n\n');
+  const explained = [balances, ...balanceNotes(onchain, isShort), ...(risk ? riskParagraphs(risk) : [])].join('\n\n');
   if (onchain.warning === undefined) return explained;
   const advice =
     onchain.unconfirmedSat > 0n ? 'Unconfirmed coins do not count: wait for a block, or deposit' : 'Deposit';
@@ -31,9 +32,9 @@ export function renderBalance({ onchain, channels, risk }: Output<'balance'>): s
 }
 
 /** Explains the rows whose names do not, where they have an amount. */
-function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['onchain']): string[] {
+function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['onchain'], isShort: boolean): string[] {
   return [
-    ...(reservedForFeesSat > 0n
+    ...(reservedForFeesSat > 0n && !isShort
       ? ['Kept for fees: this stays in the wallet, to pay the fees if a channel is force closed.']
       : []),
     ...(reservedSat > 0n

@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest';
+import { renderBalance } from '../../../src/cli/render/wallet.ts';
+import { exampleOutput } from '../../harness/api/fake-node.ts';
+
+it('`runnel balance` does not say that the wallet keeps coins for fees that it lacks', () => {
+  const example = exampleOutput('balance');
+  const shown = (confirmedSat: bigint): string =>
+    renderBalance({ ...example, onchain: { ...example.onchain, confirmedSat, reservedForFeesSat: 30_000n } });
+  expect(shown(30_000n)).toMatch(/of it kept for fees +30000\n/);
+  expect(shown(0n)).toMatch(/needed for fees +30000\n/);
+  expect(shown(0n)).not.toMatch(/kept for fees/i);
+});
