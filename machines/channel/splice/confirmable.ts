@@ -73,7 +73,9 @@ export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: Chain
   if (locktime > lastHeight) return `expected a locktime of at most block ${lastHeight}, got ${locktime}`;
   const least = Math.max(chain.floorFeeratePerKw, Math.floor((chain.estimatePerKw ?? 0) * PLAUSIBLE_PART));
   if (feeratePerKw >= least) return undefined;
-  return `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}: the splice might never confirm`;
+  // Owners name feerates in sat/vB, and one of these is 250 sat/kw.
+  const advice = `the splice might never confirm, so offer ${Math.ceil(least / 250)} sat/vB or more`;
+  return `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}: ${advice}`;
 }
 
 /** Returns what speaks against an input of the peer. `output` is undefined if the chain has no such unspent output. */

@@ -72,7 +72,7 @@ describe("a peer's splice", { timeout: 120_000 }, () => {
     const { chain } = pair.mesh;
     const at = (feeratePerKw: number) => byPeer(pair, spliceOutTo(ELSEWHERE, 100_000n, feeratePerKw));
     chain.estimator = (blocks) => (blocks < 144 ? 20_000 : 4_000);
-    await expect(at(999)).rejects.toThrow(/the peer declined: .*at least 1000 sat\/kw, got 999/);
+    await expect(at(999)).rejects.toThrow(/the peer declined: .*at least 1000 sat\/kw, got 999.*offer 4 sat\/vB/);
     await quiet(pair.mesh);
     await at(1_000);
     await chain.setFees({ mempoolMinimum: 2_500 });
