@@ -17,8 +17,8 @@ Configuration:
   data folder. Flags win over variables, variables over the file, the file over the defaults.
 
   In the file, --api-port is api_port, and --chain-rpc-url is rpc_url in the table [chain]. Flags and variables take a
-  list with commas between its items, and a flag that is repeated adds to its list. --tower is enabled = true in the
-  table [tower], or RUNNEL_TOWER=true.
+  list with commas between its items, and a flag that is repeated adds to its list. The word none is an empty list,
+  while an empty variable counts as not set. --tower is enabled = true in the table [tower], or RUNNEL_TOWER=true.
 
   Secrets have no flag. The passphrase of the seed comes from RUNNEL_PASSPHRASE or --passphrase-file. The password of
   bitcoind's RPC comes from RUNNEL_CHAIN_RPC_PASSWORD or from rpc_password in the file.

@@ -217,10 +217,15 @@ function fromText(key: ConfigKey, text: string): unknown {
   return text;
 }
 
-/** The word `none` stands for an empty list, which a variable cannot give otherwise. */
-function isNone(value: unknown): boolean {
+/**
+ * Reads the words that stand for a whole list. A variable cannot give an empty list but by `none` or `[]`. With `all` a
+ * flag or a variable can lift the file's list of the peers that may splice.
+ */
+function fromListWord(name: string, value: unknown): unknown {
   const [first, ...others] = [value].flat();
-  return typeof first === 'string' && first.trim().toLowerCase() === 'none' && others.length === 0;
+  const word = typeof first === 'string' && others.length === 0 ? first.trim().toLowerCase() : undefined;
+  if (word === 'none' || word === '[]') return [];
+  return word === 'all' && name === 'channel.splice_peers' ? undefined : value;
 }
 
 function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> {
@@ -231,7 +236,7 @@ function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> 
     type,
   } of configKeys) {
     const given = entries.get(name)?.value;
-    const value = type === 'list' && isNone(given) ? [] : given;
+    const value = type === 'list' ? fromListWord(name, given) : given;
     if (second === undefined) config[first] = value;
     else config[first] = { ...(config[first] as object | undefined), [second]: value };
   }

@@ -253,7 +253,7 @@ export const configSchema = z.strictObject({
         ),
       splicePeers: list(nodeId, 256, '<node id>')
         .optional()
-        .describe('Node ids of the only peers that may splice their channels, or none (default: all peers may)'),
+        .describe('Node ids of the peers that may begin a splice, or the word all or none (default: all)'),
       // BOLT 2, "The open_channel Message": a dust_limit_satoshis below 354 is refused.
       dustLimitSat: amount(354n, 100_000n)
         .default(354n)
@@ -275,12 +275,12 @@ export const configSchema = z.strictObject({
       maxPeerRiskSat: amount(0n, MAX_SATOSHIS)
         .optional()
         .describe(
-          'Money at risk with one peer in unconfirmed fundings, splices, dust, unbacked HTLCs and purchases, in sat (default: 100000 above the largest of channel.max_unbacked_sat, liquidity.max_trusted_sat and liquidity.max_price_sat, beside one zero-conf channel that you allow)',
+          'Limit on the money at risk with one peer, in sat; ordinary HTLCs do not count (default: 100000 more than the largest of channel.max_unbacked_sat, liquidity.max_trusted_sat and liquidity.max_price_sat, not counting one zero-conf channel that you allow)',
         ),
       maxRiskSat: amount(0n, MAX_SATOSHIS)
         .optional()
         .describe(
-          'The same money at risk with all peers together, in sat (default: ten times the limit for one peer, and at least ten times its default)',
+          'Limit on the money at risk with all peers together, in sat (default: ten times channel.max_peer_risk_sat, or ten times the default of that setting if this is more)',
         ),
       toSelfDelay: integer(6, 2_016)
         .optional()

@@ -51,6 +51,9 @@ describe('the configuration', () => {
       toml(`[channel]\nsplice_peers = ${value}`);
       expect(peers()).toEqual([]);
     }
+    expect([byFlag('All'), byFlag('[]'), byFlag(PEER.toUpperCase())]).toEqual([undefined, [], [PEER]]);
+    expect(peers({ environment: { RUNNEL_CHANNEL_SPLICE_PEERS: 'all' } })).toBeUndefined();
+    expect(problems({ flags: { 'channel.zero_conf_peers': 'all' } })).toEqual([expect.stringContaining('got "all"')]);
     expect(problems({ flags: { 'channel.splice_peers': `none,${PEER}` } })).toEqual([
       expect.stringMatching(/^channel.splice_peers .* got "none"/),
     ]);
