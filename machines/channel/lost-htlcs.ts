@@ -1,4 +1,4 @@
-import { toSatFloor } from '../../protocols/units.ts';
+import { maxOf, toSatFloor } from '../../protocols/units.ts';
 import type { ChannelContext } from './context.ts';
 
 /** A loss is `confirmed` once a block holds the commitment that causes it. */
@@ -16,7 +16,8 @@ export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, 
     return row?.kind === 'no_output' && data.ending.perCommitmentSecret === undefined ? 'confirmed' : undefined;
   }
   const amountMsat = htlcs.get('received', id)?.details.amountMsat ?? 0n;
-  const isDust = toSatFloor(amountMsat) < data.local.dustLimitSatoshis;
+  // A block may take either side's commitment.
+  const isDust = toSatFloor(amountMsat) < maxOf(data.local.dustLimitSatoshis, data.remote?.dustLimitSatoshis ?? 0n);
   // A node that has lost state cannot rebuild the commitment with which its peer closes.
   return isDust || data.failure.code === 'fallen_behind' ? 'unconfirmed' : undefined;
 }

@@ -10,11 +10,11 @@ import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 import { channelOf, isClosed, mine, mineUntil, openBetween, quiet, tell } from '../harness/endings/endings.ts';
 
-async function setUp() {
+async function setUp(payersDustLimitSat = 354n) {
   const mesh = await Mesh.create({
     seed: 'held dust',
     nodes: ['payer', 'payee'],
-    policyOf: () => ({ toSelfDelay: 10 }),
+    policyOf: (name) => ({ toSelfDelay: 10, ...(name === 'payer' && { dustLimitSatoshis: payersDustLimitSat }) }),
   });
   onTestFinished(() => mesh.end());
   const [payer, payee] = mesh.nodes as [MeshNode, MeshNode];
@@ -40,6 +40,17 @@ describe.each(['payer', 'payee'])('a held payment of 300 sat whose channel the %
     await mineUntil(mesh, 'the channel is closed', () => isClosed(payer, payee) && isClosed(payee, payer));
     expect([statusOf(paymentHash), payer.node.payments.getPayment(paymentHash).status]).toEqual(['canceled', 'failed']);
     expect([payee.node.alarms.list(), journalFaults(mesh)]).toEqual([[], []]);
+  });
+});
+
+describe("a held payment that is dust in the payer's commitment alone", () => {
+  it('cannot be settled once the payer has closed by force', async () => {
+    const { mesh, payer, payee, settle } = await setUp(1_000n);
+    const paymentHash = await mesh.outcome(mesh.pay(payer, payee, 900_000n, {}));
+    await quiet(mesh);
+    await tell(mesh, payer, payee, { type: 'forceClose' });
+    await quiet(mesh);
+    await expect(settle(paymentHash)).rejects.toMatchObject({ code: 'invoice_not_accepted' });
   });
 });
 
