@@ -31,7 +31,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `tower_check_failed`: a tower has failed to show that it would punish a cheater;
  * - `breach_found`: this tower has seen a peer of a node that it watches for broadcast a revoked commitment;
  * - `channel_frozen`: a fault in this node has frozen a channel until the next start;
- * - `sale_refused`: this provider turns buyers away, for lack of coins or because too many channels are unpaid;
+ * - `sale_refused`: this provider turns buyers away, for lack of coins, or because of unpaid channels or losses;
  * - `channel_jammed`: forwards from one peer stay in a channel and take that peer's share of it;
  * - `provider_cheated`: a provider has not delivered a channel that was paid for, or closed it within the lease;
  * - `inbound_low`: the node can receive less than its owner wants, and cannot buy a channel;

@@ -31,7 +31,7 @@ export const providerSettings = z
     unpaidBudgetSat: sat
       .default(defaultSelling.unpaidBudgetSat)
       .describe(
-        'What the node may lose in any 24 hours on unpaid channels, and on dust and force closes of sold ones, in sat',
+        'What the node may lose in any 24 hours on unpaid channels, or on dust and force closes of sold ones, in sat; both together can cost half as much again',
       ),
     batchSeconds: integer(0, 300)
       .default(defaultSelling.batchSeconds)

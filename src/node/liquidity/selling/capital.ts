@@ -23,6 +23,16 @@ export type Shortage = keyof typeof SHORTAGES;
 
 type CapitalParts = Pick<NodeParts, 'wallet' | 'alarms' | 'channels' | 'options'>;
 
+/** The budget counts these amounts. */
+interface BudgetUse {
+  /** Paid channels have cost this beyond their prices. */
+  readonly paidSat: Sat;
+  /** Unpaid channels have cost this, or may. */
+  readonly unpaidSat: Sat;
+  /** Force closes would cost this more, because of the dust in flight. */
+  readonly dustSat: Sat;
+}
+
 const capacityOf = (sales: readonly Sale[]): Sat => sumOf(sales.map(({ capacitySat }) => capacitySat));
 
 /** Holds the provider to the limits that its owner and its wallet set. */
@@ -56,31 +66,21 @@ export class Capital {
     return capacitySat > this.#unpaidRoomSat() ? 'unpaid' : undefined;
   }
 
-  /**
-   * Returns why no order of this capacity can be sold now. Probes can use up the budget at no cost, so orders stop only
-   * if paid channels have brought a loss too.
-   */
+  /** Returns why no order of this capacity can be sold now. Orders stop only if paid channels have brought a loss. */
   orderShortage(capacitySat: Sat, feeratePerKw: number): Shortage | undefined {
-    const sinceMs = this.#sinceMs();
-    const hasLost = [...this.#sales.recent(sinceMs)].some(
-      (sale) => sale.paidAtMs !== undefined && sale.costs !== undefined && exposureSinceSat(sale, sinceMs) > 0n,
-    );
+    const shortage = this.shortage(capacitySat);
+    if (shortage !== undefined) return shortage;
+    const { paidSat, unpaidSat, dustSat } = this.#budgetUse();
     const riskSat = chainCostSat(feeratePerKw) + forceCloseExtraSat(feeratePerKw, 0, this.#parts.options.channelPolicy);
-    return this.shortage(capacitySat) ?? (hasLost && !this.mayRisk(riskSat) ? 'losses' : undefined);
+    if (paidSat === 0n || this.#hasRoom(paidSat + riskSat, unpaidSat + dustSat)) return undefined;
+    this.#refusedRiskSat = riskSat;
+    return 'losses';
   }
 
-  /**
-   * Returns what the node has lost on its sales in the last 24 hours, and may still lose on those of that time or by
-   * dust in flight. `changeMsat` returns how much more dust a channel is to count with.
-   */
-  budgetUsedSat(changeMsat: (channel: LiveChannel) => Msat = () => 0n): Sat {
-    const sinceMs = this.#sinceMs();
-    let usedSat = 0n;
-    for (const sale of this.#sales.recent(sinceMs)) {
-      const channel = this.#parts.channels.get(sale.channelIndex ?? -1);
-      usedSat += exposureSinceSat(sale, sinceMs, channel && this.#dustSat(channel, changeMsat(channel)));
-    }
-    return usedSat;
+  /** Returns what the node has lost on its sales in the last 24 hours, and may still lose on those or by dust in flight. */
+  budgetUsedSat(): Sat {
+    const { paidSat, unpaidSat, dustSat } = this.#budgetUse();
+    return paidSat + unpaidSat + dustSat;
   }
 
   /**
@@ -91,12 +91,14 @@ export class Capital {
     const sale = this.#sales.ofChannel(channel.index);
     if (sale?.paidAtMs === undefined || this.#dustSat(channel, changeMsat(channel)) <= toSatFloor(sale.feeMsat))
       return true;
-    return this.budgetUsedSat(changeMsat) <= this.#settings.unpaidBudgetSat;
+    const { paidSat, unpaidSat, dustSat } = this.#budgetUse(changeMsat);
+    return this.#hasRoom(paidSat + dustSat, unpaidSat);
   }
 
   mayRisk(moreSat: Sat): boolean {
     if (moreSat <= 0n) return true;
-    const hasRoom = this.budgetUsedSat() + moreSat <= this.#settings.unpaidBudgetSat;
+    const { paidSat, unpaidSat, dustSat } = this.#budgetUse();
+    const hasRoom = this.#hasRoom(paidSat + unpaidSat + moreSat, dustSat);
     this.#refusedRiskSat = hasRoom ? 0n : moreSat;
     return hasRoom;
   }
@@ -116,8 +118,28 @@ export class Capital {
     if (shortage === undefined || shortage === 'capital') alarms.clear('sale_refused', 'provider');
   }
 
-  #sinceMs(): number {
-    return this.#parts.options.clock.now() - BUDGET_PERIOD_MS;
+  /**
+   * Probes and held dust cost an attacker nothing. So they take at most half of the budget from another use, which
+   * `ownSat` counts in full together with the losses of paid channels.
+   */
+  #hasRoom(ownSat: Sat, othersSat: Sat): boolean {
+    const { unpaidBudgetSat } = this.#settings;
+    return ownSat + minOf(othersSat, unpaidBudgetSat / 2n) <= unpaidBudgetSat;
+  }
+
+  /** `changeMsat` returns how much more dust a channel is to count with. */
+  #budgetUse(changeMsat: (channel: LiveChannel) => Msat = () => 0n): BudgetUse {
+    const { channels, options } = this.#parts;
+    const sinceMs = options.clock.now() - BUDGET_PERIOD_MS;
+    const use = { paidSat: 0n, unpaidSat: 0n, dustSat: 0n };
+    for (const sale of this.#sales.recent(sinceMs)) {
+      const usedSat = exposureSinceSat(sale, sinceMs);
+      use[sale.paidAtMs === undefined ? 'unpaidSat' : 'paidSat'] += usedSat;
+      const channel = channels.get(sale.channelIndex ?? -1);
+      const dustSat = channel === undefined ? 0n : this.#dustSat(channel, changeMsat(channel));
+      if (dustSat > 0n) use.dustSat += exposureSinceSat(sale, sinceMs, dustSat) - usedSat;
+    }
+    return use;
   }
 
   /** A buyer can keep HTLCs in its channel that this node has refused. Those beyond the channel's limit cost nothing. */

@@ -4,7 +4,7 @@ import { descriptorOf, RULE } from '../../../../harness/cold/cold-wallet.ts';
 import { splice, spliceOutTo } from '../../../../harness/endings/splices.ts';
 import { HOUR_MS, Market, type Client } from '../../../../harness/liquidity/market.ts';
 import { Street } from '../../../../harness/liquidity/shop.ts';
-import { apiOf, channelWith } from '../../../../harness/opening/trio.ts';
+import { alarmsOf, apiOf, channelWith } from '../../../../harness/opening/trio.ts';
 
 const openMarket = (unpaidBudgetSat = 100_000n): Promise<Market> =>
   Market.open({
@@ -80,8 +80,46 @@ describe('a buyer that pays for the smallest channel, and then force closes it',
     const { market } = await rounds(2, 50);
     await pause(market, 22);
     await expect((await market.client()).order()).rejects.toThrow(/daily budget for losses/);
+    expect(alarmsOf(market.provider)).toContain('sale_refused');
     await pause(market, 2);
     expect(await market.report()).toMatchObject({ unpaidBudgetUsedSat: 0n });
+    expect(await market.pay((await (await market.client()).order()).invoice)).toEqual(['succeeded']);
+  });
+});
+
+describe('what costs a buyer nothing', { timeout: 240_000 }, () => {
+  /** Strangers have channels opened that they never pay for, until the provider opens no more. */
+  async function probe(market: Market): Promise<void> {
+    for (;;) {
+      const client = await market.client();
+      if ((await client.call('lsps2.get_info', {})).opening_fee_params_menu.length === 0) return;
+      client.answer = () => 'fail';
+      await market.pay(await client.jitInvoice(50_000_000n));
+    }
+  }
+
+  it('stops no orders: probes, after another buyer has force closed', async () => {
+    const market = await openMarket(17_500n);
+    (await buyer(market)).tell({ type: 'forceClose' });
+    await market.mine(3);
+    await probe(market);
+    expect(await market.pay((await (await market.client()).order()).invoice)).toEqual(['succeeded']);
+  });
+
+  it('leaves half of the budget to the micropayments of other buyers: probes', async () => {
+    const market = await openMarket(17_500n);
+    const honest = await buyer(market);
+    await probe(market);
+    expect(await holdDust(market, honest, 10)).toBe(7);
+    expect((await market.report()).unpaidBudgetUsedSat).toBeLessThanOrEqual((17_500n * 3n) / 2n);
+  });
+
+  it('stops no sales: dust that another buyer holds', async () => {
+    const market = await openMarket(20_000n);
+    (await buyer(market)).tell({ type: 'forceClose' });
+    await market.mine(3);
+    await holdDust(market, await buyer(market), 20);
+    expect(await market.pay(await (await market.client()).jitInvoice(50_000_000n))).toEqual(['succeeded']);
     expect(await market.pay((await (await market.client()).order()).invoice)).toEqual(['succeeded']);
   });
 });
