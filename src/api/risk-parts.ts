@@ -8,6 +8,10 @@ export const RISK_PART_NAMES = [
   ['htlcsSat', 'other HTLCs in flight'],
 ] as const;
 
+export const RISK_FEES_NOTE =
+  'The sum leaves out stream channels and on-chain fees. These fees can be high: no penalty recovers the fee and the dust ' +
+  'of a revoked commitment, which can be 468,190 sat in a channel, and more if feerates have been above 5 sat/vB.';
+
 export const RISK_LIMITS_NOTE =
   'No limit counts the other HTLCs, which only an attack on the mempool or a fee spike can take. ' +
   'A forward counts for both of its peers, and once in the sum.';

@@ -156,7 +156,7 @@ export function createNode(given: NodeOptions): Node {
     towers: createTowers(options, { dispatcher, ...channels, ...chain }),
     ...streams,
     ...peerStreams,
-    provider: new Provider({ options, dispatcher, lsps, payments, ...channels, ...chain, ...network }),
+    provider: new Provider({ options, dispatcher, lsps, payments, risk, ...channels, ...chain, ...network }),
     buyer: new Buyer({
       ...options,
       ...channels,

@@ -1,5 +1,5 @@
 import type { Output } from '../../api/contract.ts';
-import { RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../api/risk-parts.ts';
+import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../api/risk-parts.ts';
 import { cut, table } from '../../common/text.ts';
 
 const NODE_WIDTH = 20;
@@ -8,7 +8,7 @@ const NODE_WIDTH = 20;
 export function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): string[] {
   const { totalSat, parts, countedSat, limitSat, peers = [] } = risk;
   const sentence = `If all peers cheat now, you can lose at most ${totalSat} sat, plus on-chain fees.`;
-  if (parts === undefined) return [totalSat === 0n ? sentence : `${sentence} \`runnel balance --risk\` says where.`];
+  if (parts === undefined) return [`${sentence} \`runnel balance --risk\` explains both.`];
   const partRows = RISK_PART_NAMES.map(([key, name]) => [name, parts[key]]);
   const peerRows = peers.map((peer) => [
     cut(peer.alias ?? peer.nodeId, NODE_WIDTH),
@@ -21,5 +21,6 @@ export function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): st
     table(['AT RISK', 'SAT'], partRows, ''),
     table(['PEER', 'AT RISK', 'COUNTED', 'LIMIT'], [...peerRows, ['all peers', totalSat, countedSat, limitSat]], ''),
     `The limits are channel.max_peer_risk_sat and channel.max_risk_sat. ${RISK_LIMITS_NOTE}`,
+    RISK_FEES_NOTE,
   ];
 }

@@ -2,7 +2,7 @@ import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Purchase } from '../../../machines/liquidity/purchase.ts';
-import { sumOf, toMsat, toSatCeil, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import { maxOf, sumOf, toMsat, toSatCeil, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { AcceptedHtlc } from '../../lightning/payments/accepted-htlcs.ts';
 import {
@@ -16,10 +16,10 @@ import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { Capital } from '../liquidity/selling/capital.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
-import { countedMsat, riskLimits, type LimitOptions, type RiskLimits } from './limits.ts';
+import { countedMsat, nodeCeilingMsat, riskLimits, type LimitOptions, type RiskLimits } from './limits.ts';
 import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
 import { channelStakes, htlcStake, purchaseStakes, type Channels, type Stake, type Threat } from './stakes.ts';
-import { limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
+import { isChosenFunding, limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
 
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 
@@ -111,7 +111,10 @@ export class RiskAccount {
     const { amountMsat } = outgoing;
     if (this.#isOrdinary(channel, amountMsat)) return true;
     const leaving = { ...outgoing, channelIndex: channel.index };
-    const added = [leaving, ...asked()];
+    const added = [leaving, ...asked()].filter((each) => {
+      const other = this.#parts.channels.get(each.channelIndex ?? -1);
+      return other === undefined || !this.#isOrdinary(other, each.amountMsat);
+    });
     if (awaitsSplice(channel.data) && exposedMsat(channel, amountMsat) > 0n) {
       const own = added.filter(({ channelIndex }) => channelIndex === channel.index);
       const thenMsat = exposureMsat(channel) + sumOf(own.map((each) => exposedMsat(channel, each.amountMsat)));
@@ -138,12 +141,12 @@ export class RiskAccount {
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
   }
 
-  /** Tells whether a peer's new channel, which gives us `pushMsat`, may be used before it confirms. */
-  mayUseUnconfirmed(peer: NodeId, pushMsat: Msat, isJit: boolean): boolean {
+  /** Tells whether a new channel, which puts `amountMsat` at risk from the start, may be used before it confirms. */
+  mayUseUnconfirmed(peer: NodeId, amountMsat: Msat, isJit: boolean): boolean {
     // A channel that could not receive the smallest amount is of no use before it confirms.
     const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;
-    const fault = this.#addedFault(pushMsat + 1n, threat);
-    return fault === undefined || this.#refuse(pushMsat, fault, 'a zero-conf channel');
+    const fault = this.#addedFault(amountMsat + 1n, threat);
+    return fault === undefined || this.#refuse(amountMsat, fault, 'a zero-conf channel');
   }
 
   /** Returns why the node may not trust a provider with this much more until a channel has confirmed. */
@@ -178,28 +181,34 @@ export class RiskAccount {
 
   #isFarFromLimits(peer: NodeId, unlistedMsat: Msat, conditions: Conditions): boolean {
     const { channels, purchases } = this.#parts;
+    const limits = this.#limits;
     let peerMsat = unlistedMsat + sumOf(purchaseStakes(purchases()).map(({ amountMsat }) => amountMsat));
+    if (conditions.isReserveShort) peerMsat += toMsat(limits.peer.maxUnbackedSat);
     let nodeMsat = peerMsat;
+    const exempt = new Map<NodeId, Msat>();
     for (const channel of channels.all()) {
+      const { nodeId, data } = channel;
       const boundMsat = limitedBoundMsat(channel, conditions);
       if (boundMsat === 0n) continue;
       nodeMsat += boundMsat;
-      if (channel.nodeId === peer) peerMsat += boundMsat;
+      if (nodeId === peer) peerMsat += boundMsat;
+      if (isChosenFunding(data, conditions)) exempt.set(nodeId, maxOf(exempt.get(nodeId) ?? 0n, boundMsat));
     }
-    return peerMsat <= toMsat(this.#limits.peer.maxSat) && nodeMsat <= toMsat(this.#limits.node.maxSat);
+    if (limits.peer.isDefault) peerMsat -= exempt.get(peer) ?? 0n;
+    if (limits.node.isDefault) nodeMsat -= sumOf([...exempt.values()]);
+    return peerMsat <= toMsat(limits.peer.maxSat) && nodeMsat <= nodeCeilingMsat(limits.node, peerMsat);
   }
 
   /** Names the limit that a change exceeds. A change that adds nothing to a sum passes, however high that is. */
   #excess(peer: NodeId, before: readonly Stake[], after: readonly Stake[]): string | undefined {
-    for (const whose of [peer, undefined]) {
-      const limit = whose === undefined ? this.#limits.node : this.#limits.peer;
-      const thenMsat = countedMsat(after, limit, whose);
-      if (thenMsat <= toMsat(limit.maxSat) || thenMsat <= countedMsat(before, limit, whose)) continue;
-      // A peer whose splice is declined reads this too, and must not learn what the node risks with others.
-      if (whose === undefined) return `the money at risk with all peers would exceed ${limit.setting}`;
-      return `${toSatCeil(thenMsat)} sat would be at risk with this peer, and ${limit.setting} is ${limit.maxSat}`;
-    }
-    return undefined;
+    const { peer: own, node } = this.#limits;
+    const peerMsat = countedMsat(after, own, peer);
+    if (peerMsat > toMsat(own.maxSat) && peerMsat > countedMsat(before, own, peer))
+      return `${toSatCeil(peerMsat)} sat would be at risk with this peer, and ${own.setting} is ${own.maxSat}`;
+    const nodeMsat = countedMsat(after, node);
+    if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
+    // A peer whose splice is declined reads this too, and must not learn what the node risks with others.
+    return `the money at risk with all peers would exceed ${node.setting}`;
   }
 
   #stakes(conditions: Conditions, accepted: readonly AcceptedHtlc[] = this.#parts.accepted()): Stake[] {

@@ -7,7 +7,7 @@ import type { AcceptedHtlc } from '../../lightning/payments/accepted-htlcs.ts';
 import { htlcKey } from '../../lightning/payments/htlc-key.ts';
 import { costOf } from '../liquidity/buying/purchases.ts';
 import { dustLimitMsat } from './dust.ts';
-import { isBalanceAtRisk, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
+import { isBalanceAtRisk, isChosenFunding, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
 
 /** This peer could take a stake in this way. */
 export interface Threat {
@@ -25,11 +25,10 @@ export interface Stake {
 
 export type Channels = Pick<ChannelManager, 'all' | 'get'>;
 
-/** The owner opens or sells zero-conf channels and names the peers that may. Any provider opens one just in time. */
-const threatIn = ({ nodeId, index, data }: LiveChannel, part: RiskPart): Threat => ({
+const threatIn = ({ nodeId, index, data }: LiveChannel, part: RiskPart, conditions: Conditions): Threat => ({
   peer: nodeId,
   part,
-  chosenIndex: part === 'fundings' && data.isJit !== true ? index : undefined,
+  chosenIndex: isChosenFunding(data, conditions) ? index : undefined,
 });
 
 export function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions: Conditions): Stake {
@@ -37,7 +36,8 @@ export function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions
   const threats: Threat[] = [];
   for (const htlc of outgoing === undefined ? [incoming] : [incoming, outgoing]) {
     const channel = channels.get(htlc.channelIndex ?? -1);
-    if (channel !== undefined) threats.push(threatIn(channel, partOfHtlc(channel.data, htlc.amountMsat, conditions)));
+    if (channel !== undefined)
+      threats.push(threatIn(channel, partOfHtlc(channel.data, htlc.amountMsat, conditions), conditions));
   }
   return { amountMsat: valueMsat, threats };
 }
@@ -59,9 +59,9 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))
-        stakes.push({ amountMsat, threats: [threatIn(channel, partOfHtlc(data, amountMsat, conditions))] });
+        stakes.push({ amountMsat, threats: [threatIn(channel, partOfHtlc(data, amountMsat, conditions), conditions)] });
     }
-    if (isUndoable) stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings')] });
+    if (isUndoable) stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings', conditions)] });
   }
   return stakes;
 }

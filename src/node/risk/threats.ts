@@ -44,6 +44,10 @@ function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boo
 export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && (!data.isOpener || data.formerFundings !== undefined);
 
+/** The owner opens or sells zero-conf channels and names the peers that may. Any provider opens one just in time. */
+export const isChosenFunding = (data: ChannelData, conditions: Conditions): boolean =>
+  isFundingUnsafe(data, conditions) && data.isJit !== true;
+
 /** Returns the part for the channel's HTLCs above dust. */
 function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   if (isFundingUnsafe(data, conditions)) return 'fundings';
@@ -59,13 +63,14 @@ export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Cond
 }
 
 /**
- * Returns an upper bound of what the limits count in a channel, without a look at single HTLCs. It includes the HTLCs
- * that this node refuses, and a forward is in the bounds of both its channels.
+ * Returns an upper bound of what the limits count in a channel beside unbacked HTLCs, without a look at single HTLCs. It
+ * includes the HTLCs that this node refuses, and a forward is in the bounds of both its channels.
  */
 export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Conditions): Msat {
   let boundMsat = isBalanceAtRisk(data, conditions) ? data.toLocalMsat : 0n;
   if (htlcs.size === 0) return boundMsat;
-  const isDustOnly = outputsPart(data, conditions) === 'htlcs';
+  const part = outputsPart(data, conditions);
+  const isDustOnly = part === 'htlcs' || part === 'unbacked';
   for (const sums of htlcSums(data, htlcs, dustSide(data))) boundMsat += isDustOnly ? sums.dustMsat : sums.amountMsat;
   return boundMsat;
 }

@@ -9,7 +9,17 @@ import type { SellingSettings } from './settings.ts';
 export type ProviderParts = Omit<EndingParts, 'height'> &
   Pick<
     NodeParts,
-    'options' | 'dispatcher' | 'channels' | 'opener' | 'wallet' | 'feed' | 'alarms' | 'peers' | 'lsps' | 'payments'
+    | 'options'
+    | 'dispatcher'
+    | 'channels'
+    | 'opener'
+    | 'wallet'
+    | 'feed'
+    | 'alarms'
+    | 'peers'
+    | 'lsps'
+    | 'payments'
+    | 'risk'
   >;
 
 /** The files of this folder share these. */

@@ -79,6 +79,9 @@ function open(selling: Selling, openings: SaleOpenings, payment: JitPayment): vo
   const { reservation, capacitySat, feeMsat, paymentHash, parts } = payment;
   const feerates = selling.feerates.now();
   if (feerates === undefined) return;
+  // The node pays for no channel over which it would then refuse to forward.
+  if (!selling.risk.mayUseUnconfirmed(reservation.buyer, payment.amountMsat - feeMsat, false))
+    return fail(selling, payment);
   const nowMs = options.clock.now();
   const costSat = chainCostSat(feerates.fundingFeeratePerKw);
   const riskSat = costSat + forceCloseExtraSat(feerates.fundingFeeratePerKw, parts.length, options.channelPolicy);

@@ -128,6 +128,7 @@ describe('the sum of the money at risk', { timeout: 120_000 }, () => {
     expect(brief.risk).toEqual({ totalSat: 70_200n });
     expect(renderBalance(brief)).toContain('If all peers cheat now, you can lose at most 70200 sat');
     expect(renderBalance(full)).toMatch(/dust in flight +200\n[^]*\nalice +70200 +200 +350000\n/);
+    expect(renderBalance(full)).toMatch(/leaves out stream channels[^]*revoked commitment[^]*468,190 sat/);
     expect((await apiOf(bob).overview({})).risk).toEqual(full.risk);
   });
 });
@@ -167,6 +168,14 @@ describe('the limits on the money at risk', { timeout: 120_000 }, () => {
     expect(partsOf(bob)).toEqual({ dust: 48_000n });
   });
 
+  it('let dust pass when the fee reserve falls short under a large forward', async () => {
+    const { mesh, alice, bob, carol } = await line();
+    await hold(mesh, alice, carol, 900_000n);
+    bob.node.wallet.availableForFeesSat = () => 0n;
+    expect(partsOf(bob)).toEqual({ unbacked: 900_000n });
+    expect(await pays(mesh, alice, carol, 100_000n)).toBe('succeeded');
+  });
+
   it('stop a splice of either side that would exceed them', async () => {
     const { mesh, alice, bob } = await line({ maxPeerRiskSat: 100_000n });
     await hold(mesh, alice, bob, 100_001n);
@@ -199,6 +208,8 @@ describe('the limits on the money at risk', { timeout: 120_000 }, () => {
     const street = await Street.create();
     await configure(street.mesh, street.provider, { maxPeerRiskSat: 100_000n });
     expect(await street.pay(await street.invoice(150_000n))).toEqual(['failed']);
+    // The provider has paid for no channel that it could not use.
+    expect(street.provider.node.provider.sales.store.list()).toEqual([]);
     expect(await street.pay(await street.invoice(90_000n))).toEqual(['succeeded']);
   });
 

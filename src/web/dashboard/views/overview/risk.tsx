@@ -1,4 +1,4 @@
-import { RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../../../api/risk-parts.ts';
+import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../../../api/risk-parts.ts';
 import { satToMsat } from '../../../../common/short-amounts.ts';
 import type { Output } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
@@ -34,6 +34,7 @@ export function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['
         </Table>
       </div>
       <p class="muted">{RISK_LIMITS_NOTE}</p>
+      <p class="muted">{RISK_FEES_NOTE}</p>
     </details>
   );
 }
