@@ -13,5 +13,6 @@ export const RISK_FEES_NOTE =
   'of a revoked commitment, which can be 468,190 sat in a channel, and more if feerates have been above 5 sat/vB.';
 
 export const RISK_LIMITS_NOTE =
-  'No limit counts the other HTLCs, which only an attack on the mempool or a fee spike can take. ' +
-  'A forward counts for both of its peers, and once in the sum.';
+  'The limits, channel.max_peer_risk_sat and channel.max_risk_sat, hold for the counted amounts. These leave out the ' +
+  '"other HTLCs", which only an attack on the mempool or a fee spike can take. A default limit also leaves out one ' +
+  'zero-conf channel of each peer, if you have allowed it. A forward is listed for both of its peers, and once in the sum.';

@@ -8,7 +8,7 @@ const NODE_WIDTH = 20;
 export function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): string[] {
   const { totalSat, parts, countedSat, limitSat, peers = [] } = risk;
   const sentence = `If all peers cheat now, you can lose at most ${totalSat} sat, plus on-chain fees.`;
-  if (parts === undefined) return [`${sentence} \`runnel balance --risk\` explains both.`];
+  if (parts === undefined) return [`${sentence} \`runnel balance --risk\` explains the sum and the fees.`];
   const partRows = RISK_PART_NAMES.map(([key, name]) => [name, parts[key]]);
   const peerRows = peers.map((peer) => [
     cut(peer.alias ?? peer.nodeId, NODE_WIDTH),
@@ -20,7 +20,7 @@ export function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): st
     sentence,
     table(['AT RISK', 'SAT'], partRows, ''),
     table(['PEER', 'AT RISK', 'COUNTED', 'LIMIT'], [...peerRows, ['all peers', totalSat, countedSat, limitSat]], ''),
-    `The limits are channel.max_peer_risk_sat and channel.max_risk_sat. ${RISK_LIMITS_NOTE}`,
+    RISK_LIMITS_NOTE,
     RISK_FEES_NOTE,
   ];
 }
