@@ -1,6 +1,6 @@
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import { maxOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { Broadcaster, Rejection } from './broadcaster.ts';
 import { type FeeEstimates, feeOf, wantedFeerate } from './fee-policy.ts';
 import {
@@ -115,7 +115,10 @@ export class WayChooser {
     const haste = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, haste, budgetFeerates(replacing));
     const isDearer = displacingFeerate(replacing) > feeratePerKw;
-    if (!isAsked && isDearer && childSat(replacing, feeratePerKw) > obstacleBudgetSat(own, height)) return undefined;
+    // The node would pay for a splice of its own anyway, so it may spend as much to replace that.
+    const savedSat = bump.splice?.hasPeerPart === false ? childSat(following, feeratePerKw) : 0n;
+    const mostSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
+    if (!isAsked && isDearer && childSat(replacing, feeratePerKw) > mostSat) return undefined;
     // For the same price the mempool stays as it is.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
