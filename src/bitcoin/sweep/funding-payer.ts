@@ -6,7 +6,7 @@ import type { Logger } from '../../common/logging.ts';
 import { BroadcastRejectedError } from '../chain/errors.ts';
 import { packageOf } from '../chain/packages.ts';
 import { WalletError } from '../wallet/errors.ts';
-import type { FeeBump } from '../wallet/types.ts';
+import type { FeeBump, WaitingPackage } from '../wallet/types.ts';
 import type { BroadcastChain } from './broadcaster.ts';
 import { BudgetExceededError } from './errors.ts';
 import {
@@ -15,6 +15,7 @@ import {
   estimateFor,
   type FeeEstimates,
   feerateOf,
+  type Haste,
   isWorthReplacing,
   wantedFeerate,
 } from './fee-policy.ts';
@@ -31,6 +32,15 @@ export interface FundingPayerOptions {
 
 /** The weight of a child that spends the change and one more coin. */
 const CHILD_WEIGHT = 712;
+
+interface Task {
+  readonly haste: Haste;
+  readonly estimates: FeeEstimates;
+  readonly alarm: (code: AlarmCode, trouble: string) => void;
+}
+
+const mostFeerate = ({ feeSat, weight }: WaitingPackage, mostSat: Sat): number =>
+  feerateOf(mostSat + feeSat, weight + CHILD_WEIGHT);
 
 /**
  * Gets our own fundings into blocks while HTLCs depend on them, since no commitment can confirm before its funding. A child
@@ -90,27 +100,36 @@ export class FundingPayer {
         "this node's wallet cannot pay for it: if another wallet made it, spend its change there",
       );
 
-    const mostSat = budgetSat(stakeSat, false);
-    const most = feerateOf(mostSat + waiting.feeSat, waiting.weight + CHILD_WEIGHT);
     const sinceHeight = this.#since.get(txid) ?? height;
     this.#since.set(txid, sinceHeight);
-    if (Math.max(most, waiting.feeratePerKw) < estimateFor(estimates, left))
+    const mostSat = budgetSat(stakeSat, false);
+    if (Math.max(mostFeerate(waiting, mostSat), waiting.feeratePerKw) < estimateFor(estimates, left))
       alarm('fee_budget_exceeded', 'that would cost more than they are worth');
-    const wanted = wantedFeerate(estimates, { height, deadline, sinceHeight }, { most, inHaste: most });
+    const task = { haste: { height, deadline, sinceHeight }, estimates, alarm };
+    const refusal = await this.#raise(txid, mostSat, task);
+    if (refusal === undefined) return;
+    alarm('broadcast_rejected', `the chain refuses its child: ${refusal}`);
+    // A mempool takes one parent with its child where it refuses a longer chain. So the ancestors go first, block by block.
+    const shareSat = mostSat / BigInt(waiting.numAncestors + 1);
+    for (const ancestor of waiting.firstAncestors) await this.#raise(ancestor, shareSat, { ...task, alarm: () => {} });
+  }
+
+  /** Makes and offers a child if the transaction pays too little. Returns the reason if the chain refuses that child. */
+  async #raise(txid: DisplayTxid, mostSat: Sat, { haste, estimates, alarm }: Task): Promise<string | undefined> {
+    const waiting = this.#options.wallet.waitingPackage(txid);
+    if (waiting === undefined) return undefined;
+    const most = mostFeerate(waiting, mostSat);
+    const wanted = wantedFeerate(estimates, haste, { most, inHaste: most });
     // If the coins or the budget do not allow the feerate, the child pays what they allow.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {
       const feeratePerKw = waiting.feeratePerKw + more;
-      if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, left)) return;
+      if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, blocksLeft(haste))) return undefined;
       const made = this.#child(txid, feeratePerKw, mostSat);
       if (made instanceof BudgetExceededError) continue;
-      if (made instanceof WalletError) {
-        if (made.code === 'fee_too_low') return;
-        if (made.code === 'insufficient_funds') alarm('no_fee_coins', made.message);
-        else return alarm('unconfirmed', made.message);
-        continue;
-      }
-      const refusal = await this.#offer(made);
-      return refusal === undefined ? undefined : alarm('broadcast_rejected', `the chain refuses its child: ${refusal}`);
+      if (!(made instanceof WalletError)) return this.#offer(made);
+      if (made.code === 'fee_too_low') return undefined;
+      alarm(made.code === 'insufficient_funds' ? 'no_fee_coins' : 'unconfirmed', made.message);
+      if (made.code !== 'insufficient_funds') return undefined;
     }
   }
 

@@ -92,19 +92,20 @@ export class BumpStore {
   }
 
   replaceable(txid: DisplayTxid): Replaceable | undefined {
-    const row = this.#database.get<{ fee_output: number | null; sends_all: number }>(
-      'SELECT fee_output, sends_all FROM wallet_replaceable WHERE txid = ?',
+    const row = this.#database.get<{ fee_output: number | null; sends_all: number; is_bump: number }>(
+      'SELECT fee_output, sends_all, is_bump FROM wallet_replaceable WHERE txid = ?',
       txid,
     );
-    return row && { feeOutput: row.fee_output ?? undefined, sendsAll: row.sends_all === 1 };
+    return row && { feeOutput: row.fee_output ?? undefined, sendsAll: row.sends_all === 1, isBump: row.is_bump === 1 };
   }
 
-  setReplaceable(txid: DisplayTxid, { feeOutput, sendsAll }: Replaceable): void {
+  setReplaceable(txid: DisplayTxid, { feeOutput, sendsAll, isBump = false }: Replaceable): void {
     this.#database.run(
-      'INSERT OR REPLACE INTO wallet_replaceable (txid, fee_output, sends_all) VALUES (?, ?, ?)',
+      'INSERT OR REPLACE INTO wallet_replaceable (txid, fee_output, sends_all, is_bump) VALUES (?, ?, ?, ?)',
       txid,
       feeOutput,
       sendsAll,
+      isBump,
     );
   }
 

@@ -4,7 +4,7 @@ import type { WalletStore } from './store.ts';
 import type { WalletBalance } from './types.ts';
 
 /** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
-const MAX_UNCONFIRMED_CHAIN = 25;
+export const MAX_UNCONFIRMED_CHAIN = 25;
 
 /** Returns the coins that are not among `taken`. */
 export function without<T extends Outpoint>(coins: readonly T[], taken: readonly Outpoint[]): T[] {

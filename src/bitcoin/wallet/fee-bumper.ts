@@ -81,7 +81,7 @@ export class FeeBumper {
 
   /** Returns undefined unless the transaction is all the wallet's own, and waits for a block. */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
-    const { store } = this.#options;
+    const { store, bumps } = this.#options;
     const isWaiting = (each: DisplayTxid): boolean => {
       const known = store.transaction(each);
       return known !== undefined && known.blockHeight === undefined && !known.conflicted;
@@ -94,7 +94,14 @@ export class FeeBumper {
     });
     const all = [own, ...this.#ancestors(txid)];
     const weight = all.reduce((sum, paid) => sum + paid.weight, 0);
-    return { weight, feeSat: sumOf(all.map(({ feeSat }) => feeSat)), feeratePerKw: Math.max(...feerates) };
+    const ancestors = bumps.unconfirmedAncestors(txid);
+    return {
+      weight,
+      feeSat: sumOf(all.map(({ feeSat }) => feeSat)),
+      feeratePerKw: Math.max(...feerates),
+      numAncestors: ancestors.length,
+      firstAncestors: ancestors.filter((each) => bumps.unconfirmedAncestors(each).length === 0),
+    };
   }
 
   /** Unless the owner asks, a withdrawal keeps its txid if its change can pay for a child. */

@@ -32,16 +32,21 @@ export function worthForFees(coins: readonly { readonly amountSat: Sat }[], feer
 /**
  * Returns the amounts of the coins that a transaction should add to the wallet, out of `changeSat`. With several coins,
  * channels can close side by side, and the next payment need not make the whole reserve unconfirmed. `left` are the
- * coins that the transaction leaves alone.
+ * coins that the transaction leaves alone. It adds `leastCount` coins in any case, if the change allows that.
  */
-export function reserveCoins(reserveSat: Sat, changeSat: Sat, left: readonly { readonly amountSat: Sat }[]): Sat[] {
+export function reserveCoins(
+  reserveSat: Sat,
+  changeSat: Sat,
+  left: readonly { readonly amountSat: Sat }[],
+  leastCount = 0,
+): Sat[] {
   if (reserveSat === 0n) return [];
   const missing = RESERVE_COINS - 1 - left.filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length;
   const coinSat = maxOf(
     minOf(maxOf(reserveSat, USUAL_COIN_SAT), changeSat / BigInt(RESERVE_COINS)),
     RESERVE_PER_CHANNEL_SAT,
   );
-  const count = Math.min(missing, Number(changeSat / coinSat) - 1);
+  const count = Math.min(Math.max(missing, leastCount), Number(changeSat / coinSat) - 1);
   return Array<Sat>(Math.max(count, 0)).fill(coinSat);
 }
 

@@ -41,6 +41,8 @@ export interface Replaceable {
   /** The output from which the fee is taken, if there is one: the change, or the payment if everything was sent. */
   readonly feeOutput: number | undefined;
   readonly sendsAll: boolean;
+  /** The transaction is itself a replacement, or a child that pays for its parent. */
+  readonly isBump?: boolean;
 }
 
 export interface HistoryEntry {

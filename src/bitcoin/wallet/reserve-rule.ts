@@ -2,11 +2,11 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { BumpStore } from './bump-store.ts';
-import { feeFor } from './coin-selection.ts';
+import { feeFor, largestFirst } from './coin-selection.ts';
 import { without, type Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
-import { worthForFees } from './fee-reserve.ts';
-import type { Outpoint } from './records.ts';
+import { RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
+import type { Coin, Outpoint } from './records.ts';
 import type { WalletOptions } from './types.ts';
 
 /** What a new transaction does to the wallet's coins. */
@@ -64,6 +64,15 @@ export class ReserveRule {
 
   worthSat(coins: readonly { readonly amountSat: Sat }[]): Sat {
     return worthForFees(coins, this.#feeratePerKw);
+  }
+
+  /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */
+  keptCoins(): Coin[] {
+    const reserveSat = this.neededSat();
+    const kept: Coin[] = [];
+    for (const coin of largestFirst(this.#coins.confirmed()).reverse())
+      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.worthSat(kept) < reserveSat) kept.push(coin);
+    return kept;
   }
 
   /** Returns what counts for the reserve after the transaction. */

@@ -226,4 +226,11 @@ export const walletMigrations: readonly Migration[] = [
       ) STRICT;
     `,
   },
+  {
+    name: 'transactions that raise a fee',
+    sql: `
+      -- The transaction is a replacement, or a child that pays for its parent.
+      ALTER TABLE wallet_replaceable ADD COLUMN is_bump INTEGER NOT NULL DEFAULT 0;
+    `,
+  },
 ];

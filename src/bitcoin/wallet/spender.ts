@@ -4,11 +4,11 @@ import { maxOf, sumOf as total, type Sat } from '../../../protocols/units.ts';
 import { feerateProblem } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressBook } from './address-book.ts';
+import type { ChildRule } from './child-rule.ts';
 import {
   CHANGE_DUST_SAT,
   dustLimit,
   feeFor,
-  largestFirst,
   maxInputs,
   netSat,
   P2WPKH_SCRIPT_LENGTH,
@@ -22,7 +22,7 @@ import {
 } from './coin-selection.ts';
 import { without, type Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
-import { RESERVE_PER_CHANNEL_SAT, reserveCoins, reserveError } from './fee-reserve.ts';
+import { reserveCoins, reserveError } from './fee-reserve.ts';
 import { selectMerge, withSendable } from './many-coins.ts';
 import type { Coin } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
@@ -38,6 +38,7 @@ export interface SpenderOptions {
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
   readonly reserve: ReserveRule;
+  readonly children: ChildRule;
 }
 
 /** Makes the payments of users and the fundings of channels. It runs within the caller's database transaction. */
@@ -53,11 +54,11 @@ export class Spender {
     this.#check(outputs, feeratePerKw, reference);
     const scripts = outputs.map(({ script }) => script);
     const selection = this.#namingSendable(scripts, feeratePerKw, () => {
-      const usual = this.#sparingReserve(outputs, feeratePerKw);
+      const usual = this.#sparingReserve(outputs, feeratePerKw, needsChange);
       return needsChange && usual.changeSat === 0n ? this.#withChange(outputs, feeratePerKw) : usual;
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
-    const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw);
+    const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
     // The fee for more outputs must come from what the reserve does not need.
     if (spareSat < feeSat || selection.changeSat < 2n * feeSat + total(amountsSat))
       return this.#complete(outputs, selection, reference);
@@ -130,17 +131,13 @@ export class Spender {
   }
 
   /** Chooses coins so that the reserve stays confirmed, if that is possible. Change pays no fee before a block holds it. */
-  #sparingReserve(outputs: readonly Payment[], feeratePerKw: number): Selection {
+  #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const confirmed = this.#options.coins.confirmed();
     const { reserve } = this.#options;
-    const reserveSat = reserve.neededSat();
-    const usual = this.#select(confirmed, outputs, feeratePerKw);
-    if (reserve.worthSat(without(confirmed, usual.coins)) >= reserveSat) return usual;
-    const kept: Coin[] = [];
-    for (const coin of largestFirst(confirmed).reverse())
-      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && reserve.worthSat(kept) < reserveSat) kept.push(coin);
+    const usual = this.#select(confirmed, outputs, feeratePerKw, isZeroConf);
+    if (reserve.worthSat(without(confirmed, usual.coins)) >= reserve.neededSat()) return usual;
     try {
-      return this.#select(without(confirmed, kept), outputs, feeratePerKw);
+      return this.#select(without(confirmed, reserve.keptCoins()), outputs, feeratePerKw, isZeroConf);
     } catch (error) {
       if (error instanceof WalletError) return usual;
       throw error;
@@ -150,18 +147,23 @@ export class Spender {
   /** Chooses coins as if the least change were one more payment. */
   #withChange(outputs: readonly Payment[], feeratePerKw: number): Selection {
     const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: CHANGE_DUST_SAT };
-    const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw);
+    const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw, true);
     const lengths = outputs.map(({ script }) => script.length);
     const leftSat = netSat(coins, lengths, feeratePerKw);
     return { coins, feeSat: sumOf(coins) - leftSat, changeSat: leftSat - sumOf(outputs) };
   }
 
-  #select(confirmed: readonly Coin[], outputs: readonly Payment[], feeratePerKw: number): Selection {
+  #select(
+    confirmed: readonly Coin[],
+    outputs: readonly Payment[],
+    feeratePerKw: number,
+    isZeroConf: boolean,
+  ): Selection {
     try {
       return selectCoins(confirmed, outputs, feeratePerKw);
     } catch (error) {
       if (!(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      return selectCoins([...confirmed, ...this.#options.coins.ownChange()], outputs, feeratePerKw);
+      return selectCoins([...confirmed, ...this.#options.children.spendableChange(isZeroConf)], outputs, feeratePerKw);
     }
   }
 
@@ -188,8 +190,9 @@ export class Spender {
   }
 
   /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */
-  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number) {
-    const amountsSat = reserveCoins(this.#options.reserve.neededSat(), selection.changeSat, this.#untouched(selection));
+  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, leastCount = 0) {
+    const reserveSat = this.#options.reserve.neededSat();
+    const amountsSat = reserveCoins(reserveSat, selection.changeSat, this.#untouched(selection), leastCount);
     const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
     const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
     const count = selection.coins.length;

@@ -58,7 +58,7 @@ export interface FundedTransaction {
 export interface FundingRequest {
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
-  /** The transaction must have change, so that a child can raise its fee. */
+  /** The transaction funds a zero-conf channel, so it gets a coin with which a child can raise its fee. */
   readonly needsChange?: boolean;
   /** Names the reservation. No other present reservation may have the same name. */
   readonly reference: string;
@@ -102,6 +102,9 @@ export interface WaitingPackage {
   readonly feeSat: Sat;
   /** Miners get this feerate for the transaction, with the help of its best descendant. */
   readonly feeratePerKw: number;
+  readonly numAncestors: number;
+  /** These of its unconfirmed ancestors have none themselves. */
+  readonly firstAncestors: readonly DisplayTxid[];
 }
 
 /** The recorded transaction that raises another one's fee, ready to be broadcast. */
@@ -130,6 +133,8 @@ export interface WalletOptions {
   readonly reserveSat?: () => Sat;
   /** The part of the reserve that the HTLCs in flight need, without those of one channel. The default is 0. */
   readonly htlcNeedSat?: (exceptChannelIndex?: number) => Sat;
+  /** The txids of the node's own zero-conf fundings that wait for a block. By default there are none. */
+  readonly zeroConfFundings?: () => readonly DisplayTxid[];
   /** The feerate that the reserve is made for. The default is 0, at which every coin counts. */
   readonly reserveFeeratePerKw?: () => number;
   /**

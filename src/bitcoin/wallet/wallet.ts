@@ -10,6 +10,7 @@ import { AddressBook, type WalletAddress } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
+import { ChildRule } from './child-rule.ts';
 import { Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
@@ -94,7 +95,8 @@ export class Wallet implements SweepWallet {
     this.#coins = new Coins(this.#store);
     const reserve = (this.reserve = new ReserveRule(this.#coins, this.#bumps, options));
     const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer, reserve };
-    this.#spender = new Spender({ ...parts, reservations: this.#reservations });
+    const children = new ChildRule(this.#coins, this.#bumps, options);
+    this.#spender = new Spender({ ...parts, children, reservations: this.#reservations });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
     this.#bumper = new FeeBumper({
       ...parts,
@@ -232,8 +234,7 @@ export class Wallet implements SweepWallet {
    * Returns a signed transaction to these outputs, with change if that is worth an output.
    *
    * The coins stay reserved, also over restarts, until the transaction is recorded or released. It spends confirmed
-   * coins, and if these do not suffice also the wallet's own unconfirmed change. It leaves the fee reserve.
-   *
+   * coins, and if these do not suffice also the unconfirmed change that `ChildRule` allows. It leaves the fee reserve.
    * Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
    * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large`
    * (details `sendableSat`), `reservation_exists`.
@@ -353,7 +354,7 @@ export class Wallet implements SweepWallet {
       const bump = this.#bumper.bump(txid, feeratePerKw, urgency);
       if (bump.replaced !== undefined) this.#ledger.removeUnconfirmed(bump.bumpedTxid);
       this.#ledger.addUnconfirmed(bump.transaction);
-      this.#bumps.setReplaceable(bump.txid, bump.replaceable);
+      this.#bumps.setReplaceable(bump.txid, { ...bump.replaceable, isBump: true });
       return bump;
     });
   }

@@ -73,7 +73,7 @@ export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced,
   if (ifForced === undefined) return waiting;
   const { delayBlocks, feeSat } = ifForced;
   return (
-    `${waiting}\n\nThe peer is offline. The channel closes when the peer is back.\n` +
+    `${waiting}\n\nThe peer is offline, or a fault keeps this channel offline. The channel closes when it is online again.\n` +
     `To close without the peer, run \`runnel close --force ${channelId.slice(0, 16)}\`. Our money is then locked for ` +
     `${delayBlocks} blocks,\nand the closing transaction costs ${feeSat} sat, plus a fee to collect our money.`
   );

@@ -26,7 +26,7 @@ export interface OverviewApiParts extends ChannelMoney, RaisedAlarms, RiskViewPa
   readonly channels: OwnChannels['channels'];
   readonly streams: Pick<Streams, 'all' | 'steps'>;
   readonly towers: CoverParts['towers'];
-  readonly peers: Pick<PeerManager, 'list' | 'features'>;
+  readonly peers: Pick<PeerManager, 'list' | 'features' | 'isUp'>;
   readonly payments: Pick<
     PaymentHub,
     'countForwards' | 'earnedSince' | 'forwardTotals' | 'listInvoices' | 'listPayments'

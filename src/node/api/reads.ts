@@ -27,7 +27,7 @@ export interface OwnChannels {
 export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
   readonly options: Pick<NodeOptions, 'channelPolicy'>;
-  readonly peers: Pick<PeerManager, 'features'>;
+  readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
   readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
   readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;
   readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'payingChild'>;

@@ -22,7 +22,7 @@ import type { NodeOptions } from '../node-options.ts';
 import { ChainFeed } from './chain-feed.ts';
 import { ChainFollower } from './chain-follower.ts';
 import { Endings } from './endings.ts';
-import { Funding } from './funding.ts';
+import { Funding, zeroConfFundings } from './funding.ts';
 import { penaltyScript } from './penalty-script.ts';
 import { TrustedFundings } from './trusted-fundings.ts';
 import { watchedScripts } from './watched-scripts.ts';
@@ -99,6 +99,7 @@ export function createChain(
     gapLimit: options.addressGap ?? 100,
     reserveSat: () => reserve.neededSat(),
     htlcNeedSat: (exceptChannelIndex) => reserve.htlcNeedSat(exceptChannelIndex),
+    zeroConfFundings: () => zeroConfFundings(channels),
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
     cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },

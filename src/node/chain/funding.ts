@@ -51,12 +51,11 @@ const referenceOf = (channels: Iterable<number>): string => ['channel', ...chann
 const channelsOf = (reference: string): number[] =>
   /^channel(-\d+)+$/.test(reference) ? reference.split('-').slice(1).map(Number) : [];
 
-/**
- * HTLCs may come to depend on our unconfirmed zero-conf funding, and only a child can raise its fee. So that funding needs
- * change, and so does each later one, which may spend that change.
- */
-const needsChange = (channels: FundingOptions['channels']): boolean =>
-  [...channels.all()].some(({ data, isConfirmed }) => data.isOpener && data.isZeroConf === true && !isConfirmed);
+/** Returns the txids of our zero-conf fundings that wait for a block. HTLCs may come to depend on them. */
+export const zeroConfFundings = (channels: FundingOptions['channels']): DisplayTxid[] =>
+  [...channels.all()].flatMap(({ data: { isOpener, isZeroConf, funding }, isConfirmed }) =>
+    isOpener && isZeroConf === true && !isConfirmed && funding !== undefined ? displayTxid(funding.txid) : [],
+  );
 
 /** Makes funding transactions for channels, and offers transactions to the chain until a block holds them. */
 export class Funding {
@@ -80,13 +79,13 @@ export class Funding {
    * result in a later turn.
    */
   fund(requests: ReadonlyMap<number, FundRequest>): void {
-    const { wallet, submit } = this.#options;
+    const { wallet, channels, submit } = this.#options;
     const outputs = [...requests.values()];
     try {
       const { transaction, outputIndexes } = wallet.fundTransaction({
         outputs,
         feeratePerKw: Math.max(...outputs.map(({ feeratePerKw }) => feeratePerKw)),
-        needsChange: needsChange(this.#options.channels),
+        needsChange: [...channels.all()].some(({ index, data }) => requests.has(index) && data.isZeroConf === true),
         reference: referenceOf(requests.keys()),
       });
       const made = { type: 'fundingReady', transaction: transaction.toBuffer(), txid: transaction.getHash() } as const;

@@ -69,7 +69,7 @@ function nodeOf(bench: Bench): ChannelsNode {
     gossip: { store: { alias: () => undefined } },
     graph: { nodeIds: () => [].values() },
     updates: { theirs: () => undefined },
-    peers: { list: () => [], isUp: () => true, features: () => new Uint8Array() },
+    peers: { list: () => [], isUp: (nodeId) => bench.up.has(nodeId), features: () => new Uint8Array() },
     chosenPeers: new Set(),
     policies: {
       of: () => ({ feeBaseMsat: 0, feeProportionalMillionths: 0, cltvExpiryDelta: 40 }),

@@ -22,7 +22,7 @@ import { spliced } from './splice-api.ts';
 /** The parts of a node that are needed to replace a splice. */
 export interface ReplaceSpliceParts {
   readonly splicer: Pick<Splicer, 'splice'>;
-  readonly peers: Pick<PeerManager, 'features'>;
+  readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
   readonly options: { readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'> };
 }
 

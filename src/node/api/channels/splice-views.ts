@@ -4,6 +4,7 @@ import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { minimumDepthFor } from '../../../../machines/channel/policy.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
@@ -45,14 +46,22 @@ export function spliceView(
   const limit = isLimited
     ? `; meanwhile the channel receives at most ${node.reserve.maxUnbackedSat} sat at a time`
     : '';
-  return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts)}${limit}` };
+  const away = offlineNote(channel.value, node.peers.isUp(hexOf(channel.data.remoteNodeId)));
+  return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts, away)}${limit}` };
+}
+
+/** Says why a channel is offline. After repeated faults it is, although its peer stays connected for other channels. */
+export function offlineNote({ connection }: Channel['value'], isPeerUp: boolean): string {
+  if (connection !== 'offline') return '';
+  return isPeerUp ? '; the peer is connected, but a fault keeps this channel offline' : '; the peer is offline';
 }
 
 function waitOf(
-  { value }: Channel,
+  { data, value }: Channel,
   { state, confirmations, confirmationsNeeded }: Omit<PendingSplice, 'text'>,
+  away: string,
 ): string {
-  const away = value.connection === 'offline' ? '; the peer is offline' : '';
+  if (!hasViableSplice(data)) return 'can never confirm, since a block has spent one of its coins otherwise';
   switch (state) {
     case 'signing':
       return `waits for the peer's signatures, and payments are paused${away}`;

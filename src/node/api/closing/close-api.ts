@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays';
 import { FORCEABLE } from '../../../../machines/channel/deadlines.ts';
 import type { CloseCommand } from '../../../../machines/channel/events.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../api/contract.ts';
@@ -111,6 +112,13 @@ async function closeTogether(
   const isBegun = lifecycle === 'shuttingDown' || lifecycle === 'negotiatingClose' || lifecycle === 'signingClose';
   if (isBegun && feeratePerKw !== undefined && address === undefined) return changeFee(node, channel, feeratePerKw);
   if (lifecycle !== 'normal' && lifecycle !== 'confirming') throw refusal(node, channel, false);
+  // The close would wait for ever, and take no payments meanwhile (BOLT 2, "Closing Initiation: shutdown").
+  if (channel.data.splices !== undefined && !hasViableSplice(channel.data)) {
+    const message = 'a cooperative close has to wait for the pending splice, which can never confirm';
+    throw new ApiError('conflict', 'splice_cannot_confirm', message, {
+      hint: 'ask the operator of the peer to replace the splice, or close with `--force`',
+    });
+  }
   const scriptpubkey =
     address === undefined ? coldClosingScript(node, channel) : addressToScript(address, bitcoinNetwork(chainName));
   const feerate = feeratePerKw ?? (await closingFeerate(chain, channel.data));

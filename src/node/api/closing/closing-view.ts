@@ -46,6 +46,8 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
   readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => PayingChild | undefined;
   /** Whether a block holds the transaction, and it pays to cold storage. */
   readonly paysCold?: (txid: DisplayTxid) => boolean;
+  /** Whether the node is connected to this peer. By default it is not. */
+  readonly isPeerUp?: (nodeId: string) => boolean;
   readonly isWalletScript: (script: Uint8Array) => boolean;
 }
 

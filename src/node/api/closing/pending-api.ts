@@ -138,6 +138,7 @@ export function hereOf(node: EndingParts): Here {
     shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
     childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
     paysCold: (txid) => colds().has(txid),
+    isPeerUp: (nodeId) => node.peers.isUp(nodeId),
     isWalletScript: (script) => node.wallet.owns(script),
   };
 }

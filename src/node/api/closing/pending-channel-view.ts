@@ -3,6 +3,7 @@ import { balancesBeside } from '../../../../machines/channel/balances.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
 import { depthNeeded } from '../../../../machines/channel/maturity.ts';
+import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { outputsOfCommitment } from '../../../../machines/onchain/ending-outputs.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -12,6 +13,7 @@ import { peersWords } from '../../../lightning/channels/entry-words.ts';
 import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
+import { offlineNote } from '../channels/splice-views.ts';
 import {
   closingKindOf,
   closingOf,
@@ -49,7 +51,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
     nodeId: hexOf(data.remoteNodeId),
     ...(alias !== undefined && { alias }),
     state: lifecycle,
-    text: subject.error ?? textOf(snapshot, numHtlcs, closing, outputs, from.height),
+    text: subject.error ?? textOf(snapshot, numHtlcs, closing, outputs, from),
     ...(opening && {
       confirmations: confirmation === undefined ? 0 : Math.max(0, from.height - confirmation.blockHeight + 1),
       confirmationsNeeded: depthNeeded(data),
@@ -84,10 +86,10 @@ function textOf(
   numHtlcs: number,
   closing: Closing | undefined,
   outputs: readonly PendingOutput[],
-  height: number,
+  { height, isPeerUp }: Here,
 ): string {
   const depth = data.confirmation === undefined ? 0 : Math.max(0, height - data.confirmation.blockHeight + 1);
-  const away = value.connection === 'offline' ? '; the peer is offline' : '';
+  const away = offlineNote(value, isPeerUp?.(hexOf(data.remoteNodeId)) === true);
   switch (lifecycleOf(value)) {
     case 'opening':
       return 'being opened: the funding transaction is not made yet';
@@ -96,6 +98,8 @@ function textOf(
         ? `opening: ${depth} of ${depthNeeded(data)} confirmations`
         : `opening: deep enough, waiting for the peer to say so too${away}`;
     case 'shuttingDown':
+      if (data.splices !== undefined && !hasViableSplice(data))
+        return 'cannot shut down, since its pending splice can never confirm: only a force close ends it';
       if (data.splices !== undefined) return `shutting down once its pending splice is locked${away}`;
       return `shutting down: ${numHtlcs} ${numHtlcs === 1 ? 'HTLC' : 'HTLCs'} left${away}`;
     case 'negotiatingClose':

@@ -113,7 +113,7 @@ export class SaleOpenings {
     const { dispatcher, payments, wake } = this.#selling;
     for (const [opening, { outputs, fund }] of this.#accepted) {
       if (!this.#isUnderWay(opening)) continue;
-      const feeSat = this.#fundingFeeSat(outputs, opening.feeratePerKw);
+      const feeSat = this.#fundingFeeSat(outputs, opening);
       if (feeSat === undefined && this.#signing.size > 0) continue;
       const refusal = this.#refusal(opening, feeSat);
       return payments.desk.afterCommit(() => {
@@ -155,10 +155,12 @@ export class SaleOpenings {
     return undefined;
   }
 
-  #fundingFeeSat(outputs: readonly FundRequest[], feeratePerKw: number): Sat | undefined {
+  #fundingFeeSat(outputs: readonly FundRequest[], { channels, feeratePerKw }: Opening): Sat | undefined {
     const { wallet } = this.#selling;
+    const needsChange = channels.some(({ data }) => data.isZeroConf === true);
     try {
-      return wallet.rehearse(() => wallet.fundTransaction({ outputs, feeratePerKw, reference: 'sale' })).feeSat;
+      return wallet.rehearse(() => wallet.fundTransaction({ outputs, feeratePerKw, needsChange, reference: 'sale' }))
+        .feeSat;
     } catch (error) {
       if (error instanceof WalletError) return undefined;
       throw error;

@@ -32,7 +32,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     gossip: { store: { alias: () => undefined } },
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },
     funding: { broadcast },
-    peers: { features: () => new Uint8Array() },
+    peers: { isUp: () => false, features: () => new Uint8Array() },
     reserve: { maxUnbackedSat: 250_000n },
     risk: { totalSat: () => 0n, report: () => expect.unreachable() },
     splicer: { splice: () => Promise.reject(new Error('the wallet has no channel to splice')) },

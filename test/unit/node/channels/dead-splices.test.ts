@@ -6,8 +6,11 @@ import { encodeWitness } from '../../../../machines/interactive/witnesses.ts';
 import type { Message } from '../../../../protocols/wire/messages.ts';
 import { playLife } from '../../../../src/devnet/testing/hostile/life.ts';
 import type { Deed } from '../../../../src/devnet/testing/hostile/moves.ts';
+import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import { nameOf } from '../../../../src/node/chain/endings.ts';
 import { awaitsSplice } from '../../../../src/node/channels/splice-exposure.ts';
+import { exportOf } from '../../../harness/audit/spliced-channel.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
 import { coldPayments, nameCold, RULE } from '../../../harness/cold/cold-wallet.ts';
 import { madeUp, pairOf, payouts, peerSplices, rewrite, say, type Pair } from '../../../harness/dishonest/splicing.ts';
@@ -142,6 +145,19 @@ describe('a splice whose coin a block has spent otherwise', { timeout: 120_000 }
     const advice = expect.stringMatching(/can never confirm.*--force/);
     expect(owner.node.alarms.list()).toMatchObject([{ code: 'unconfirmed', advice }]);
     expect([isLimited(), journalFaults(mesh)]).toEqual([false, []]);
+  });
+
+  it('refuses a cooperative close, which would wait for ever, and keeps the channel in use', async () => {
+    const pair = await pairOf('rival');
+    const { mesh, owner, peer } = pair;
+    await mineOnly(mesh, [rivalOf(pair, await splice(mesh, peer, owner, SPLICE_IN))]);
+    await mesh.mine(3);
+    await quiet(mesh);
+    const channel = nameOf(channelOf(owner, peer));
+    await expect(mesh.outcome(apiOf(owner).close({ channel }))).rejects.toThrow('can never confirm');
+    expect((await apiOf(owner).pending({})).splices?.[0]?.text).toContain('can never confirm');
+    expect(await pays(mesh, peer, owner)).toBe('succeeded');
+    expect(verifyTexts(await exportOf(owner)).failure).toBeUndefined();
   });
 
   it('limits payments again if the peer replaces it', async () => {

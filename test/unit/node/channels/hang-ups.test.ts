@@ -9,6 +9,7 @@ import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts'
 import { nameOf } from '../../../../src/node/chain/endings.ts';
 import { FREE_HANG_UPS, LONGEST_LINK_MS, RECOVERY_MS } from '../../../../src/node/channels/hang-ups.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet, tell } from '../../../harness/endings/endings.ts';
+import { apiOf } from '../../../harness/opening/trio.ts';
 
 const MINUTE_MS = 60_000;
 /** BOLT 2 allows only segwit scripts in a `shutdown` of such a channel. */
@@ -143,6 +144,19 @@ describe('a peer that repeats a fault of one channel on each connection', { time
     await mineUntil(mesh, 'the channel is closed', () => troubled.isEnded);
     expect(owner.node.payments.getInvoice(paymentHash)).toMatchObject({ status: 'paid', receivedMsat: 100_011_000n });
     expect([channelOf(owner, peer).isUsable, journalFaults(mesh)]).toEqual([true, []]);
+  });
+
+  it('is not called offline while it is connected', async () => {
+    const { mesh, owner, peer, troubled, open, repeat, alarms } = await setUp();
+    await open();
+    repeat(badShutdown);
+    await mesh.until('the alarm is raised', () => alarms().length > 0);
+    await mesh.outcome(apiOf(owner).close({ channel: nameOf(troubled) }));
+    const text = async () => (await apiOf(owner).pending({})).channels[0]?.text;
+    expect(await text()).toContain('the peer is connected, but a fault keeps this channel offline');
+    peer.crash();
+    await mesh.runFor(MINUTE_MS);
+    expect(await text()).toContain('the peer is offline');
   });
 
   it('is rid of the channel by the force close that the alarm advises', async () => {
