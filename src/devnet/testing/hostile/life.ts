@@ -1,6 +1,7 @@
-/** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+/** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
+import { toMsat } from '../../../../protocols/units.ts';
 import type { Outcome, PlayOptions } from '../scenarios/play.ts';
 import { stepText, type Step } from '../scenarios/step.ts';
 import { Mesh } from '../simulated/mesh.ts';
@@ -21,7 +22,7 @@ const MAX_BLOCKS = 600;
 const [CALM_BLOCKS, CALM_PORTION] = [400, 24];
 const ALONE: readonly Member[] = [{ name: VICTIM, isHonest: true, coinsSat: [] }];
 /** Honest nodes try their channels with a payment of this amount in the end. */
-const TRIAL_MSAT = 1_000_000n;
+const TRIAL_SAT = 1_000;
 
 const stepOf = ({ kind, pauseMs, ...fields }: Move): Step => ({ kind, fields, pauseMs });
 
@@ -81,6 +82,7 @@ class Life {
       await this.#live(left.filter(([, { kind }]) => kind !== 'sleep'));
       deeds.spare();
       faults.push(...(await this.#waitForAlarms()));
+      await this.#world.emptyMempool();
       await this.#live([]);
       for (const [index, move] of left.filter(([, { kind }]) => kind === 'sleep')) {
         await this.#attempt(index + 1, move);
@@ -151,10 +153,13 @@ class Life {
     const honest = this.#honest;
     for (const owner of honest) {
       for (const { nodeId } of honest.filter((peer) => owner.channelWith(peer)?.isUsable))
-        await owner.ask((api) => api.keysend({ nodeId, amountMsat: TRIAL_MSAT }));
+        await owner.ask((api) => api.keysend({ nodeId, amountMsat: toMsat(BigInt(TRIAL_SAT)) }));
     }
+    const neighbours = world.neighbours.filter(({ answers }) => answers);
+    for (const { name: to } of neighbours.filter(({ splices }) => splices.size > 0))
+      await this.#mover.attempt('a trial', { kind: 'send', to, sat: TRIAL_SAT, answer: 'fulfill', after: 0 });
     await world.runFor(BLOCK_MS);
-    const answering = new Set(honest.map(({ nodeId }) => nodeId));
+    const answering = new Set([...honest, ...neighbours].map(({ nodeId }) => nodeId));
     const lasting = async (list: (owner: Owner) => Wait[], wait: () => Promise<void>): Promise<string[]> => {
       const before = honest.flatMap(list);
       if (before.length === 0) return [];

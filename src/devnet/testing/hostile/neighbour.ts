@@ -97,6 +97,7 @@ export class Neighbour {
   /** The chart has still to hear of such an abort, or the victim has still to answer it. */
   #abort: 'due' | 'sent' | undefined;
   #isSilent = false;
+  #isCut = false;
   #hasLeft = false;
 
   constructor(name: NeighbourName, isHonest: boolean, snapshot: ChannelSnapshot, mesh: Mesh, note: Note) {
@@ -144,6 +145,11 @@ export class Neighbour {
   get isUsable(): boolean {
     const snapshot = this.#actor.getSnapshot();
     return !this.#hasLeft && snapshot.matches({ lifecycle: 'normal', connection: 'online', quiescence: 'active' });
+  }
+
+  /** Tells whether the neighbour is honest, is there, and keeps nothing back. */
+  get answers(): boolean {
+    return this.isHonest && !this.#isSilent && !this.#hasLeft && !this.#isCut && this.#stallsAt === undefined;
   }
 
   get #isConnected(): boolean {
@@ -209,6 +215,7 @@ export class Neighbour {
 
   goOffline(): void {
     if (this.#isConnected && !this.#isSilent) this.#note('offline');
+    this.#isCut = true;
     this.#mesh.hub.cut(this.nodeId, this.#victimId);
   }
 
@@ -216,6 +223,7 @@ export class Neighbour {
   comeBack(): void {
     const wasAway = this.#isSilent || !this.#isConnected;
     if (this.#isSilent) this.goOffline();
+    this.#isCut = false;
     this.#mesh.hub.heal(this.nodeId, this.#victimId);
     this.#mesh.clock.setTimer(100, () => {
       this.#stallsAt = undefined;

@@ -81,11 +81,14 @@ class SpliceDice {
     const sat = scaled(random, 5_000, 2_000_000);
     if (isOwners && isVillain && random.chance(50)) this.#add(block, { kind: 'join', peer, input });
     if (isVillain) this.#trick(block, peer, isOwners ? ANSWERS : OWN_MESSAGES);
+    const outage = isVillain ? [] : this.#outage(block, peer, isOwners ? ANSWERS : OWN_MESSAGES);
+    this.moves.push(...outage.slice(0, 1));
     const decoy = isVillain && random.chance(20);
     const own = { kind: 'splice', peer, way: random.pick(spliceWays), sat: Math.ceil(sat / 4) } as const;
     const theirs = { kind: 'peerSplice', peer, sat: random.chance(60) ? sat : -sat, input, decoy } as const;
     const move = { ...(isOwners ? own : theirs), ...this.#attempt() };
     this.#add(block, move.kind === 'peerSplice' && isVillain ? { ...move, ...this.#extreme(move) } : move);
+    this.moves.push(...outage.slice(1));
     if (isVillain && this.#extremes.chance(15))
       this.moves.push({ kind: 'error', peer, block: block + this.#extremes.between(0, 2), pauseMs: 1_000 });
     // Each payment revokes a commitment on every funding, before the lock and after it. A life goes on until the second.
@@ -99,6 +102,17 @@ class SpliceDice {
           expiry: 30,
         });
     for (let count = random.between(1, 3); count > 0; count--) this.#sequel(block, peer, isOwners);
+  }
+
+  /** The machine of an honest neighbour may fail at any message. The first move comes before the splice, the others after it. */
+  #outage(block: number, peer: NeighbourName, messages: readonly string[]): Move[] {
+    const random = this.#extremes;
+    const deeds: Deed[] = [
+      { kind: 'stall', peer, at: random.pick(messages), passed: 0 },
+      { kind: 'wait', minutes: scaled(random, 2, 90) },
+      { kind: 'comeBack', peer },
+    ];
+    return random.chance(40) ? deeds.map((deed) => ({ block, pauseMs: 1_000, ...deed })) : [];
   }
 
   #extreme({ input }: { readonly input: Input }): Extremes & { readonly input: Input } {

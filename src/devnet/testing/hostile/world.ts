@@ -120,6 +120,14 @@ export class World implements Stage {
     return count;
   }
 
+  /** Mines one block that takes all that waits, so that the node pays each fee that it has offered. */
+  async emptyMempool(): Promise<void> {
+    if (this.blocks.isMempoolEmpty) return;
+    this.deeds.watch();
+    this.#mine(() => 0);
+    await this.runFor(200);
+  }
+
   /** Mines so many blocks that take any feerate, in a mempool that has room. No neighbour acts before them. */
   async calmBlocks(count: number): Promise<void> {
     this.mesh.chain.estimator = () => FLOOR_FEERATE_PER_KW;

@@ -10,7 +10,8 @@ import type { Owner } from '../owners/owner.ts';
 export interface Wait {
   readonly owner: Owner;
   readonly what: string;
-  readonly isNamedBy: (alarm: Alarm) => boolean;
+  /** Undefined if no alarm makes the wait right. */
+  readonly isNamedBy: ((alarm: Alarm) => boolean) | undefined;
 }
 
 /** A node raises its alarms after five minutes, or after 36 blocks. */
@@ -24,12 +25,10 @@ export function waitsForPeers(owner: Owner, answering: ReadonlySet<string>): Wai
     if (lifecycle !== 'normal') return [];
     if (isSigning) return waitOf(owner, channel, 'signs a splice');
     if (!answering.has(nodeId) || !isFunded) return [];
-    if (!isUsable) return waitOf(owner, channel, 'takes no payments');
-    return htlcs.hasUnsigned ||
-      htlcs.hasUncommitted ||
-      [...htlcs.rows()].some(({ state }) => !state.endsWith('ADD_ACK_REVOCATION'))
-      ? waitOf(owner, channel, 'has an update that does not end')
-      : [];
+    const isUpdating = [...htlcs.rows()].some(({ state }) => !state.endsWith('ADD_ACK_REVOCATION'));
+    const wait = waitOf(owner, channel, 'with an honest peer does not work');
+    // A splice that a reorg has removed holds the channel up until a block has it again.
+    return isUsable && !isUpdating ? [] : data.splices ? wait : { ...wait, isNamedBy: undefined };
   });
 }
 
@@ -66,8 +65,8 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
 export function stuckFaults(before: readonly Wait[], now: readonly Wait[]): string[] {
   return now
     .filter(({ owner, what }) => before.some((each) => each.owner === owner && each.what === what))
-    .filter(({ owner, isNamedBy }) => !owner.node.alarms.list().some(isNamedBy))
-    .map(({ owner, what }) => `${owner.name} has no alarm although ${what}`);
+    .filter(({ owner, isNamedBy }) => isNamedBy === undefined || !owner.node.alarms.list().some(isNamedBy))
+    .map(({ owner, what, isNamedBy }) => `${owner.name}${isNamedBy ? ' has no alarm although' : ':'} ${what}`);
 }
 
 function waitOf(owner: Owner, channel: LiveChannel, what: string): Wait {
