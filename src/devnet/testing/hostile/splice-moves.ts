@@ -53,6 +53,7 @@ export function splicingLifeOf(seed: number): LifePlan {
   const random = new Seeded(`splices ${seed}`);
   const dice = new SpliceDice(random, plan);
   for (let count = random.between(1, 2); count > 0; count--) dice.splice();
+  dice.largeSplice();
   const moves = random.chance(50) ? [...dice.moves, ...plan.moves] : [...plan.moves, ...dice.moves];
   return { ...plan, moves: moves.toSorted((a, b) => a.block - b.block), isPlayedOut: random.chance(40) };
 }
@@ -104,6 +105,27 @@ class SpliceDice {
     for (let count = random.between(1, 3); count > 0; count--) this.#sequel(block, peer, isOwners);
   }
 
+  /** A dishonest neighbour may also begin a splice without any trick, of any size, since it wants that one signed. */
+  largeSplice(): void {
+    const random = this.#extremes.fork('large');
+    const peer = random.pickIfAny(this.#plan.dishonest);
+    if (peer === undefined || random.chance(60)) return;
+    const block = random.between(0, 20);
+    const terms = { payouts: scaled(random, 4, 250), percent: random.pick([20, 30, 60, 150]) };
+    const sat = random.pick([1, -1]) * scaled(random, 5_000, 2_000_000);
+    const splice = { kind: 'peerSplice', peer, sat, input: 'coin', decoy: false, ...terms } as const;
+    const sequel = random.pick<Deed>([
+      { kind: 'error', peer },
+      { kind: 'forceClose', peer },
+      { kind: 'pin', peer, pin: random.pick(PINS) },
+      { kind: 'peerBumpSplice', peer, percent: 60 },
+    ]);
+    this.moves.push(
+      { block, pauseMs: 1_000, ...splice },
+      { block: block + random.between(0, 3), pauseMs: 1_000, ...sequel },
+    );
+  }
+
   /** The machine of an honest neighbour may fail at any message. The first move comes before the splice, the others after it. */
   #outage(block: number, peer: NeighbourName, messages: readonly string[]): Move[] {
     const random = this.#extremes;
@@ -119,7 +141,6 @@ class SpliceDice {
     const random = this.#extremes;
     return {
       input: input === 'coin' && random.chance(15) ? 'unconfirmed' : input,
-      payouts: random.chance(50) ? scaled(random, 2, 250) : undefined,
       lockBlocks: random.chance(10) ? scaled(random, 1, 400_000_000) : undefined,
     };
   }
