@@ -21,7 +21,7 @@ type ReserveOptions = Pick<WalletOptions, 'reserveSat' | 'reserveFeeratePerKw' |
 
 /**
  * Decides what a transaction of the wallet leaves of the fee reserve. Every payment, funding and splice is judged by
- * `leftSat`, and every fee bump by `checkBump`.
+ * `leftSat`, a splice also by `sparesHtlcs`, and every fee bump by `checkBump`.
  *
  * The reserve is confirmed coins. A transaction that takes such coins must leave enough coins that are confirmed at the
  * latest when it is. Its own change is among these, so a wallet with one coin can pay. The change of a transaction that
@@ -73,6 +73,14 @@ export class ReserveRule {
     for (const coin of largestFirst(this.#coins.confirmed()).reverse())
       if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.worthSat(kept) < reserveSat) kept.push(coin);
     return kept;
+  }
+
+  /**
+   * Tells whether a splice of this channel that takes these coins leaves what the HTLCs of all other channels may need. Its
+   * change does not count, since the peer can keep a splice out of the blocks.
+   */
+  sparesHtlcs(coins: readonly Outpoint[], channelIndex: number): boolean {
+    return this.worthSat(without(this.#coins.confirmed(), coins)) >= this.htlcNeedSat(channelIndex);
   }
 
   /** Returns what counts for the reserve after the transaction. */

@@ -32,6 +32,8 @@ export interface FeeEstimatesParts extends CloseParts {
     Pick<
       Wallet,
       | 'rehearse'
+      | 'reserve'
+      | 'reserveCoins'
       | 'buildSend'
       | 'buildMerge'
       | 'fundTransaction'

@@ -156,6 +156,8 @@ export class Splicer {
     const { wallet, channels } = this.#options;
     const { index: channelIndex } = channel;
     if (!isWithoutCoins(channel) || !areCoinsFree(channel, wallet)) return;
+    // The peer repeats its signatures on each connection, so the splice is finished when these HTLCs have ended.
+    if (!wallet.reserve.sparesHtlcs(coinsOf(channel.data), channelIndex)) return;
     wallet.reserveCoins(coinsOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
     // The channel ignores signatures that come before the peer's commitment_signed.
@@ -263,6 +265,10 @@ export class Splicer {
       const path = { chain: coin.chain, index: coin.index };
       return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
     });
+    if (!wallet.reserve.sparesHtlcs([], channel.index))
+      throw refused(
+        `the HTLCs in flight may need ${wallet.reserve.htlcNeedSat(channel.index)} sat in confirmed coins, which this splice would take: add less, deposit another coin, or try again when they have ended`,
+      );
     const change = transaction.outs
       .filter((_, index) => !outputIndexes.includes(index))
       .map((output) => ({ script: output.script, amountSat: output.value }));

@@ -15,7 +15,7 @@ import { FUNDING_TARGET_BLOCKS } from './open-api.ts';
 /** The parts of a node that are needed to plan a splice. */
 export interface SpliceOrderParts {
   readonly splicer: Pick<Splicer, 'preview' | 'mostOutSat'>;
-  readonly wallet: Pick<Wallet, 'rehearse' | 'buildSend' | 'feeReserve'>;
+  readonly wallet: Pick<Wallet, 'rehearse' | 'buildSend' | 'feeReserve' | 'reserve' | 'reserveCoins'>;
   readonly options: {
     readonly chainName: string;
     readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
@@ -52,7 +52,7 @@ export function planIn(
   const leastSat = dustLimit(FUNDING_SCRIPT);
   if (givenSat !== undefined && givenSat < leastSat)
     throw new ApiError('invalid', 'invalid_amount', `expected at least ${leastSat} sat, got ${givenSat}`);
-  const amountSat = givenSat ?? maxOf(mostInSat(node, feeratePerKw), leastSat);
+  const amountSat = givenSat ?? maxOf(mostInSat(node, channel, feeratePerKw), leastSat);
   const order = { kind: 'in', amountSat, feeratePerKw } as const;
   try {
     const plan = node.splicer.preview(channel, order);
@@ -65,7 +65,7 @@ export function planIn(
   } catch (error) {
     // The wallet's own figures are those of a new channel, whose transaction is smaller.
     if (!(error instanceof WalletError) || !['insufficient_funds', 'fee_reserve'].includes(error.code)) throw error;
-    const sendableSat = mostInSat(node, feeratePerKw);
+    const sendableSat = mostInSat(node, channel, feeratePerKw);
     const kept = `the ${node.wallet.feeReserve().neededSat} sat that it keeps for fees when channels close`;
     const message = `the wallet can add ${atMost(sendableSat)} now, after the fee and ${kept}`;
     throw new WalletError('insufficient_funds', message, { sendableSat });
@@ -73,12 +73,13 @@ export function planIn(
 }
 
 /** Returns what the confirmed coins can add to a channel, after the fee and the fee reserve. */
-function mostInSat({ wallet, options }: SpliceOrderParts, feeratePerKw: number): Sat {
+function mostInSat({ wallet, options }: SpliceOrderParts, { index }: LiveChannel, feeratePerKw: number): Sat {
   const address = segwitAddress(FUNDING_SCRIPT, bitcoinNetwork(options.chainName));
   try {
-    const { transaction, outputIndexes } = wallet.rehearse(() =>
-      wallet.buildSend({ address, amountSat: 'all', feeratePerKw, reference: 'estimate' }),
-    );
+    const { transaction, outputIndexes } = wallet.rehearse(() => {
+      if (wallet.reserve.htlcNeedSat(index) > 0n) wallet.reserveCoins(wallet.reserve.keptCoins(), 'kept for HTLCs');
+      return wallet.buildSend({ address, amountSat: 'all', feeratePerKw, reference: 'estimate' });
+    });
     const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
     return maxOf(sentSat - feeFor(SHARED_INPUT_WEIGHT, feeratePerKw), 0n);
   } catch (error) {
