@@ -144,6 +144,20 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
     expect(story).toMatch(/alice's commitment, number 1, with 1 HTLC[^]*bob spends .*htlc/);
   });
 
+  it('has a peer who holds a forward and stalls, while the owner splices nearly all coins in', async () => {
+    const story = await storyOf(
+      planOf(
+        [
+          [0, HELD],
+          [0, { ...HIS, sat: 850_000, percent: 20 }],
+          [0, { kind: 'stall', peer, at: 'commitment_signed', passed: 0 }],
+        ],
+        false,
+      ),
+    );
+    expect(story).toContain('step 2 was refused');
+  });
+
   it("has a peer who names a coin of the node's wallet as its own input", async () => {
     expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('has all signatures');
   });
@@ -169,14 +183,6 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
         [0, { kind: 'pin', peer, pin: 'many' }],
         [0, { ...HELD, sat: 100_000, count: 4 }],
         [0, HELD],
-      ],
-    ],
-    [
-      'coins in a splice',
-      [
-        [0, HELD],
-        [0, { ...HIS, sat: 850_000, percent: 20 }],
-        [0, { kind: 'stall', peer, at: 'commitment_signed', passed: 0 }],
       ],
     ],
     [

@@ -78,9 +78,13 @@ export class Excuses {
     const isInReserve = (height: number): boolean =>
       !hadReserve || weather.at(height).askedPerKw <= reservePerKw || !isPoor(height);
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && isInReserve(height))) return 'over reserve';
+    // A splice leaves the coins for the HTLCs of all other channels.
+    const isSpliced =
+      amountSat <= bounds.UNENFORCED_SAT &&
+      (involved.length < peers.length || involved.some(({ peer }) => peer.splices.size > 0));
     const isHeldUp = (height: number): boolean => {
       const { coinsSat, heldSat } = owner.coinsAt(height);
-      return heldSat > 0n && weather.priceSat(allWeight, height) > coinsSat - heldSat;
+      return isSpliced && heldSat > 0n && weather.priceSat(allWeight, height) > coinsSat - heldSat;
     };
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && isInReserve(height) && !isHeldUp(height)))
       return 'coins in a splice';
