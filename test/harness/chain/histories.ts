@@ -22,10 +22,13 @@ export interface History {
 /** Undefined while nothing is recorded. */
 let histories: Map<EmbeddedChain, Omit<History, 'hasUsualMempool'>> | undefined;
 const prototype = EmbeddedChain.prototype;
-const { accept, submitPackage, generate, generateBlock, submitBlock, invalidate, reconsider } = prototype;
+const { accept, submitPackage, generate, generateBlock, submitBlock, invalidate, reconsider, setFloor } = prototype;
+/** A floor that a test has set has dropped transactions from these chains' mempools, which bitcoind keeps. */
+let haveEvicted = new WeakSet<EmbeddedChain>();
 
 export function startRecording(): void {
   histories = new Map();
+  haveEvicted = new WeakSet();
 }
 
 /** Returns the history of each chain on which something has happened since the start. */
@@ -36,6 +39,8 @@ export function stopRecording(): History[] {
 }
 
 function record(chain: EmbeddedChain, step: Step, tip: string = chain.state.tip.hash): void {
+  // The two mempools differ from an eviction on, so only the blocks can be compared.
+  if (haveEvicted.has(chain) && (step.type === 'transaction' || step.type === 'package')) return;
   histories?.get(chain)?.steps.push({ ...step, nowS: chain.nowS, tip });
 }
 
@@ -87,6 +92,12 @@ prototype.submitPackage = function (transactions, maxFeerate) {
     outcomes.every((outcome) => outcome !== undefined && outcome.kind !== 'rejected');
   record(this, { type: 'package', raws: transactions.map(({ raw }) => raw), isTaken });
   return result;
+};
+
+prototype.setFloor = function (satPerKvb) {
+  const { size } = this.mempool;
+  setFloor.call(this, satPerKvb);
+  if (this.mempool.size < size) haveEvicted.add(this);
 };
 
 prototype.generate = function (count, script) {
