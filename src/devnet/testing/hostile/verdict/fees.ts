@@ -3,7 +3,7 @@ import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
-import { sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
 import type { Evidence } from './evidence.ts';
@@ -96,5 +96,7 @@ function ownPartSat(evidence: Evidence, child: Mined): Sat {
   const isPeers = parent === undefined || neighbour?.peer.splices.get(parent.txid)?.isInitiator === true;
   const weight = child.weight + commitment.weight + (isPeers ? 0 : parent.weight);
   const feeratePerKw = REPLACEMENT_FACTOR * weather.highestPerKw('nextPerKw', child.height);
-  return feeOf(weight, feeratePerKw) + (neighbour?.rivalsFeeSat ?? 0n);
+  // A splice that a block holds has not been replaced.
+  const replacedSat = (neighbour?.rivalsFeeSat ?? 0n) - (isPeers && parent ? holdings.feeSat(parent) : 0n);
+  return feeOf(weight, feeratePerKw) + maxOf(replacedSat, 0n);
 }
