@@ -1,0 +1,32 @@
+import { describe, expect, it } from 'vitest';
+import { noEffects } from '../../src/devnet/testing/hostile/effects.ts';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import { featuresOf } from '../../src/devnet/testing/hostile/owners/members.ts';
+import { wholeLifeOf } from '../../src/devnet/testing/hostile/owners/moves.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
+import { effort } from '../harness/effort.ts';
+
+const LIVES = effort('RUNNEL_WHOLE_LIVES', { quick: 6, thorough: 300 });
+/** In these lives the rarer moves take effect. `runnel simulate hostile --seed <n>` prints the effects of a seed. */
+const RARE_MOVES = [407, 544, 721, 994, 1_031, 1_449, 1_691, 1_918, 2_135, 2_223];
+const SEEDS = [...new Set([...Array.from({ length: LIVES }, (_, index) => index + 1), ...RARE_MOVES])];
+
+describe('the hostile world with all features', { timeout: 240_000 }, () => {
+  const totals: Record<string, number> = noEffects();
+
+  it.each(SEEDS)('takes nothing from an honest node in life %d', async (seed) => {
+    const { faults, story, effects = {} } = await playLife(wholeLifeOf(seed), {});
+    for (const [kind, count] of Object.entries(effects)) totals[kind]! += count;
+    expect(faults, story).toEqual([]);
+  });
+
+  it('has seen each move take effect in these lives', () => {
+    expect(Object.keys(totals).filter((kind) => totals[kind] === 0)).toEqual([]);
+  });
+
+  it('turns most features on in a good share of lives', () => {
+    const sizes = Array.from({ length: 1_000 }, (_, seed) => featuresOf(new Seeded(`features ${seed}`)).size);
+    expect(sizes.filter((size) => size >= 8).length).toBeGreaterThan(300);
+    expect(sizes.filter((size) => size <= 2).length).toBeGreaterThan(150);
+  });
+});
