@@ -1,4 +1,3 @@
-/** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
@@ -7,6 +6,8 @@ import type { Mesh } from '../simulated/mesh.ts';
 import { keyOf, type Mined } from './blocks.ts';
 import { channelsOf, VICTIM } from './layouts.ts';
 import type { LifePlan } from './moves.ts';
+/** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
+import type { Member } from './owners/members.ts';
 import type { Tactics } from './tactics.ts';
 import type { Verdict } from './verdict/verdict.ts';
 
@@ -28,19 +29,22 @@ export class Chronicle {
     this.#tactics = tactics;
   }
 
-  begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate, members = [] }: LifePlan): void {
+  begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate }: LifePlan, members: readonly Member[]): void {
     for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
       const nature = dishonest.includes(name) ? 'dishonest' : 'honest';
       this.#tell(
         () => `${name} is ${nature}, in a channel of ${capacitySat} sat that ${isOpener ? name : VICTIM} opened`,
       );
     }
-    const coins = coinsSat.length === 0 ? 'no coin' : `coins of ${coinsSat.join(', ')} sat`;
-    this.#tell(
-      () => `${VICTIM} has ${coins}${isChangeUnconfirmed ? ', and withdraws a little at the lowest feerate' : ''}`,
-    );
-    for (const { name, isHonest, ...settings } of members)
-      this.#tell(() => `${name} is ${isHonest ? 'an honest' : 'a dishonest'} node with ${JSON.stringify(settings)}`);
+    for (const { name, isHonest, coinsSat: moreSat, ...settings } of members) {
+      const all = name === VICTIM ? [...coinsSat, ...moreSat] : moreSat;
+      const coins = all.length === 0 ? 'no coin' : `coins of ${all.join(', ')} sat`;
+      const features = Object.entries(settings).flatMap(([key, value]) =>
+        value ? `, ${key} ${JSON.stringify(value)}` : [],
+      );
+      this.#tell(() => `${name} is ${isHonest ? 'honest' : 'dishonest'}, with ${coins}${features.join('')}`);
+    }
+    if (isChangeUnconfirmed) this.#tell(() => `${VICTIM} withdraws a little at the lowest feerate`);
     const height = this.#mesh.chain.height + 1;
     this.#tell(() => `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${height}`);
   }

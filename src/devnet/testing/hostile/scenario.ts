@@ -13,11 +13,11 @@ const scenarioOf = (description: string, planOf: (seed: number) => LifePlan): Sc
 
 export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
   hostile: scenarioOf(
-    'Honest nodes with any features on must lose nothing among dishonest peers, buyers, providers and apps',
+    'Honest nodes with any features on lose no more than they show as at risk, whoever cheats',
     wholeLifeOf,
   ),
   'hostile-channels': scenarioOf(
-    'Only the channels of that world: one node with default settings among dishonest peers, in fee spikes and poor',
+    'One node without features among dishonest peers, with fee spikes and a poor wallet',
     lifeOf,
   ),
   'hostile-splices': scenarioOf(

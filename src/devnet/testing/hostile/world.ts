@@ -96,7 +96,10 @@ export class World implements Stage {
     victim.startSat = sumOf(coinsSat);
     await this.deeds.begin();
     this.#noteWeather(market.askedPerKw());
-    this.chronicle.begin(plan);
+    this.chronicle.begin(
+      plan,
+      this.owners.map(({ member }) => member),
+    );
     await mesh.runFor(1_000);
   }
 

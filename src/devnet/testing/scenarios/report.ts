@@ -35,13 +35,14 @@ export function failureText(failure: Failure, replay: string): string {
 const counted = (counts: Readonly<Record<string, number>>): string[] =>
   Object.entries(counts).map(([name, count]) => `${name} (${count})`);
 
-function effectsLines(effects: Totals['effects']): string[] {
+/** A single seed draws few kinds of moves, so the others are not named then. */
+function effectsLines({ effects, numPassed }: Totals): string[] {
   const all = Object.entries(effects);
   const some = counted(Object.fromEntries(all.filter(([, count]) => count > 0)));
   const none = all.flatMap(([name, count]) => (count === 0 ? name : []));
   return [
     ...(some.length > 0 ? [`Moves that took effect: ${some.join(', ')}`] : []),
-    ...(none.length > 0 ? [`Moves without effect: ${none.join(', ')}`] : []),
+    ...(none.length > 0 && numPassed > 1 ? [`Moves without effect: ${none.join(', ')}`] : []),
   ];
 }
 
@@ -51,7 +52,7 @@ export function totalsText(totals: Totals, elapsedMs: number): string {
   return [
     `${numPassed} ${numPassed === 1 ? 'seed' : 'seeds'} passed: ${numSteps} steps, ${numPaid} of ${numPayments} payments succeeded`,
     `${Math.round(simulatedMs / 1_000)} s simulated in ${(elapsedMs / 1_000).toFixed(1)} s: ${(simulatedMs / elapsedMs).toFixed(1)} a second`,
-    ...effectsLines(totals.effects),
+    ...effectsLines(totals),
     ...(tolerated.length > 0 ? [`Seeds with a loss within a documented bound: ${tolerated.join(', ')}`] : []),
     ...(skipped.length > 0 ? [`Left out, since only a mesh in one process can do them: ${skipped.join(', ')}`] : []),
   ].join('\n');
