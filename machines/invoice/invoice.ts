@@ -46,7 +46,7 @@ export interface InvoiceData {
 }
 
 /** With each event that could take a payment, the hub says whether the parts that are held can still be claimed. */
-interface HeldParts {
+export interface HeldParts {
   /** See `isSetLost`. */
   readonly isLost?: boolean;
 }
