@@ -117,10 +117,10 @@ export class WalletHistory {
     return new Map(rows.map((row) => [row.txid, row.paid_sat]));
   }
 
-  /** Returns the wallet's transaction in a block that spends an output, which need not be the wallet's. */
+  /** Returns the wallet's transaction that spends an output, which need not be the wallet's. One in a block comes first. */
   spenderOf({ txid, outputIndex }: Outpoint): DisplayTxid | undefined {
-    const sql = `SELECT txid FROM wallet_inputs JOIN wallet_transactions USING (txid)
-      WHERE spent_txid = ? AND spent_index = ? AND block_height IS NOT NULL`;
+    const sql = `SELECT txid FROM wallet_inputs JOIN wallet_transactions t USING (txid)
+      WHERE spent_txid = ? AND spent_index = ? AND conflict_height IS NULL ORDER BY ${HEIGHT}, t.rowid DESC`;
     return this.#database.get<{ txid: DisplayTxid }>(sql, txid, outputIndex)?.txid;
   }
 

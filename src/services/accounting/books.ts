@@ -133,6 +133,7 @@ export class Books {
     if (channel === undefined) return [];
     const ending = Ending.of(channel, {
       wallet: this.transactions,
+      history: wallet.history,
       paysCold: (txid) => this.#paidToCold.has(txid),
       owns: (script) => wallet.owns(script),
       isBooked: (htlc) =>

@@ -4,8 +4,8 @@ import { equals } from 'uint8arrays';
 import { isMutualClose } from '../../../machines/channel/spending.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
-import type { OutputHtlc, OutputRow } from '../../../machines/onchain/output.ts';
-import { displayTxid } from '../../../protocols/hex.ts';
+import type { OutputHtlc, OutputRow, OutputSpend } from '../../../machines/onchain/output.ts';
+import { displayTxid, txidOf } from '../../../protocols/hex.ts';
 import {
   maxOf,
   minOf,
@@ -17,6 +17,8 @@ import {
   type Sat,
 } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
+import { unseenChildOf } from '../../lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
 import { splicedMsat } from '../../lightning/channels/own-splices.ts';
 import type { BookedChannel } from './booked-channel.ts';
@@ -26,6 +28,7 @@ import type { WalletTransactions } from './wallet-entries.ts';
 
 export interface EndingFacts {
   readonly wallet: WalletTransactions;
+  readonly history: Pick<WalletHistory, 'spenderOf'>;
   readonly paysCold: (txid: DisplayTxid) => boolean;
   readonly owns: (script: Uint8Array) => boolean;
   /** Whether a payment, receipt or forward has booked the HTLC's amount. */
@@ -118,7 +121,7 @@ export class Ending {
 
   /** `child` is the output of the HTLC transaction that spends the row's output. It stays in the channel's account. */
   #spendEntries(row: OutputRow, child: OutputRow | undefined): ChainEntry[] {
-    const { kind, spend, amountSat } = row;
+    const { kind, spend = this.#unseenSpend(row), amountSat } = row;
     if (spend === undefined) return [];
     const at = { reference: displayTxid(spend.txid), blockHeight: spend.blockHeight };
     const isRevoked = kind.startsWith('revoked');
@@ -133,6 +136,12 @@ export class Ending {
       this.#entry(why, gainMsat, at),
       ...(isTaken ? [this.#entry('sweep', childMsat - toMsat(amountSat), at)] : []),
     ];
+  }
+
+  #unseenSpend(row: OutputRow): OutputSpend | undefined {
+    const txid = unseenChildOf(row, this.#facts.history);
+    const blockHeight = txid && this.#facts.wallet.get(txid)?.blockHeight;
+    return txid && blockHeight ? { txid: txidOf(txid), blockHeight, by: 'us' } : undefined;
   }
 
   /** An HTLC is its offerer's until it is booked. An anchor counts for nothing until we take it. */

@@ -7,6 +7,8 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { unseenChildOf } from '../../../lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/own-splices.ts';
 import type { OwnChannels } from '../reads.ts';
@@ -31,6 +33,7 @@ export interface ChannelTransactions {
 
 export interface TransactionParts extends OwnChannels {
   readonly sweeper: Pick<Sweeper, 'status'>;
+  readonly wallet: Pick<Wallet, 'history'>;
 }
 
 /** Returns a function that lists the transactions of all channels. Channels that are over are read once. */
@@ -52,9 +55,10 @@ export function transactionsOf(node: TransactionParts, { snapshot, live }: Shown
   const { funding } = onFirstFunding(data);
   const feesSat = new Map<DisplayTxid, Sat>();
   const roles = new Map<DisplayTxid, ChannelRole>();
-  for (const { kind, spend, outpoint } of outputs) {
+  for (const row of outputs) {
+    const { kind, spend, outpoint } = row;
     const waiting = spend === undefined && outpoint !== undefined ? node.sweeper.status(outpoint)?.txid : undefined;
-    const txid = spend?.by === 'us' ? displayTxid(spend.txid) : waiting;
+    const txid = spend?.by === 'us' ? displayTxid(spend.txid) : (waiting ?? unseenChildOf(row, node.wallet.history));
     if (txid !== undefined && roles.get(txid) !== 'sweep') roles.set(txid, kind === 'anchor' ? 'fee' : 'sweep');
   }
   const close =

@@ -1,0 +1,14 @@
+import type { OutputRow } from '../../../machines/onchain/output.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
+
+/**
+ * Returns the wallet's transaction that spends an anchor which the channel takes for unspent. A channel does not wait
+ * for the child of its commitment, so a block may take that child after the channel is over.
+ */
+export function unseenChildOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
+  const { kind, spend, outpoint } = row;
+  if (kind !== 'anchor' || spend !== undefined || outpoint === undefined) return undefined;
+  return history.spenderOf({ txid: displayTxid(outpoint.txid), outputIndex: outpoint.outputIndex });
+}
