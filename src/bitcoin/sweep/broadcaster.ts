@@ -16,6 +16,8 @@ export interface Rejection {
    * a rival's transaction or an earlier one of ours.
    */
   readonly isOutbid: boolean;
+  /** Whether another transaction in the mempool spends a coin of this child, which can never replace that one. */
+  readonly isCoinTaken?: boolean;
   /** The reason, in bitcoind's words if it gave one. */
   readonly reason: string;
   /** The height at which the transaction was first refused. */
@@ -24,6 +26,8 @@ export interface Rejection {
 
 /** bitcoind's reason if a transaction pays too little to replace another one. */
 const REPLACEMENT_REASON = 'insufficient fee';
+/** bitcoind's reason if a replacement has a new unconfirmed input (BIP 125, rule 2). */
+const NEW_INPUT_REASON = 'replacement-adds-unconfirmed';
 
 /** A transaction that is offered to the chain. */
 export interface Offer {
@@ -129,7 +133,7 @@ export class Broadcaster {
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? child : refused)?.name ?? '';
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
-    this.#note(name, txid, { kind, isOutbid, reason }, height);
+    this.#note(name, txid, { kind, isOutbid, isCoinTaken: reason.includes(NEW_INPUT_REASON), reason }, height);
   }
 
   #note(name: string, txid: string | undefined, rejection: Omit<Rejection, 'sinceHeight'>, height: number): void {

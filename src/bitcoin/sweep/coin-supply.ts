@@ -91,6 +91,16 @@ export class CoinSupply {
     this.#split({ coin, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
   }
 
+  /**
+   * Replaces an urgent job's transaction by a split of its coin, and tells whether it has done so. The mempool may still
+   * hold a transaction on that coin which the node has given up, such as the child of a commitment that a block took alone.
+   */
+  reclaimCoin(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
+    const [coin] = coinsOf(holder);
+    if (coin === undefined || this.#options.book.split !== undefined || !isUrgent(job.deadline, height)) return false;
+    return this.#split({ coin, pieces: 1, holder }, estimateFor(estimates, 1), job.hasteBudgetSat / 2n, height);
+  }
+
   mustWait(job: Job, round: Round): boolean {
     return mustWait(this.#options.wallet, job, round);
   }

@@ -27,7 +27,7 @@ import {
   parentFeerate,
   worthSat,
 } from './job.ts';
-import { byPriority, jobOf, roundOf, type Round } from './round.ts';
+import { byPriority, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
 import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
@@ -200,8 +200,9 @@ export class SweepPlanner {
 
   /** Replaces a transaction if its fee or its group is no longer right, or drops it if the chain refuses it. */
   #improve(sweep: Sweep, round: Round): void {
-    const { book } = this.#options;
+    const { book, supply } = this.#options;
     const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
+    if (rejection?.isCoinTaken === true && supply?.reclaimCoin(sweep, jobOfSweep(sweep, round), round) === true) return;
     if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
       if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
       book.drop(sweep);
