@@ -53,6 +53,11 @@ export function bumpOf(
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
+  // An HTLC that we have offered is part of our balance until our own commitment has it.
+  const inOwn = built.htlcs.map(({ htlc }) => htlc);
+  const earned = new Set(
+    htlcs.flatMap(({ direction, id }, index) => (direction === 'received' && deadlines[index] !== undefined ? id : [])),
+  );
   const isOurs = commitment.getId() === own.getId();
   return {
     commitment,
@@ -60,10 +65,8 @@ export function bumpOf(
     ownTxid: own.getId(),
     feeSat: commitment.outs.reduce((left, { value }) => left - value, context.data.fundingSatoshis),
     anchor: theirAnchor ?? anchorIn(own, witnessScript),
-    ownSat: sumOf(htlcs) + (toLocal?.amountSat ?? 0n),
-    unearnedSat: sumOf(
-      htlcs.filter(({ direction }, index) => direction === 'received' && deadlines[index] === undefined),
-    ),
+    ownSat: sumOf(inOwn) + (toLocal?.amountSat ?? 0n),
+    unearnedSat: sumOf(inOwn.filter(({ direction, id }) => direction === 'received' && !earned.has(id))),
     valueAtStakeSat: sumOf(htlcs.filter((_, index) => deadlines[index] !== undefined)),
     numHtlcTransactions: isOurs ? known.length : 0,
     deadline: known.length === 0 ? undefined : Math.min(...known),
