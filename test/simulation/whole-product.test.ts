@@ -8,7 +8,7 @@ import { effort } from '../harness/effort.ts';
 
 const LIVES = effort('RUNNEL_WHOLE_LIVES', { quick: 6, thorough: 300 });
 /** In these lives the rarer moves take effect. `runnel simulate hostile --seed <n>` prints the effects of a seed. */
-const RARE_MOVES = [407, 544, 721, 994, 1_031, 1_449, 1_691, 1_918, 2_135, 2_223];
+const RARE_MOVES = [590, 738, 1_588, 1_731, 1_915, 1_934];
 const SEEDS = [...new Set([...Array.from({ length: LIVES }, (_, index) => index + 1), ...RARE_MOVES])];
 
 describe('the hostile world with all features', { timeout: 240_000 }, () => {

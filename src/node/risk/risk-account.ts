@@ -67,11 +67,6 @@ export class RiskAccount {
     return riskSum(this.#stakes(this.#conditions())).totalSat;
   }
 
-  /** Returns what each peer could take. Peers that could take nothing are left out. */
-  byPeer(): ReadonlyMap<NodeId, Sat> {
-    return new Map(Array.from(this.report().peers, ([peer, { totalSat }]) => [peer, totalSat]));
-  }
-
   report(): RiskReport {
     const sum = (stakes: readonly Stake[], peer?: NodeId): LimitedSum => {
       const limit = peer === undefined ? this.#limits.node : this.#limits.peer;

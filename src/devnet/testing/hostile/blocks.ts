@@ -26,10 +26,10 @@ export interface Waiting {
 
 export const keyOf = ({ txid, outputIndex }: Outpoint): string => outpointKey(displayTxid(txid), outputIndex);
 
-export function firstInputOf({ ins }: Transaction): Outpoint {
-  const { hash: txid, index: outputIndex } = ins[0] as Transaction['ins'][number];
-  return { txid, outputIndex };
-}
+export const inputsOf = ({ ins }: Transaction): Outpoint[] =>
+  ins.map(({ hash: txid, index: outputIndex }) => ({ txid, outputIndex }));
+
+export const firstInputOf = (transaction: Transaction): Outpoint => inputsOf(transaction)[0] as Outpoint;
 
 export class Blocks {
   /** The transactions of this life's blocks, without coinbases. */

@@ -1,3 +1,4 @@
+/** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
@@ -6,7 +7,6 @@ import type { Mesh } from '../simulated/mesh.ts';
 import { keyOf, type Mined } from './blocks.ts';
 import { channelsOf, VICTIM } from './layouts.ts';
 import type { LifePlan } from './moves.ts';
-/** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
 import type { Member } from './owners/members.ts';
 import type { Tactics } from './tactics.ts';
 import type { Verdict } from './verdict/verdict.ts';

@@ -1,6 +1,6 @@
+/** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-/** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
 import { toMsat } from '../../../../protocols/units.ts';
 import type { Outcome, PlayOptions } from '../scenarios/play.ts';
 import { stepText, type Step } from '../scenarios/step.ts';
@@ -10,6 +10,7 @@ import { Mover } from './mover.ts';
 import type { LifePlan, Move } from './moves.ts';
 import type { Member } from './owners/members.ts';
 import type { Owner } from './owners/owner.ts';
+import type { Tactics } from './tactics.ts';
 import { Holdings } from './verdict/holdings.ts';
 import { statementOf } from './verdict/statement.ts';
 import { PATIENCE, stuckFaults, waitsForBlocks, waitsForPeers, type Wait } from './verdict/stuck.ts';
@@ -185,15 +186,20 @@ class Life {
     const world = this.#world;
     const { chain } = world.mesh;
     chain.estimator = () => FLOOR_FEERATE_PER_KW;
-    const spliced = world.tactics.filter(({ peer, closing }) => peer.splices.size > 0 && closing === undefined);
-    for (const { peer } of spliced) this.#mover.forceClose(peer);
-    if (spliced.length > 0) await world.runFor(BLOCK_MS);
+    const spliced = (): Tactics[] =>
+      world.tactics.filter(({ peer, closing }) => peer.splices.size > 0 && closing === undefined);
+    const closeSpliced = async (): Promise<void> => {
+      for (const { peer } of spliced()) this.#mover.forceClose(peer);
+      if (spliced().length > 0) await world.runFor(BLOCK_MS);
+    };
     const isLeft = (): boolean =>
       chain.hasUnconfirmed ||
-      spliced.some(({ closing }) => closing === undefined) ||
+      spliced().length > 0 ||
       this.#holdingsOf(world.victim).unswept.some(({ kind }) => !kind.endsWith('anchor')) ||
       this.#honest.some(({ node }) => [...node.channels.all()].some(({ data }) => data.outputs.some(isUnswept)));
     for (let count = 0, portion = 0; count < CALM_BLOCKS && isLeft(); count += portion) {
+      // The rule for cold storage may splice another channel at any time.
+      await closeSpliced();
       portion = chain.hasUnconfirmed ? 1 : Math.min(CALM_PORTION, world.suspense.quietBlocks);
       await world.calmBlocks(portion);
     }

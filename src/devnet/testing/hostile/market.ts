@@ -1,9 +1,9 @@
-import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import type { Seeded } from '../seeded.ts';
 /**
  * Models the fee market by the feerate that each block asks, in place of the thousands of transactions that fill it.
  * Feerates are in sat per 1,000 weight units. Blocks are counted from the beginning of a life.
  */
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import type { Seeded } from '../seeded.ts';
 import type { Note } from './effects.ts';
 
 /** 500 sat/vB. Mainnet's blocks have asked more only for hours. */

@@ -101,9 +101,11 @@ export class Mover {
         return world.note('restart');
       case 'reorg':
         return world.reorg(move);
+      case 'bumpSplice':
+        victim.noteOrdered([world.of(move.peer).splices.funding]);
+        return world.splicing.do(move, world.of(move.peer));
       case 'splice':
       case 'peerSplice':
-      case 'bumpSplice':
       case 'peerBumpSplice':
       case 'join':
       case 'abort':

@@ -1,9 +1,9 @@
+/** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
 import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { scaled, Seeded, weighted } from '../seeded.ts';
 import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type NeighbourName } from './layouts.ts';
 import type { Climate, Spike } from './market.ts';
-/** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
 import type { OwnerDeed } from './owners/deeds.ts';
 import type { Member, OwnerName } from './owners/members.ts';
 import type { SpliceDeed } from './splice-moves.ts';

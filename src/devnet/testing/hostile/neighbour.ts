@@ -1,3 +1,7 @@
+/**
+ * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
+ * of a node, does nothing by itself, and keeps every commitment that it ever had.
+ */
 import type { Transaction } from 'bitcoinjs-lib';
 import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
 import {
@@ -32,10 +36,6 @@ import type { Network } from '../../../lightning/network/network.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { signerOf } from '../simulated/signers.ts';
 import { Commitment } from './commitment.ts';
-/**
- * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
- * of a node, does nothing by itself, and keeps every commitment that it ever had.
- */
 import type { Note } from './effects.ts';
 import type { NeighbourName } from './layouts.ts';
 import type { FeeMarket } from './market.ts';

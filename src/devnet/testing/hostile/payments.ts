@@ -1,3 +1,4 @@
+/** Makes the payments of a life, lets the neighbours answer them, and notes what each neighbour has seen of them. */
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { forwardingFeeMsat } from '../../../../machines/forwarding/rules.ts';
@@ -13,7 +14,6 @@ import { minOf, type Msat } from '../../../../protocols/units.ts';
 import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
-/** Makes the payments of a life, lets the neighbours answer them, and notes what each neighbour has seen of them. */
 import type { Note } from './effects.ts';
 import type { Answer } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';

@@ -46,6 +46,8 @@ const OWN_MESSAGES = [
 const ANSWERS = ['splice_ack', 'tx_complete', 'commitment_signed', 'tx_signatures'];
 /** A splice takes the victim about this many commits, messages and broadcasts. */
 const EFFECTS = 24;
+/** Most splices and their sequels are over after so many blocks. */
+const SPLICING_BLOCKS = 10;
 const CHOICES: readonly Choice[] = ['latest', 'latest', 'previous', 'richest', 0];
 
 export function splicingLifeOf(seed: number): LifePlan {
@@ -54,7 +56,11 @@ export function splicingLifeOf(seed: number): LifePlan {
   const dice = new SpliceDice(random, plan);
   for (let count = random.between(1, 2); count > 0; count--) dice.splice();
   dice.largeSplice();
-  const moves = random.chance(50) ? [...dice.moves, ...plan.moves] : [...plan.moves, ...dice.moves];
+  dice.ordinarySplice();
+  // The other moves often end a channel before its splice has begun, so in some lives they come later.
+  const delay = random.fork('delay').chance(40) ? SPLICING_BLOCKS : 0;
+  const others = plan.moves.map((move) => ({ ...move, block: move.block + delay }));
+  const moves = random.chance(50) ? [...dice.moves, ...others] : [...others, ...dice.moves];
   return { ...plan, moves: moves.toSorted((a, b) => a.block - b.block), isPlayedOut: random.chance(40) };
 }
 
@@ -110,8 +116,8 @@ class SpliceDice {
     const random = this.#extremes.fork('large');
     const peer = random.pickIfAny(this.#plan.dishonest);
     if (peer === undefined || random.chance(60)) return;
-    const block = random.between(0, 20);
-    const terms = { payouts: scaled(random, 4, 250), percent: random.pick([20, 30, 60, 150]) };
+    const block = random.between(0, random.pick([3, 3, 20]));
+    const terms = { payouts: random.between(4, 250), percent: random.pick([20, 30, 60, 150]) };
     const sat = random.pick([1, -1]) * scaled(random, 5_000, 2_000_000);
     const splice = { kind: 'peerSplice', peer, sat, input: 'coin', decoy: false, ...terms } as const;
     const sequel = random.pick<Deed>([
@@ -126,12 +132,31 @@ class SpliceDice {
     );
   }
 
+  /** The owner may also splice with an honest neighbour, so that only a machine can fail. */
+  ordinarySplice(): void {
+    const random = this.#extremes.fork('ordinary');
+    const peer = random.pickIfAny(NEIGHBOURS.filter((name) => !this.#plan.dishonest.includes(name)));
+    if (peer === undefined || random.chance(50)) return;
+    const block = random.between(0, 3);
+    const terms = {
+      way: random.pick<SpliceWay>(['in', ...spliceWays]),
+      sat: scaled(random, 5_000, 500_000),
+      percent: 150,
+    };
+    const outage = this.#outage(block, peer, ANSWERS);
+    this.moves.push(
+      ...outage.slice(0, 1),
+      { kind: 'splice', peer, block, pauseMs: 1_000, ...terms },
+      ...outage.slice(1),
+    );
+  }
+
   /** The machine of an honest neighbour may fail at any message. The first move comes before the splice, the others after it. */
   #outage(block: number, peer: NeighbourName, messages: readonly string[]): Move[] {
     const random = this.#extremes;
     const deeds: Deed[] = [
       { kind: 'stall', peer, at: random.pick(messages), passed: 0 },
-      { kind: 'wait', minutes: scaled(random, 2, 90) },
+      { kind: 'wait', minutes: random.between(2, 60) },
       { kind: 'comeBack', peer },
     ];
     return random.chance(40) ? deeds.map((deed) => ({ block, pauseMs: 1_000, ...deed })) : [];

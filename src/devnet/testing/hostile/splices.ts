@@ -1,3 +1,4 @@
+/** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { negotiated } from '../../../../machines/channel/context.ts';
@@ -13,7 +14,6 @@ import { minOf, type Sat } from '../../../../protocols/units.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { leastFeerateAfter, replacementOf, weightOf } from '../../../node/channels/splice-plans.ts';
 import type { Blocks, Mined } from './blocks.ts';
-/** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import type { Note } from './effects.ts';
 import type { FeeMarket } from './market.ts';
 import type { Neighbour } from './neighbour.ts';

@@ -60,6 +60,8 @@ export class Tactics {
   cyclingSat = 0n;
   /** The neighbour has kept a claim by a preimage in the mempool. */
   hasPinnedClaim = false;
+  /** The neighbour has pinned this revoked commitment. */
+  pinnedRevoked: Commitment | undefined;
   /** To replace what the neighbour had in the mempool on the funding has cost so much at most. */
   rivalsFeeSat = 0n;
   /** The neighbour pins any commitment or splice in the mempool so. */
@@ -142,15 +144,14 @@ export class Tactics {
 
   /** Must be called after each block, before the victim sees it. */
   blockMined(): void {
-    const { blocks, payments, numRevoked } = this.#arena;
+    const { blocks, payments } = this.#arena;
     const { peer } = this;
     payments.readOnions(peer);
     this.splices.follow();
     const mined = blocks.spender(this.splices.funding);
     if (this.closing === undefined && mined !== undefined) {
       const commitment = this.#commitmentOf(mined.txid);
-      const isRevoked = !commitment.isVictims && commitment.number < numRevoked(peer);
-      this.closing = { commitment, mined, isRevoked };
+      this.closing = { commitment, mined, isRevoked: this.#isRevoked(commitment) };
       if (commitment === this.#published?.commitment) this.#arena.note('broadcast');
       peer.leave();
     }
@@ -229,8 +230,10 @@ export class Tactics {
     const { blocks } = this.#arena;
     const waiting = this.pin && blocks.waiting(this.splices.funding);
     if (waiting && this.peer.splices.has(waiting.transaction.txid)) return this.#pinSplice(waiting);
-    const anchor = waiting && this.#commitmentOf(waiting.transaction.txid).anchorClaim();
-    if (this.pin === undefined || anchor === undefined) return;
+    const commitment = waiting && this.#commitmentOf(waiting.transaction.txid);
+    const anchor = commitment?.anchorClaim();
+    if (this.pin === undefined || commitment === undefined || anchor === undefined) return;
+    if (this.#isRevoked(commitment)) this.pinnedRevoked = commitment;
     const child = blocks.waiting(anchor.outpoint)?.transaction.transaction;
     if (child === undefined) this.#pinned(anchor, this.#descendants(this.pin), 'the commitment');
     else if (blocks.waiting(restOf(child)) === undefined && child.outs.length === 1)
@@ -368,6 +371,10 @@ export class Tactics {
 
   #unspentHtlcs({ commitment }: Closing): HtlcOutput[] {
     return commitment.built.htlcs.filter((each) => this.#arena.blocks.spender(commitment.outpoint(each)) === undefined);
+  }
+
+  #isRevoked({ isVictims, number }: Commitment): boolean {
+    return !isVictims && number < this.#arena.numRevoked(this.peer);
   }
 
   #chosen(which: Choice): Commitment {

@@ -47,11 +47,16 @@ const partsOf = ({ node }: MeshNode): Partial<Record<RiskPart, bigint>> =>
 describe('the sum of the money at risk', { timeout: 120_000 }, () => {
   it('has a forward once, although each of its peers could take it, and also after a restart', async () => {
     const { mesh, alice, bob, carol } = await line();
-    expect([bob.node.risk.totalSat(), bob.node.risk.byPeer().size]).toEqual([0n, 0]);
+    expect([bob.node.risk.totalSat(), bob.node.risk.report().peers.size]).toEqual([0n, 0]);
     expect(await hold(mesh, alice, carol, 600_000n, 300n)).toBe(2);
     await configure(mesh, bob, {});
     expect(partsOf(bob)).toEqual({ htlcs: 600_000n, dust: 300n });
-    expect(bob.node.risk.byPeer()).toEqual(new Map([alice, carol].map(({ nodeId }) => [nodeId, 600_300n])));
+    const { peers } = bob.node.risk.report();
+    expect([peers.size, ...[alice, carol].map(({ nodeId }) => peers.get(nodeId)?.totalSat)]).toEqual([
+      2,
+      600_300n,
+      600_300n,
+    ]);
     expect(bob.node.risk.report()).toMatchObject({ totalSat: 600_300n, countedSat: 300n, limitSat: 3_500_000n });
     // The payer can lose only what a force close gives to the miners.
     expect(Object.keys(partsOf(alice))).toEqual(['dust']);

@@ -1,10 +1,11 @@
-/** Gives the commands by which owners open, splice and close channels, raise fees, and pay over stream channels. */
-import type { Transaction } from 'bitcoinjs-lib';
+import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../../machines/channel/context.ts';
-import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
-import { minOf, toMsat, type Sat } from '../../../../../protocols/units.ts';
+import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
+import { maxOf, minOf, toMsat, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { draftOf, finished, signed } from '../../simulated/outside-wallet.ts';
+/** Gives the commands by which owners open, splice and close channels, raise fees, and pay over stream channels. */
+import { inputsOf } from '../blocks.ts';
 import type { CommandDeed } from './deeds.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
@@ -12,6 +13,7 @@ import type { Stage } from './stage.ts';
 /** A funding with one coin and its change weighs this much. */
 const FUNDING_WEIGHT = 612;
 
+type Ordered = { readonly rawTransaction: string; readonly feeSat: Sat };
 type Of<Kind> = CommandDeed & { readonly kind: Kind };
 
 export class Commands {
@@ -49,7 +51,10 @@ export class Commands {
         return this.#openByPsbt(owner, peer, move, feeratePerKw);
       case 'close': {
         const how = move.force ? { force: true } : { feeratePerKw };
-        return channel && owner.ask((api) => api.close({ channel, breakLease: !owner.member.isHonest, ...how }));
+        const answer =
+          channel && (await owner.ask((api) => api.close({ channel, breakLease: !owner.member.isHonest, ...how })));
+        if (answer && answer.raisedBy) noteRaisedClose(owner, peer, answer.closingTxid);
+        return answer;
       }
       case 'spliceWith': {
         if (channel === undefined) return undefined;
@@ -78,8 +83,13 @@ export class Commands {
     }
   }
 
-  #ordered(owner: Owner, command: (api: Owner['api']) => Promise<{ readonly txid: string }>): Promise<unknown> {
-    return owner.ask(async (api) => owner.orderedTxids.add((await command(api)).txid));
+  #ordered(owner: Owner, command: (api: Owner['api']) => Promise<Ordered>): Promise<unknown> {
+    return owner.ask(async (api) => {
+      const answer = await command(api);
+      owner.noteOrdered(inputsOf(Transaction.fromHex(answer.rawTransaction)));
+      owner.orderedFeeSat = maxOf(owner.orderedFeeSat, answer.feeSat);
+      return answer;
+    });
   }
 
   async #openByPsbt(owner: Owner, peer: Owner, move: Of<'openByPsbt'>, feeratePerKw = 1_000): Promise<unknown> {
@@ -108,6 +118,13 @@ export class Commands {
     };
     return owner.ask((api) => Promise.all(Array.from({ length: count }, () => api.paystream(payment))));
   }
+}
+
+/** A second `close` raises the fee by a child of whichever transaction ends the channel. BIP 69 puts the anchors first. */
+function noteRaisedClose(owner: Owner, peer: Owner, closingTxid: string | undefined): void {
+  const { rivalTxids = [], bump } = owner.channelWith(peer) ?? {};
+  const txids = [closingTxid, bump?.ownTxid, ...rivalTxids].flatMap((txid) => (txid ? [txidOf(txid)] : []));
+  owner.noteOrdered(txids.flatMap((txid) => [0, 1].map((outputIndex) => ({ txid, outputIndex }))));
 }
 
 /** Lists the transactions of the wallet and the splices that wait for a block. */

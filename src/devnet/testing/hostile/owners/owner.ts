@@ -3,6 +3,8 @@ import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import { confirmedSplice } from '../../../../../machines/channel/splice/fundings.ts';
 import { totalSat } from '../../../../../machines/interactive/construction.ts';
+/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
+import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../../../protocols/errors.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type NodeId, type Sat } from '../../../../../protocols/units.ts';
@@ -21,10 +23,9 @@ import type { Mesh } from '../../simulated/mesh.ts';
 import type { MeshNode } from '../../simulated/node.ts';
 import { account } from '../../simulated/outside-wallet.ts';
 import { ProcessEnded } from '../../simulated/process.ts';
-/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
 import { signerOf } from '../../simulated/signers.ts';
 import { ELSEWHERE } from '../../simulated/splices.ts';
-import type { Mined } from '../blocks.ts';
+import { keyOf, type Mined } from '../blocks.ts';
 import { VICTIM } from '../layouts.ts';
 import { PROVIDER, SHOP, type Member, type OwnerName } from './members.ts';
 
@@ -70,16 +71,19 @@ export class Owner {
   readonly self: MeshNode;
   /** The node began with this, in its wallet and its channels. */
   startSat: Sat = 0n;
-  /** The owner has asked for these transactions at these feerates, so no budget of the node bounds their fees. */
-  readonly orderedTxids = new Set<string>();
+  /** No transaction that the owner has asked for by `bumpfee` or `consolidate` was said to cost more than this. */
+  orderedFeeSat: Sat = 0n;
   /** The owner has bought channels with these payment hashes, which count against no budget. */
   readonly orderedHashes = new Set<string>();
   /** The owner has closed or spliced channels with these peers. */
   readonly touchedPeers = new Set<string>();
-  /** The most that the node has shown as at risk with each peer. */
-  readonly shownSat = new Map<NodeId, Sat>();
+  /** The highest sum that the node has shown as at risk. */
+  shownSat: Sat = 0n;
   /** The HTLCs that the node had received when a block came, by their payment hashes. */
   readonly arrivals = new Map<string, Arrival>();
+  /** The node had first broadcast each transaction at this height. */
+  readonly offeredAt = new Map<string, number>();
+  readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
   readonly #coins = new Map<number, Coins>();
   readonly #elsewhere: Uint8Array;
@@ -138,6 +142,16 @@ export class Owner {
     return this.member.cold !== undefined && coldScriptsOf(this.name).has(hexOf(script));
   }
 
+  /** Notes that the owner has chosen the feerate of a transaction, and so of all later attempts with its inputs. */
+  noteOrdered(inputs: readonly Outpoint[]): void {
+    for (const input of inputs) this.#orderedInputs.add(keyOf(input));
+  }
+
+  /** Tells whether the owner has chosen a transaction's feerate, so that no budget of the node bounds its fee. */
+  hasOrdered({ spends }: Mined): boolean {
+    return spends.some((key) => this.#orderedInputs.has(key));
+  }
+
   async start(): Promise<void> {
     this.self.start();
     await this.#mesh.until(`${this.name} is up`, () => this.self.isReady);
@@ -164,12 +178,12 @@ export class Owner {
     return outcome?.answer;
   }
 
-  /** Notes what the node shows as at risk, and which HTLCs it has. Must be called before each block. */
+  /** Notes what the node shows as at risk, what it has broadcast, and its HTLCs. Must be called before each block. */
   watch(): void {
     const { risk, channels } = this.node;
-    for (const [peer, amountSat] of risk.byPeer())
-      this.shownSat.set(peer, maxOf(amountSat, this.shownSat.get(peer) ?? 0n));
+    this.shownSat = maxOf(this.shownSat, risk.totalSat());
     const { height } = this.#mesh.chain;
+    for (const txid of this.self.broadcasts) if (!this.offeredAt.has(txid)) this.offeredAt.set(txid, height);
     for (const { htlcs } of channels.all()) {
       for (const { details } of htlcs.rows()) {
         const hash = hexOf(details.paymentHash);

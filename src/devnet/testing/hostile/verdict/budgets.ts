@@ -1,8 +1,9 @@
 /** Checks that the budgets which an owner has set have held: for a wallet app, for buying, for selling and for cold storage. */
-import { hexOf } from '../../../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
+import type { Mined } from '../blocks.ts';
 import type { Payment } from '../payments.ts';
 import * as bounds from './bounds.ts';
 import type { Evidence, Loss } from './evidence.ts';
@@ -10,6 +11,7 @@ import { accountOf, netMsat } from './statement.ts';
 
 /** The budget of a provider may count a sale at this share of what it has cost, since it does not know each fee exactly. */
 const COUNTED_PERCENT = 90n;
+const CHANGE_WEIGHT = 124;
 
 export function budgetFaults(
   evidence: Evidence,
@@ -53,14 +55,19 @@ function saleLimits({ owner, statement }: Evidence): [string, Sat, Sat][] {
     if (data?.funding === undefined) return [];
     const entries = statement.entries.filter(({ account }) => account === accountOf(data));
     const priceMsat = paidAtMs === undefined ? 0n : feeMsat;
-    const dust = data.outputs.filter(({ kind, htlc }) => kind === 'no_output' && htlc?.direction === 'offered');
+    // The budget refuses the dust of forwards, and no payment that the owner makes.
+    const dust = data.outputs.filter(
+      ({ kind, htlc }) =>
+        kind === 'no_output' && htlc?.direction === 'offered' && owner.arrivals.has(hexOf(htlc.paymentHash)),
+    );
     const dustSat = sumOf(dust.map(({ amountSat }) => amountSat));
+    // The provider has opened the channel, so the fee of its close includes the dust.
     const feesSat = toSatFloor(-netMsat(entries, 'openFee', 'closeFee', 'sweepFee'));
     // What the provider's own owner has done with a channel is not the buyer's doing.
     const isOwners = owner.touchedPeers.has(hexOf(data.remoteNodeId));
     const beyondPrice = (costSat: Sat): Sat => maxOf(costSat - toSatFloor(priceMsat), 0n);
     return {
-      costSat: isOwners ? 0n : beyondPrice(((feesSat + dustSat) * COUNTED_PERCENT) / 100n),
+      costSat: isOwners ? 0n : beyondPrice((feesSat * COUNTED_PERCENT) / 100n),
       burntSat: beyondPrice(dustSat),
     };
   });
@@ -73,16 +80,26 @@ function saleLimits({ owner, statement }: Evidence): [string, Sat, Sat][] {
 /** The rule's withdrawals and splices keep to its feerate. A close that pays to cold storage is not the rule's. */
 function coldLimits({ owner, blocks, holdings, chain, statement }: Evidence): [string, Sat, Sat][] {
   const { cold } = owner.member;
-  if (cold === undefined || owner.orderedTxids.size > 0) return [];
+  if (cold === undefined) return [];
   const closes = new Set(statement.channels.map(({ data }) => holdings.closingOf(data)));
   const moves = blocks.mined.filter((mined) => {
     const { ins, outs } = mined.transaction;
     const isSplice = ins.some(({ witness }) => isOfFunding(witness)) && !closes.has(mined);
     const isWithdrawal = chain.spentBy(mined.transaction).every(({ script }) => owner.node.wallet.owns(script));
-    return outs.some(({ script }) => owner.isCold(script)) && (isSplice || isWithdrawal);
+    return outs.some(({ script }) => owner.isCold(script)) && (isSplice || isWithdrawal) && !owner.hasOrdered(mined);
   });
-  // Signatures may be shorter than was reckoned, and change that would be dust goes to the fee.
+  // Signatures may be shorter than was reckoned, and change that would be dust goes to the fee with its output's cost.
   const mostSat = (weight: number): Sat =>
-    feeOf(Math.ceil(1.02 * weight), cold.maxFeeratePerKw) + bounds.LEAST_OUTPUT_SAT;
-  return moves.map((mined) => ['the fee of a move to cold storage', holdings.feeSat(mined), mostSat(mined.weight)]);
+    feeOf(Math.ceil(1.02 * weight) + CHANGE_WEIGHT, cold.maxFeeratePerKw) + bounds.LEAST_OUTPUT_SAT;
+  // A move that spends unconfirmed change pays for the transactions that made it.
+  const packageWeight = ({ transaction, height, weight }: Mined): number =>
+    [...new Set(transaction.ins.map(({ hash }) => blocks.find(displayTxid(hash))))].reduce(
+      (total, parent) => total + (parent?.height === height ? packageWeight(parent) : 0),
+      weight,
+    );
+  return moves.map((mined) => [
+    'the fee of a move to cold storage',
+    holdings.feeSat(mined),
+    mostSat(packageWeight(mined)),
+  ]);
 }

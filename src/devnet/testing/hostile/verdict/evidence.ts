@@ -35,6 +35,7 @@ export type Excuse =
   | 'cycled'
   | 'unseen preimage'
   | 'fee exposure'
+  | 'pinned revoked commitment'
   | 'pinned splice'
   | 'coins in a splice'
   | 'deep reorg'

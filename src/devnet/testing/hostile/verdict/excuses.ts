@@ -56,10 +56,16 @@ export class Excuses {
     const weight = Math.max(bounds.HTLC_CLAIM_WEIGHT, ...shares);
     const isInBudget = (height: number): boolean => weather.priceSat(weight, height) <= amountSat / 2n;
     if (bounds.wasOutOfReach(expiry, isInBudget)) return 'over budget';
+    const fundedHeight = this.#trustedFundingHeight(htlc);
+    if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && height >= fundedHeight))
+      return 'unconfirmed funding';
     const involved = tactics.filter(({ peer }) => peers.includes(peer.nodeId));
     if (sumOf(involved.map((each) => each.cyclingSat)) >= amountSat) return 'cycled';
     if (owner.member.isLight === true && htlc.isForward && involved.some((each) => each.hasPinnedClaim))
       return 'unseen preimage';
+    const pinned = involved.flatMap(({ pinnedRevoked }) => pinnedRevoked?.built ?? []);
+    if (pinned.some(({ outputs }) => owner.member.isLight || outputs.every(({ kind }) => kind !== 'remote_anchor')))
+      return 'pinned revoked commitment';
     for (const { peer, splices } of involved) {
       const pinnedSat = (this.#pinnedSat.get(peer.name) ?? 0n) + amountSat;
       if (!splices.hasPinned || pinnedSat > bounds.UNENFORCED_SAT) continue;
@@ -94,6 +100,13 @@ export class Excuses {
     const overlaps = expiries.filter((other) => other.expiry > htlc.height).length > 1;
     this.#unenforcedSat = (overlaps ? this.#unenforcedSat : 0n) + amountSat;
     return this.#unenforcedSat <= bounds.UNENFORCED_SAT ? 'without coins' : undefined;
+  }
+
+  /** Returns the height from which a block holds the funding of a zero-conf channel that the HTLC's sender has opened. */
+  #trustedFundingHeight({ channelIndexes: [index] }: LostHtlc): number {
+    const { statement, holdings } = this.#evidence;
+    const data = statement.channels.find((each) => each.data.channelIndex === index)?.data;
+    return data?.isZeroConf && !data.isOpener ? (holdings.fundingOf(data)?.height ?? Infinity) : 0;
   }
 
   #peersOf({ channelIndexes }: LostHtlc): NodeId[] {

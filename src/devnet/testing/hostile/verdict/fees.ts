@@ -15,8 +15,7 @@ const REPLACEMENT_FACTOR = 2;
 export function feeFaults(evidence: Evidence): string[] {
   const { holdings, owner, chain } = evidence;
   const budgets = claimBudgets(evidence);
-  // An owner who raises a fee by hand sets the feerate of all later attempts too.
-  const made = owner.orderedTxids.size > 0 ? [] : holdings.own;
+  const made = holdings.own.filter((mined) => !owner.hasOrdered(mined));
   return made.flatMap((mined) => {
     const { transaction, txid, weight, spends } = mined;
     const claims = spends.flatMap((key) => budgets.get(key) ?? []);
@@ -84,7 +83,7 @@ function unclaimingBudgetSat({ owner, payments, statement, holdings }: Evidence,
  * node's own funding or splice, and what it costs to replace a rival.
  */
 function ownPartSat(evidence: Evidence, child: Mined): Sat {
-  const { statement, holdings, weather, tactics, blocks } = evidence;
+  const { owner, statement, holdings, weather, tactics, blocks } = evidence;
   const isAnchor = (data: ChannelData): boolean =>
     data.outputs.some(({ kind, outpoint }) => kind === 'anchor' && outpoint && child.spends.includes(keyOf(outpoint)));
   const data = statement.channels.find((each) => isAnchor(each.data))?.data;
@@ -95,7 +94,8 @@ function ownPartSat(evidence: Evidence, child: Mined): Sat {
   const parent = blocks.find(displayTxid(firstInputOf(commitment.transaction).txid));
   const isPeers = parent === undefined || neighbour?.peer.splices.get(parent.txid)?.isInitiator === true;
   const weight = child.weight + commitment.weight + (isPeers ? 0 : parent.weight);
-  const feeratePerKw = REPLACEMENT_FACTOR * weather.highestPerKw('nextPerKw', child.height);
+  const feeratePerKw =
+    REPLACEMENT_FACTOR * weather.highestPerKw('nextPerKw', owner.offeredAt.get(child.txid) ?? child.height);
   // A splice that a block holds has not been replaced.
   const replacedSat = (neighbour?.rivalsFeeSat ?? 0n) - (isPeers && parent ? holdings.feeSat(parent) : 0n);
   return feeOf(weight, feeratePerKw) + maxOf(replacedSat, 0n);

@@ -99,17 +99,19 @@ export class Holdings {
     );
   }
 
-  get walletSat(): Sat {
+  /** The chain has these unspent outputs for the wallet. */
+  get coins(): (Outpoint & { readonly amountSat: Sat })[] {
     const { wallet } = this.#owner.self.node;
-    const coins = this.#blocks.mined.flatMap(({ transaction, txid }) =>
-      transaction.outs.filter(
-        ({ script }, outputIndex) =>
-          script.length === P2WPKH_BYTES &&
-          wallet.owns(script) &&
-          !this.#blocks.spender({ txid: txidOf(txid), outputIndex }),
-      ),
+    return this.#blocks.mined.flatMap(({ transaction, txid }) =>
+      transaction.outs.flatMap(({ script, value: amountSat }, outputIndex) => {
+        const coin = { txid: txidOf(txid), outputIndex, amountSat };
+        return script.length === P2WPKH_BYTES && wallet.owns(script) && !this.#blocks.spender(coin) ? coin : [];
+      }),
     );
-    return sumOf(coins.map(({ value }) => value));
+  }
+
+  get walletSat(): Sat {
+    return sumOf(this.coins.map(({ amountSat }) => amountSat));
   }
 
   /** The victim's balances in the channels that no block has ended, on the fundings that the chain has. */

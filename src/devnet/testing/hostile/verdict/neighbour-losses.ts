@@ -110,6 +110,7 @@ export class NeighbourLosses {
       ({ mined }) => !mined.transaction.outs.some(({ script }) => owner.isCold(script)),
     );
     const dearest = ordered.map((each) => holdings.spliceFeeSat(each)).reduce(maxOf, 0n);
+    const agreedSat = maxOf(splices.agreedFeeSat, owner.orderedFeeSat);
     const isFooled = [...peer.splices].some(
       ([txid, { contribution }]) =>
         wallet.expects(txid) &&
@@ -118,9 +119,7 @@ export class NeighbourLosses {
     const isForbidden = owner.member.splicePeers?.includes(peer.name) === false && splices.hasOwnSigned;
     const isStuck = isPlayedOut && peer.splices.size > 0 && closing === undefined && splices.lost.length === 0;
     return [
-      ...(dearest > splices.agreedFeeSat
-        ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${splices.agreedFeeSat}`]
-        : []),
+      ...(dearest > agreedSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${agreedSat}`] : []),
       ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
       ...(isForbidden ? [`${VICTIM} signed a splice that his setting forbids, of ${peer.name}`] : []),
       ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),

@@ -1,13 +1,13 @@
+/** Holds a node's wallet, books and feed against the chain, and against each other. */
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
-/** Holds a node's wallet, books and feed against the chain, and against each other. */
-import type { OutputRow } from '../../../../../machines/onchain/output.ts';
-import { hexOf, txidOf } from '../../../../../protocols/hex.ts';
-import { sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
+import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
+import { sumOf, toMsat, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import { WALLET } from '../../../../services/accounting/entry.ts';
-import type { Mined } from '../blocks.ts';
+import { inputsOf, keyOf, type Mined } from '../blocks.ts';
 import type { Evidence } from './evidence.ts';
 import { accountOf, netMsat } from './statement.ts';
 
@@ -95,17 +95,15 @@ export function recordFaults(evidence: Evidence): string[] {
 function coinsComparison({ owner, holdings, statement }: Evidence): Comparison {
   const { wallet } = owner.node;
   const confirmed = wallet.listUnspent().filter(({ confirmations }) => confirmations > 0);
-  const maySpend =
-    wallet.unconfirmedTransactions().length > 0 ||
-    statement.channels.some(
-      ({ value, data }) => value.lifecycle === 'failed' || data.splices || data.outputs.some(isOpenHtlc),
-    );
-  const chainMsat = toMsat(holdings.walletSat);
-  const listedMsat = toMsat(sumOf(confirmed.map(({ amountSat }) => amountSat)));
-  return ["the sum of the wallet's coins", listedMsat, maySpend ? 0n : chainMsat, chainMsat];
+  const spliced = statement.channels.flatMap(({ data }) => splicesOf(data)).flatMap((each) => each.contribution.inputs);
+  const spent = new Set([...wallet.unconfirmedTransactions().flatMap(inputsOf), ...spliced].map(keyOf));
+  const isInSweep = ({ txid, outputIndex }: Outpoint): boolean =>
+    owner.self.broadcasts.has(wallet.history.spenderOf({ txid: displayTxid(txid), outputIndex }) ?? '');
+  const free = holdings.coins.filter((coin) => !spent.has(keyOf(coin)) && !isInSweep(coin));
+  const totalMsat = (coins: readonly { readonly amountSat: Sat }[]): Msat =>
+    toMsat(sumOf(coins.map(({ amountSat }) => amountSat)));
+  return ["the sum of the wallet's coins", totalMsat(confirmed), totalMsat(free), totalMsat(holdings.coins)];
 }
-
-const isOpenHtlc = ({ kind, spend }: OutputRow): boolean => kind === 'htlc' && spend === undefined;
 
 /** Returns the least and the most that a channel can hold for the node, by the chain and by the peer's end. */
 function rangeOf(evidence: Evidence, { data, value }: ChannelSnapshot): [Msat, Msat] | undefined {
@@ -127,7 +125,8 @@ function rangeOf(evidence: Evidence, { data, value }: ChannelSnapshot): [Msat, M
     return [0n, toMsat(data.fundingSatoshis)];
   // Either end may be ahead of the other by the HTLCs that it still has, and a forward counts only when both have ended.
   const htlcs = [...owner.node.channels.all()].flatMap((channel) => [...channel.htlcs.rows()]);
-  const doubtMsat = sumOf([...htlcs, ...peers.htlcs].map(({ details }) => details.amountMsat));
+  const doubtMsat =
+    evidence.statement.payingMsat + sumOf([...htlcs, ...peers.htlcs].map(({ details }) => details.amountMsat));
   const restMsat = toMsat(data.fundingSatoshis) - peers.toLocalMsat;
   return [restMsat - doubtMsat, restMsat + doubtMsat];
 }

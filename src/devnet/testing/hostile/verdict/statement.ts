@@ -19,6 +19,8 @@ export interface Statement {
   readonly events: readonly FeedEvent[];
   readonly channels: readonly ChannelSnapshot[];
   readonly streams: readonly Stream[];
+  /** The node's payments that are under way add up to this. The books take one only when all of its parts have ended. */
+  readonly payingMsat: Msat;
   /** A provider's sales count this much against its budget. */
   readonly budgetUsedSat: Sat;
 }
@@ -41,7 +43,9 @@ export async function statementOf(owner: Owner, mesh: Mesh): Promise<Statement> 
   const { events } = await answered(mesh, api.feed({ after: 0, limit: Number.MAX_SAFE_INTEGER }));
   const streams = [...node.streamStore.live(), ...node.streamStore.ended(Number.MAX_SAFE_INTEGER)];
   const sales = owner.member.selling && (await answered(mesh, api.liquiditySales({})));
+  const { payments } = await answered(mesh, api.payments({ status: 'inFlight', limit: 1_000 }));
   return {
+    payingMsat: sumOf(payments.map(({ amountMsat, feeMsat }) => amountMsat + (feeMsat ?? 0n))),
     budgetUsedSat: sales?.unpaidBudgetUsedSat ?? 0n,
     books,
     entries,

@@ -28,7 +28,7 @@ const totalSat = (all: readonly { readonly amountSat: Sat }[]): Sat => sumOf(all
 
 export function judge(evidence: Evidence): Verdict {
   const { owner, holdings, payments, statement, isPlayedOut } = evidence;
-  const { name } = owner;
+  const { name, shownSat } = owner;
   const excuses = new Excuses(evidence);
   const [near, far] = [new NeighbourLosses(evidence, excuses), new OwnerLosses(evidence, excuses)];
   const losses = [...near.losses];
@@ -52,7 +52,6 @@ export function judge(evidence: Evidence): Verdict {
   losses.push(...far.unbooked);
   const lostSat = totalSat(losses);
   const riskedSat = totalSat(losses.filter(({ excuse }) => excuse === undefined || !BESIDE_THE_FIGURE.has(excuse)));
-  const shownSat = sumOf([...owner.shownSat.values()]);
   const left = isPlayedOut ? [...holdings.unswept, ...far.unswept] : [];
   const faults = [
     ...losses.flatMap(({ what, amountSat, excuse }) => (excuse ? [] : [`${name} lost ${amountSat} sat ${what}`])),

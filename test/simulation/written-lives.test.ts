@@ -1,0 +1,83 @@
+/** Plays short lives that random ones have led to. They are written out, so that they outlast any change of the draws. */
+import { describe, expect, it } from 'vitest';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';
+
+type Deeds = readonly (readonly [block: number, Deed])[];
+
+async function played(deeds: Deeds, circumstances: Partial<LifePlan> = {}) {
+  const plan: LifePlan = {
+    seed: 1,
+    layout: 5,
+    dishonest: ['carol', 'dave'],
+    coinsSat: [900_000, 800_000],
+    isChangeUnconfirmed: false,
+    climate: { usualPerKw: 1_400, floorPercent: 0 },
+    isPlayedOut: false,
+    moves: deeds.map(([block, deed]) => ({ block, pauseMs: 500, ...deed })),
+    ...circumstances,
+  };
+  const outcome = await playLife(plan, { tellsStory: true });
+  expect(outcome.faults, outcome.story).toEqual([]);
+  return outcome;
+}
+
+describe('a written life', { timeout: 120_000 }, () => {
+  it("books a commitment's child as a fee, although a block takes it after the channel is over", async () => {
+    const { story } = await played([
+      [0, { kind: 'send', to: 'dave', sat: 200_000, answer: 'withhold', after: 1, claim: 'two' }],
+      [2, { kind: 'spike', times: 3, riseBlocks: 1, blocks: 300 }],
+      [10, { kind: 'broadcast', peer: 'dave', which: 'latest', minedAfter: 8, pin: 'two' }],
+      [10, { kind: 'forceClose', peer: 'dave' }],
+    ]);
+    const blockOf = (what: string) =>
+      Number(new RegExp(`block +(\\d+) +the block holds \\w+: ${what}`).exec(story)?.[1]);
+    expect(blockOf('bob spends remote_anchor') - blockOf("dave's commitment"), story).toBeGreaterThan(100);
+  });
+
+  it('frees a coin from the child of a commitment that a block has taken alone, when a forward needs it', async () => {
+    const { story } = await played(
+      [
+        [0, { kind: 'send', to: 'dave', sat: 10_000, answer: 'withhold', after: 2, claim: 'two' }],
+        [
+          2,
+          {
+            kind: 'forward',
+            from: 'alice',
+            to: 'dave',
+            sat: 60_000,
+            count: 1,
+            expiry: 20,
+            answer: 'fulfill',
+            after: 2,
+          },
+        ],
+        [2, { kind: 'offline', peer: 'alice' }],
+        [6, { kind: 'spike', times: 3, riseBlocks: 1, blocks: 300 }],
+        [10, { kind: 'broadcast', peer: 'dave', which: 'latest', minedAfter: 8, pin: 'two' }],
+        [10, { kind: 'forceClose', peer: 'dave' }],
+      ],
+      { coinsSat: [100_000] },
+    );
+    expect(story).toMatch(/split a coin[^]*bob spends htlc of 600\d\d sat \(alice\)/);
+  });
+
+  it.each([
+    ['a node with a bitcoind nothing', false, []],
+    ['a light node the forward', true, ['pinned revoked commitment']],
+  ])('has a peer who pins a revoked commitment, and takes from %s', async (_name, isLight, bounds) => {
+    const held = { sat: 140_000, count: 1, expiry: 15, answer: 'withhold', after: 2, claim: 'miner' } as const;
+    const { tolerated } = await played(
+      [
+        [2, { kind: 'forward', from: 'carol', to: 'dave', ...held }],
+        [2, { kind: 'offline', peer: 'carol' }],
+        [78, { kind: 'broadcast', peer: 'carol', which: 0, minedAfter: 20, pin: 'large' }],
+      ],
+      {
+        members: [{ name: 'bob', isHonest: true, isLight, coinsSat: [] }],
+        climate: { usualPerKw: 6_800, floorPercent: 30 },
+      },
+    );
+    expect(tolerated).toEqual(bounds);
+  });
+});
