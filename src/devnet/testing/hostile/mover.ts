@@ -84,7 +84,8 @@ export class Mover {
       case 'noEstimates':
         return market.loseEstimates(move.blocks);
       case 'wait':
-        await world.runFor(move.minutes * 60_000);
+        for (let left = move.minutes; left > 0; left--) await world.mesh.runFor(60_000);
+        await world.deeds.recover();
         return world.note('wait');
       case 'sleep':
         return this.#sleep(move);

@@ -42,6 +42,8 @@ export interface Coins {
   readonly coinsSat: Sat;
   /** So much of these coins is in splices that no block holds. */
   readonly heldSat: Sat;
+  /** The wallet's transactions that wait for a block spend so much of these coins. */
+  readonly waitingSat: Sat;
 }
 
 /** The node has received an HTLC at this height. */
@@ -198,7 +200,10 @@ export class Owner {
     const { height } = this.#mesh.chain;
     const rows = [...this.node.channels.all()].map(({ data }) => data);
     const waiting = rows.filter((row) => confirmedSplice(row) === undefined && row.fundingSpend === undefined);
+    const { wallet } = this.node;
+    const spent = wallet.unconfirmedTransactions().flatMap((transaction) => wallet.coinsSpentBy(transaction));
     this.#coins.set(height, {
+      waitingSat: sumOf(spent.map((coin) => coin?.amountSat ?? 0n)),
       coinsSat:
         (this.#coins.get(height - 1)?.coinsSat ?? 0n) + givenSat + sumOf(mined.map((each) => this.#gainSat(each))),
       heldSat: sumOf(waiting.map(({ splices }) => totalSat(splices?.at(-1)?.contribution.inputs ?? []))),

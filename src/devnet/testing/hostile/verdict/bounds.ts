@@ -15,6 +15,8 @@ const BLOCKS_TO_CONFIRM = 12;
 /** A child of a commitment, and an HTLC transaction, weigh this much with a coin and its change. */
 export const CHILD_WEIGHT = 720;
 export const HTLC_CLAIM_WEIGHT = 1_110;
+/** A transaction with one coin weighs this much together with the child that splits its change in three. */
+export const SPLIT_WEIGHT = 1_300;
 /** A penalty of one output weighs this much. */
 export const PENALTY_WEIGHT = 620;
 /** The close of a stream channel weighs this much. */

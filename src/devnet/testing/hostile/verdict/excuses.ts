@@ -55,7 +55,14 @@ export class Excuses {
     // The claim and the commitment's child each have a budget of their own.
     const weight = Math.max(bounds.HTLC_CLAIM_WEIGHT, ...shares);
     const isInBudget = (height: number): boolean => weather.priceSat(weight, height) <= amountSat / 2n;
-    if (bounds.wasOutOfReach(expiry, isInBudget)) return 'over budget';
+    // Unconfirmed change pays for nothing before a split, which may cost a quarter of the HTLC.
+    const getsCoin = (height: number): boolean => {
+      const { coinsSat, waitingSat } = owner.coinsAt(height);
+      return (
+        waitingSat === 0n || waitingSat < coinsSat || weather.priceSat(bounds.SPLIT_WEIGHT, height) <= amountSat / 4n
+      );
+    };
+    if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && getsCoin(height))) return 'over budget';
     const fundedHeight = this.#trustedFundingHeight(htlc);
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && height >= fundedHeight))
       return 'unconfirmed funding';

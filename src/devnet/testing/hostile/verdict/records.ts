@@ -109,6 +109,12 @@ function coinsComparison({ owner, holdings, statement }: Evidence): Comparison {
 function rangeOf(evidence: Evidence, { data, value }: ChannelSnapshot): [Msat, Msat] | undefined {
   const { holdings, blocks, chain, owner } = evidence;
   const closing = holdings.closingOf(data);
+  // After a deep reorg a block may hold an attempt of the splice that the node has forgotten.
+  if (
+    evidence.tactics.some(({ peer, splices }) => peer.nodeId === hexOf(data.remoteNodeId) && splices.lost.length > 0) &&
+    value.lifecycle === 'fallenBehind'
+  )
+    return undefined;
   if (closing !== undefined) {
     const own = data.outputs.filter(
       ({ kind, outpoint }) => kind !== 'htlc' && kind !== 'anchor' && outpoint && !blocks.spender(outpoint),
