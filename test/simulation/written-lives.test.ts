@@ -62,6 +62,16 @@ describe('a written life', { timeout: 120_000 }, () => {
     expect(story).toMatch(/split a coin[^]*bob spends htlc of 600\d\d sat \(alice\)/);
   });
 
+  it('keeps a splice out in the books when a reorg replaces the splice after it by a commitment', async () => {
+    const { story } = await played([
+      [0, { kind: 'splice', peer: 'carol', way: 'toAddress', sat: 100_000, percent: 300 }],
+      [6, { kind: 'peerSplice', peer: 'carol', sat: 50_000, input: 'coin', decoy: false, percent: 300 }],
+      [6, { kind: 'receive', from: 'carol', sat: 10_000, count: 1, expiry: 30 }],
+      [10, { kind: 'reorg', peer: 'carol', depth: 4, which: 'latest' }],
+    ]);
+    expect(story).toMatch(/adds 0 sat of carol[^]*adds 50000 sat of carol[^]*carol's commitment/);
+  });
+
   it.each([
     ['a node with a bitcoind nothing', false, []],
     ['a light node the forward', true, ['pinned revoked commitment']],

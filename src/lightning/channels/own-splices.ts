@@ -20,8 +20,7 @@ export function ownSplicesOf(data: ChannelData): OwnSplice[] {
   const { formerFundings = [] } = data;
   const locked = formerFundings.flatMap(({ localContributionSat, localFeeSat }, place) => {
     const next = formerFundings[place + 1];
-    // The current funding keeps its short channel id when a reorg removes it.
-    const blockHeight = next === undefined ? data.confirmation?.blockHeight : heightOf(next.shortChannelId);
+    const blockHeight = next === undefined ? fundedHeight(data) : heightOf(next.shortChannelId);
     return ownSplice((next ?? data).funding, localContributionSat, localFeeSat, blockHeight);
   });
   const pending = splicesOf(data).flatMap(({ funding, contribution, confirmation }) =>
@@ -29,6 +28,13 @@ export function ownSplicesOf(data: ChannelData): OwnSplice[] {
   );
   return [...locked, ...pending];
 }
+
+/**
+ * The current funding keeps its short channel id when a reorg removes it. A channel that a reorg has taken back to an
+ * earlier funding has no confirmation of that one, but the block that spends it shows that it is in the chain.
+ */
+const fundedHeight = ({ confirmation, fundingSpend, shortChannelId }: ChannelData): number | undefined =>
+  confirmation?.blockHeight ?? (fundingSpend && heightOf(shortChannelId));
 
 function ownSplice(
   funding: Funding | undefined,
