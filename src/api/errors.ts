@@ -292,7 +292,7 @@ const known: readonly {
     code: /^backup_not_restored$/,
     hint:
       'if the database is the wrong one, move runnel.db away with all runnel.db-* files, and start with ' +
-      '`runneld --restore-backup <file>`; if the backup is the wrong one, move channel.backup away',
+      '`runneld --restore-backup <file>`; keep channel.backup, since its channels cannot be found without it',
   },
   {
     code: /^stream_waiting$/,

@@ -59,8 +59,11 @@ export async function checkFee(call: VerbCall, client: Client, ask: Surroundings
     if (error instanceof ApiError) return undefined;
     throw error;
   });
-  if (ask !== undefined && estimate?.reserveWarning !== undefined) {
-    if (!isYes(await ask(`Warning: ${estimate.reserveWarning}.\nGo on? [y/N] `))) {
+  const warnings = [estimate?.doubtWarning, estimate?.reserveWarning].flatMap((each) =>
+    each ? `Warning: ${each}.\n` : [],
+  );
+  if (ask !== undefined && warnings.length > 0) {
+    if (!isYes(await ask(`${warnings.join('')}Go on? [y/N] `))) {
       const hint = 'send coins to an address of `runnel newaddress`, and wait for a block';
       throw new NotDoneError(exitStatus.failed, 'fee_reserve', 'nothing was sent', hint);
     }

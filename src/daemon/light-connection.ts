@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
@@ -11,6 +12,7 @@ import { BITCOIN_NETWORKS } from '../bitcoin/light/networks.ts';
 import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
+import { StorageError, type Database } from '../common/storage/database.ts';
 import type { ChainConnection } from './chain-connection.ts';
 import type { Config } from './config/config.ts';
 import { LIGHT_CHAIN_FILE } from './data-files.ts';
@@ -18,6 +20,18 @@ import { LIGHT_CHAIN_FILE } from './data-files.ts';
 const LOOK_INTERVAL_MS = 3_000;
 /** A node that has this many blocks more to read takes HTLCs for good that may have expired. */
 const MAX_UNREAD_BLOCKS = 3;
+
+/** The file holds nothing that the Bitcoin peers cannot send again, so a damaged one is begun anew. */
+function openHeaders(path: string, logger: Logger): Database {
+  try {
+    return openDatabase({ path });
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.code !== 'storage_damaged') throw error;
+    logger.warn(`${path} is damaged, so the node fetches the block headers again: check the disk`);
+    for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true });
+    return openDatabase({ path });
+  }
+}
 
 /** Opens the light chain of a data folder that is locked. It dials no peer before `ready`. */
 export function connectLightChain(
@@ -28,7 +42,7 @@ export function connectLightChain(
 ): ChainConnection {
   const log = logger.child({ component: 'chain' });
   const network = BITCOIN_NETWORKS[config.network];
-  const database = openDatabase({ path: join(config.dataDir, LIGHT_CHAIN_FILE) });
+  const database = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
   const chain = new LightChain({
     network,
     database,

@@ -1,30 +1,35 @@
-import { join } from 'node:path';
-import { backupFileIn } from '../adapters/files/backup-file.ts';
+import { existsSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { lockDataFolder } from '../adapters/files/lock.ts';
-import { openWithRedoLog } from '../adapters/sqlite/sqlite-database.ts';
+import { commitPathOf } from '../adapters/sqlite/commit-file.ts';
+import { openNodeDatabase, takeDatabase } from '../adapters/sqlite/node-database.ts';
+import { forgetLastCommit } from '../common/storage/last-commit.ts';
 import type { NodeOptions } from '../node/node-options.ts';
 import { WorkingCopy } from '../services/failover/working-copy.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { DATABASE_FILE, PAGE_BYTES } from './data-files.ts';
 
-/** Locks the data folder of a node without PostgreSQL, and opens its database. Adds to `release` what undoes that. */
+export type Storage = Required<Pick<NodeOptions, 'database' | 'gate'>> & Pick<NodeOptions, 'repaired'>;
+
+/**
+ * Locks the data folder of a node without PostgreSQL, and checks its database. Adds to `release` what undoes that.
+ * Returns the function that gives the database to the node with this id.
+ */
 export function openOwnStorage(
   { dataDir }: Config,
   release: (() => void)[],
   onFailure: (error: unknown) => void,
-): Required<Pick<NodeOptions, 'database' | 'gate' | 'backupFile'>> {
+): (nodeId: string) => Storage {
   const lock = lockDataFolder(dataDir);
   release.push(() => lock.release());
-  let report = onFailure;
-  const path = join(dataDir, DATABASE_FILE);
-  const database = openWithRedoLog({ path, pageBytes: PAGE_BYTES }, (error) => report(error));
+  const opened = openNodeDatabase(resolve(dataDir, DATABASE_FILE), PAGE_BYTES);
+  let { database } = opened;
   release.push(() => {
-    // Nobody waits for `onFailure` any more, and a stop that leaves a redo log must not pass for a clean one.
-    const failures: unknown[] = [];
-    report = (error) => void failures.push(error);
-    database.close();
-    lock.release();
-    if (failures.length > 0) throw failures[0];
+    try {
+      database.close();
+    } finally {
+      lock.release();
+    }
   });
   // Another machine may have gone on with the channels, and an old commitment would lose them.
   if (WorkingCopy.of(database) !== undefined)
@@ -32,11 +37,21 @@ export function openOwnStorage(
       `postgres.url is not set, but ${dataDir} holds only a working copy of a log in PostgreSQL: set it, or run ` +
         '`runnel move-to-sqlite` with it',
     ]);
-  const file = backupFileIn(dataDir);
-  const write = (encode: () => string): void => {
-    // A node does not start with a backup that has a channel which its database lacks.
-    database.syncNow();
-    file.write(encode);
+  return (nodeId) => {
+    const counted = (database = takeDatabase(database, nodeId, onFailure));
+    return { database: counted, gate: counted.gate, repaired: opened.repaired };
   };
-  return { database, gate: database.gate, backupFile: { ...file, write } };
+}
+
+/** Checks a database that is to move to PostgreSQL, whose log counts the commits from then on. The folder must be locked. */
+export function giveUpOwnStorage({ dataDir }: Config): void {
+  const path = resolve(dataDir, DATABASE_FILE);
+  if (!existsSync(path)) return;
+  const { database } = openNodeDatabase(path, PAGE_BYTES);
+  try {
+    forgetLastCommit(database);
+    rmSync(commitPathOf(path), { force: true });
+  } finally {
+    database.close();
+  }
 }

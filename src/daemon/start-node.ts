@@ -39,7 +39,7 @@ import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { nostrOf } from './nostr.ts';
-import { openOwnStorage } from './own-storage.ts';
+import { openOwnStorage, type Storage } from './own-storage.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
@@ -82,10 +82,7 @@ async function startWith(
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
   try {
-    const { database, gate, backupFile } =
-      lent === undefined
-        ? openOwnStorage(config, release, fail)
-        : { ...lent, backupFile: backupFileIn(config.dataDir) };
+    const storageOf = lent === undefined ? openOwnStorage(config, release, fail) : (): Storage => lent;
     const connection =
       bitcoind ??
       (await import('./light-connection.ts')).connectLightChain(config, logger, () => node?.chainAlarms, dialer);
@@ -93,6 +90,7 @@ async function startWith(
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
     const loaded = lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed()));
     const { signer } = loaded;
+    const { database, gate, repaired } = storageOf(hexOf(signer.node.nodeId));
     const origin = originOfSeed(database, signer.node.nodeId, loaded.origin);
     if (lent === undefined) logCrypto(logger);
     const metrics = new NodeMetrics({ hasOwnProcess: lent === undefined });
@@ -133,6 +131,7 @@ async function startWith(
       dialable,
       database,
       gate,
+      repaired,
       signer,
       chain: connection.chain,
       gossipChain: connection.gossipChain,
@@ -162,7 +161,7 @@ async function startWith(
         announce: lightning.announce,
         isUnlisted: lightning.unlisted,
       },
-      backupFile,
+      backupFile: backupFileIn(config.dataDir),
       recovery: {
         ...(backup !== undefined && { backup }),
         ...(files.rescanFrom !== undefined && { scanFromHeight: files.rescanFrom }),

@@ -2,6 +2,7 @@ import { tokenMigrations } from '../api/tokens/token-store.ts';
 import { sweepMigrations } from '../bitcoin/sweep/sweep-store.ts';
 import { walletMigrations } from '../bitcoin/wallet/schema.ts';
 import type { Migration } from '../common/storage/database.ts';
+import { lastCommitMigrations } from '../common/storage/last-commit.ts';
 import { copyMigrations } from '../lightning/backup/copy-store.ts';
 import { doubtMigrations } from '../lightning/channels/doubt-store.ts';
 import { channelMigrations } from '../lightning/channels/schema.ts';
@@ -38,6 +39,7 @@ import { policyMigrations } from './policies/forwarding-policies.ts';
  */
 export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   feed: feedMigrations,
+  'last commit': lastCommitMigrations,
   channels: channelMigrations,
   forwarding_policies: policyMigrations,
   streams: streamMigrations,

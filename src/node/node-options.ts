@@ -115,6 +115,8 @@ export interface NodeOptions {
   readonly addressGap?: number;
   /** The file of the channel backup. Without it no backup is kept. */
   readonly backupFile?: BackupFile;
+  /** Says what was damaged, if the database had to be made anew before this start. */
+  readonly repaired?: string | undefined;
   /** This start restores something from a backup or an old seed. */
   readonly recovery?: Recovery;
   /** Calls back soon, but never at once. A daemon uses `setImmediate`. */

@@ -96,6 +96,9 @@ export function createNode(given: NodeOptions): Node {
     chain: options.chain,
     policy: options.channelPolicy,
   });
+  const upstreamExpiry = (channelIndex: number, id: bigint): number | undefined =>
+    payments.upstreamExpiry(channelIndex, id);
+  const doubts = new Doubts(options, { dispatcher, upstreamExpiry, ...channels, ...chain });
   const leaseOf: Provider['reasonToKeep'] = (channel) => parts.provider.reasonToKeep(channel);
   const parts: NodeParts = {
     options,
@@ -103,7 +106,7 @@ export function createNode(given: NodeOptions): Node {
     dispatcher,
     gate,
     risk,
-    doubts: new Doubts(options, { dispatcher, ...channels, ...chain }),
+    doubts,
     splicer,
     spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk }),
     hangUps: new HangUps({
@@ -153,10 +156,10 @@ export function createNode(given: NodeOptions): Node {
       ...network,
     }),
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
-    towers: createTowers(options, { dispatcher, ...channels, ...chain }),
+    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => doubts.end('towerAgrees', agreed)),
     ...streams,
     ...peerStreams,
-    provider: new Provider({ options, dispatcher, lsps, payments, risk, ...channels, ...chain, ...network }),
+    provider: new Provider({ options, dispatcher, lsps, payments, risk, doubts, ...channels, ...chain, ...network }),
     buyer: new Buyer({
       ...options,
       ...channels,
@@ -174,7 +177,7 @@ export function createNode(given: NodeOptions): Node {
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));
-  chain.endings.start((channelIndex, id) => payments.upstreamExpiry(channelIndex, id));
+  chain.endings.start(upstreamExpiry);
   dispatcher.start(turnHandlers(parts));
   const node: Node = Object.assign(new NodeLifecycle(parts, stopping), parts);
   return node;

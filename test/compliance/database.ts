@@ -194,7 +194,7 @@ export function databaseCompliance(create: () => Database, reopen?: () => Databa
       expect(
         codeOf(() => database.migrate('items', [...more, { name: 'wrong', sql: 'ALTER TABLE nowhere ADD COLUMN x' }])),
       ).toBe('storage_misuse');
-      expect(database.get('SELECT COUNT(*) AS n FROM migrations')).toEqual({ n: 1 });
+      expect(database.get("SELECT COUNT(*) AS n FROM migrations WHERE component = 'items'")).toEqual({ n: 1 });
       database.migrate('items', more);
     });
   });

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -13,7 +13,7 @@ import { ApiError } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
 
-/** `RUNNEL_POWER_LOSSES=…` for more, `RUNNEL_POWER_SEED=…` for other moments. With `RUNNEL_POWER_SYNCS=lie`, the first test must fail. */
+/** `RUNNEL_POWER_LOSSES=…` for more, `RUNNEL_POWER_SEED=…` for other moments. */
 const LOSSES = effort('RUNNEL_POWER_LOSSES', { quick: 3, thorough: 16 });
 const seed = process.env.RUNNEL_POWER_SEED ?? '1';
 const PAYERS_A_SIDE = 5;
@@ -52,8 +52,7 @@ afterAll(async () => {
 });
 
 const fileOf = (node: NodeProcess, name: string): string => join(node.options.dataDir, name);
-const breakDisk = (node: NodeProcess, fault: 'lies' | 'fails'): void =>
-  writeFileSync(fileOf(node, 'disk-fault'), fault);
+const breakDisk = (node: NodeProcess): void => writeFileSync(fileOf(node, 'disk-fault'), '');
 const mendDisk = (node: NodeProcess): void => rmSync(fileOf(node, 'disk-fault'));
 
 async function losePower(nodes: readonly NodeProcess[]): Promise<void> {
@@ -159,7 +158,6 @@ async function ifKnown<Answer>(answer: Promise<Answer>): Promise<Answer | undefi
 
 describe('three nodes in a line, on disks that forget what was not synced', { timeout: TIMEOUT_MS }, () => {
   it(`keep every answer, every msat and every channel through ${LOSSES} losses of power under load`, async () => {
-    if (process.env.RUNNEL_POWER_SYNCS === 'lie') for (const node of cluster.nodes) breakDisk(node, 'lies');
     const random = new HashSeeded(`${seed} losses`);
     await expectNothingLost(async (traffic) => {
       for (const loss of range(0, LOSSES)) {
@@ -173,30 +171,21 @@ describe('three nodes in a line, on disks that forget what was not synced', { ti
   it('lose nothing when a disk fails under load: its daemon ends with the reason, and goes on at its next start', () =>
     expectNothingLost(async (traffic) => {
       await traffic.flows();
-      breakDisk(carol, 'fails');
+      breakDisk(carol);
       expect(await carol.process.ended).toBe('ended with exit status 1');
       expect((cluster.failed as ManagedProcess[]).splice(0)).toEqual([carol.process]);
       const lastLine = readFileSync(carol.process.logPath, 'utf8').trimEnd().split('\n').at(-1);
-      expect(lastLine).toMatch(/runnel\.db-redo: EIO.*check the path and the disk/);
+      expect(lastLine).toMatch(/runnel\.db: EIO.*check the path and the disk/);
       mendDisk(carol);
       await carol.restart();
     }));
 
-  it('would lose an answer on a disk whose syncs lie, which shows that these disks do forget', async () => {
-    breakDisk(alice, 'lies');
-    // SQLite may happen to commit between the answer and the loss of power.
-    await waitUntil('an invoice is lost', 120_000, async () => {
-      const { paymentHash } = await alice.client.invoice({ amountMsat: 1n });
-      await losePower([alice]);
-      const found = await ifKnown(alice.client.invoices({ paymentHash }));
-      return found === undefined ? undefined : 'the last one was kept';
-    });
-  });
-
-  it('leave no redo log when they stop in order', async () => {
-    const hasLogs = (): boolean[] => cluster.nodes.map((node) => existsSync(fileOf(node, 'runnel.db-redo')));
-    expect(hasLogs()).toEqual([true, true, true]);
-    await Promise.all(cluster.nodes.map((node) => node.stop()));
-    expect(hasLogs()).toEqual([false, false, false]);
+  it('lose the last number of `last-commit` with the power, which shows that these disks do forget', async () => {
+    const noted = (): string => readFileSync(fileOf(alice, 'last-commit'), 'utf8');
+    const before = noted();
+    await alice.client.invoice({ amountMsat: 1n });
+    expect(noted()).toBe(before);
+    await alice.stop();
+    expect(noted()).not.toBe(before);
   });
 });

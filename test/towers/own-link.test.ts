@@ -168,6 +168,7 @@ describe('the link to an own tower', () => {
     const standing = mesh.world.towers.sent.map(decodeOwnMessage).find(({ type }) => type === 'standing');
     expect(knowledge.compare(standing?.type === 'standing' ? standing.channels : [])).toEqual({
       outdated: [],
+      agreed: [real],
       unknown: [],
     });
     expect(knowledge.revocationsOf(real)).toBe(real.data.remoteRevocations);

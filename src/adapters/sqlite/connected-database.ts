@@ -97,15 +97,6 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#bounds = MARKED;
   }
 
-  /** Runs a last statement, commits all that was written since `mark`, and forgets the mark. */
-  keep(last: string): void {
-    this.#guarded('writing', () => {
-      if (!this.#native.isTransaction) throw lostMark();
-      this.#native.exec(`${last}; ${UNMARKED.commit}`);
-    });
-    this.#bounds = UNMARKED;
-  }
-
   rewind(): boolean {
     const isMarked = this.#bounds === MARKED && this.#native.isTransaction;
     this.#bounds = UNMARKED;

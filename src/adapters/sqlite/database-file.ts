@@ -1,6 +1,6 @@
 import { accessSync, closeSync, constants, existsSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { StorageError, toStorageError } from '../../common/storage/errors.ts';
+import { damagedError, StorageError, toStorageError } from '../../common/storage/errors.ts';
 import { syncFolder } from '../files/files.ts';
 import type { Connection } from './connection.ts';
 import { connectNative } from './native-connection.ts';
@@ -30,17 +30,20 @@ const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
  * `StorageError`; a file that is damaged or foreign is left as it is.
  */
 export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
+  inspectFile(path, (native) => {
+    const found = pragma(native, 'quick_check(1)');
+    if (found !== 'ok') throw damagedError(path, String(found));
+  });
+  return openCheckedFile(path, readonly, pageBytes);
+}
+
+/** Is `openFile` for a caller that has inspected the file. */
+export function openCheckedFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
   if (!existsSync(path)) {
     if (readonly) throw new StorageError('storage_io', `no database at ${path}`, { path });
     createFile(path, pageBytes);
-  } else if (!statSync(path).isFile()) {
-    throw new StorageError('storage_io', `${path} is not a file`, { path });
-  } else if (statSync(path).size === 0) {
-    // `createFile` never leaves an empty file behind, so this file has lost its content.
-    throw damaged(path, 'it is empty');
   }
   if (!readonly) assertWritable(path);
-  check(path);
   const native = connect(path, readonly);
   try {
     configure(native, readonly);
@@ -84,14 +87,6 @@ export function openMemory(): Connection {
   return native;
 }
 
-function damaged(path: string, how: string): StorageError {
-  return new StorageError(
-    'storage_damaged',
-    `${path} is damaged: ${how} (restore it from a backup; the damaged file was not changed)`,
-    { path },
-  );
-}
-
 /**
  * Throws if the database cannot be written. SQLite would open it read-only and report this at the first write, when the
  * node already runs.
@@ -121,7 +116,7 @@ function connect(path: string, readonly = false): Connection {
  */
 function createFile(path: string, pageBytes: number | undefined): void {
   const log = [`${path}-wal`, redoPathOf(path)].find((each) => existsSync(each));
-  if (log !== undefined) throw damaged(path, `it is missing, but its log ${log} exists`);
+  if (log !== undefined) throw damagedError(path, `it is missing, but its log ${log} exists`);
   const temporary = `${path}.new`;
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(temporary + suffix, { force: true });
@@ -140,10 +135,14 @@ function createFile(path: string, pageBytes: number | undefined): void {
 }
 
 /**
- * Throws unless the file is a sound database of ours. The check uses a read-only connection, since a writing one would
- * change the file when it closes: it moves the log into the file.
+ * Lets `inspect` read a database of ours, unless the file is missing. The connection is read-only, since a writing one
+ * would change the file when it closes: it moves the log into the file.
  */
-function check(path: string): void {
+export function inspectFile<Found>(path: string, inspect: (native: Connection) => Found): Found | undefined {
+  if (!existsSync(path)) return undefined;
+  if (!statSync(path).isFile()) throw new StorageError('storage_io', `${path} is not a file`, { path });
+  // `createFile` never leaves an empty file behind, so this file has lost its content.
+  if (statSync(path).size === 0) throw damagedError(path, 'it is empty');
   const native = connect(path, true);
   try {
     const applicationId = pragma(native, 'application_id');
@@ -154,8 +153,7 @@ function check(path: string): void {
         { path },
       );
     }
-    const found = pragma(native, 'quick_check(1)');
-    if (found !== 'ok') throw damaged(path, String(found));
+    return inspect(native);
   } catch (error) {
     throw toStorageError(error, path, 'opening');
   } finally {

@@ -2,15 +2,13 @@ import { resolve } from 'node:path';
 import type { Database, RewindableDatabase } from '../../common/storage/database.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openFile, openMemory } from './database-file.ts';
-import { RedoDatabase } from './redo-database.ts';
 import { recover } from './redo-log.ts';
 
 export interface OpenOptions {
   /** A file in an existing folder, which is created if it is missing; or ':memory:'. */
   readonly path: string;
   /**
-   * If true, the database is only read: the file must exist, may be in use by the node, and is never changed. What is
-   * only in its redo log does not show: see `readLatest`.
+   * If true, the database is only read: the file must exist, may be in use by the node, and is never changed.
    */
   readonly readonly?: boolean;
   /** A new file gets pages of this size, a power of two, instead of 4,096. A file keeps the size that it was made with. */
@@ -21,20 +19,14 @@ export interface OpenOptions {
  * Opens and checks a database. Throws `StorageError`: a file that is damaged, foreign or newer is refused and left as
  * it is.
  */
-export const openDatabase = (options: OpenOptions): Database =>
-  options.path === ':memory:' ? openRewindable() : openWith(options, (database) => database);
-
-/** Opens a database as `openDatabase` does, whose transactions go to a redo log first. */
-export const openWithRedoLog = (options: OpenOptions, onFailure: (error: unknown) => void): RedoDatabase =>
-  openWith(options, (database) => new RedoDatabase(database, onFailure));
-
-function openWith<T>(options: OpenOptions, wrap: (database: ConnectedDatabase) => T): T {
+export function openDatabase(options: OpenOptions): Database {
+  if (options.path === ':memory:') return openRewindable();
   const readonly = options.readonly === true;
   const path = resolve(options.path);
   const database = new ConnectedDatabase(openFile(path, readonly, options.pageBytes), path, readonly);
   try {
     if (!readonly) recover(database);
-    return wrap(database);
+    return database;
   } catch (error) {
     database.close();
     throw error;

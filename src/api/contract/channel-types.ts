@@ -107,6 +107,10 @@ export const channelSummary = z
       description:
         'True while an open channel takes no payments because no commitment could spend its funding, as after a reorg; else absent',
     }),
+    doubt: z.enum(['unconfirmed', 'suspect']).optional().meta({
+      description:
+        'Present while the stored state may not be the latest: `unconfirmed` after an unclean stop, `suspect` if there is evidence',
+    }),
     opener: z.enum(['local', 'remote']),
     announced: z.boolean().meta({ description: 'Whether the network learns of the channel; false for a private one' }),
     capacitySat: sat,

@@ -44,9 +44,9 @@ export const failoverMethods = {
     example: { input: {}, output: { leader: 'berlin-2' } },
   }),
   confirmstate: method({
-    summary: 'Confirm that the log in PostgreSQL has lost nothing, so that channels may be force closed again',
+    summary: 'Confirm that the stored state is the latest, so that channels may be force closed again',
     description:
-      'Use it after the alarm state_unconfirmed, and only if you know that PostgreSQL has kept every commit. A peer ' +
+      'Use it after the alarm state_unconfirmed, and only if you know that no copy was put back and that no commit was lost. A peer ' +
       'can take the whole channel if this node broadcasts an old commitment.',
     http: { method: 'POST', path: '/v1/confirmstate' },
     needs: 'all',

@@ -68,6 +68,10 @@ export const feeEstimatesMethods = {
       leaseWarning: z.string().optional().meta({
         description: 'Given if the close or splice would break the lease of a channel that this node has sold',
       }),
+      doubtWarning: z.string().optional().meta({
+        description:
+          'Given for a force close if the peer has not confirmed the state of the channel since an unclean stop',
+      }),
       reserveWarning: reserveWarning.meta({
         description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
       }),

@@ -36,12 +36,18 @@ export function renderChannels({ channels }: Output<'channels'>): string {
 const linkOf = ({ paused, connection }: Output<'channels'>['channels'][number], why = ''): string =>
   paused === true && connection === 'online' ? `paused${why}` : connection;
 
+const DOUBTS = {
+  unconfirmed: 'unconfirmed: the peer has not agreed to the state since an unclean stop',
+  suspect: 'suspect: the latest state may be missing, so the channel cannot be force closed',
+} as const;
+
 /**
  * Returns the state of a channel. If the channel is closing, the text also says how, and how far this has come. `(!)`
  * marks a channel that failed or is frozen.
  */
 function stateOf(channel: Output<'channels'>['channels'][number]): string {
   const { state, closing, error, zeroConf, waitsForFunding, splice } = channel;
+  if (channel.doubt !== undefined && !closing?.confirmations) return `${state} (state ${channel.doubt})`;
   if (state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
     return `${state} (funding ${zeroConf})`;
   if (waitsForFunding === true && error === undefined) return `${state} (funding unconfirmed)`;
@@ -94,6 +100,7 @@ export function renderChannel(channel: Channel): string {
       state: channel.state,
       statechart: renderState(channel.stateValue),
       link: linkOf(channel, channel.waitsForFunding === true ? ' until its funding confirms' : ' for quiescence'),
+      doubt: channel.doubt && DOUBTS[channel.doubt],
       error: channel.error,
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
       announced: channel.announced,

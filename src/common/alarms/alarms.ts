@@ -16,7 +16,8 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `peer_cheated`: a peer broadcast a commitment that it had revoked;
  * - `log_unusable`: PostgreSQL is away or unsafe, or its log lacks records, so this daemon cannot run the node;
  * - `state_lost`: this node has lost the latest state of a channel, and the peer must close it;
- * - `state_unconfirmed`: the log in PostgreSQL may lack a channel's latest state, so the node does not force close it;
+ * - `state_unconfirmed`: a channel's latest state may be missing, so the node does not force close it;
+ * - `storage_repaired`: the database was damaged, and has been repaired at the start;
  * - `backup_outdated`: the channel backup could not be written, and lacks the latest channels;
  * - `restore_failed`: a peer returned a backup with lost channels, and they could not be restored;
  * - `funding_lost`: a transaction that this node cannot explain spent a channel's funding, or a reorg removed the
@@ -58,6 +59,7 @@ export type AlarmCode =
   | 'log_unusable'
   | 'state_lost'
   | 'state_unconfirmed'
+  | 'storage_repaired'
   | 'funding_lost'
   | 'funding_missing'
   | 'backup_outdated'

@@ -15,7 +15,7 @@ interface Held {
 
 /**
  * Holds all that leaves the node until every commit before it is acknowledged, and keeps its order. So the node never
- * tells anybody what its successor would not know. A sync of the redo log acknowledges commits, or PostgreSQL does.
+ * tells anybody what its successor would not know. PostgreSQL acknowledges commits; SQLite's need no waiting.
  */
 export class Gate {
   /** A turn waits at most this long for the acknowledgement of the one before. */

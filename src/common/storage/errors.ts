@@ -4,7 +4,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * Names what can be wrong with the node's storage.
  *
  * - `storage_damaged`: the file is not a sound SQLite database, or the part that was needed is gone
- * - `storage_foreign`: the file is a sound SQLite database of some other program
+ * - `storage_foreign`: the file is a sound SQLite database of some other program or node
  * - `storage_newer`: a newer version of Runnel wrote the file, with migrations that this one does not know
  * - `storage_full`: the disk (or a quota) has no room left
  * - `storage_readonly`: the file, its folder or the connection cannot be written
@@ -68,10 +68,17 @@ const ERRNO_CODES: Readonly<Record<string, StorageErrorCode>> = {
   EDQUOT: 'storage_full',
 };
 
+/** An older copy is never the cure: a node would broadcast revoked commitments, and a paywall would honour spent credit. */
+export const AFTER_DAMAGE: string =
+  'never put an older copy in its place: "After an accident" in docs/operating/backup.md says what to do';
+
+export const damagedError = (path: string, how: string): StorageError =>
+  new StorageError('storage_damaged', `${path} is damaged: ${how} (${AFTER_DAMAGE})`, { path });
+
 /** Advice for some codes, so that an operator reads what to do and not only what happened. */
 const ADVICE: Partial<Record<StorageErrorCode, string>> = {
-  storage_damaged: 'restore it from a backup; the damaged file was not changed',
-  storage_full: 'free some disk space',
+  storage_damaged: AFTER_DAMAGE,
+  storage_full: 'free some disk space, but delete no file of the data folder',
   storage_readonly: 'make the data folder and its files writable for this user',
   storage_io: 'check the path and the disk',
 };

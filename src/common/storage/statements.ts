@@ -19,12 +19,8 @@ type JsonStatement = [text: number, outcome: Statement['outcome'], parameters: J
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
-export const encodeStatements = (statements: readonly Statement[]): Uint8Array =>
-  concat(encodedParts(statements, new Map()));
-
-/** `texts` holds those that the reader knows from earlier records, by their indexes. The new ones are added to it. */
-export function encodedParts(statements: readonly Statement[], texts: Map<string, number>): Uint8Array[] {
-  const newTexts: string[] = [];
+export function encodeStatements(statements: readonly Statement[]): Uint8Array {
+  const texts = new Map<string, number>();
   const blobs: Uint8Array[] = [];
   const toJson = (value: SqlParameter): JsonParameter => {
     if (typeof value === 'bigint') return [String(value)];
@@ -33,15 +29,12 @@ export function encodedParts(statements: readonly Statement[], texts: Map<string
     return [value.length];
   };
   const list = statements.map(({ sql, outcome, parameters }): JsonStatement => {
-    if (!texts.has(sql)) {
-      texts.set(sql, texts.size);
-      newTexts.push(sql);
-    }
+    if (!texts.has(sql)) texts.set(sql, texts.size);
     return [texts.get(sql) ?? 0, outcome, parameters.map(toJson)];
   });
-  const json = encoder.encode(JSON.stringify([newTexts, list]));
+  const json = encoder.encode(JSON.stringify([[...texts.keys()], list]));
   const { length } = json;
-  return [Uint8Array.of(length >>> 24, length >>> 16, length >>> 8, length), json, ...blobs];
+  return concat([Uint8Array.of(length >>> 24, length >>> 16, length >>> 8, length), json, ...blobs]);
 }
 
 /** `texts` holds those of the earlier records that shared them. The new ones are added to it. */

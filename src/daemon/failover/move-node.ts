@@ -13,6 +13,7 @@ import type { Progress } from '../../services/failover/snapshots.ts';
 import { WorkingCopy } from '../../services/failover/working-copy.ts';
 import { CONFIG_FILE, ConfigError, type Config } from '../config/config.ts';
 import { parseToml } from '../config/toml.ts';
+import { giveUpOwnStorage } from '../own-storage.ts';
 import { openHost, type OpenHost } from './open-host.ts';
 
 const ignore = (): void => {};
@@ -22,15 +23,19 @@ export function moveToPostgres(
   config: Config,
   options: { readonly replace: boolean; readonly onProgress: Progress },
 ): Promise<{ readonly place: string; readonly bytes: number | undefined }> {
-  return withHost(config, async (host) => {
-    const { database } = host.folder;
-    if (database === undefined)
-      throw new LogError(
-        'log_conflict',
-        `${config.dataDir} has no database: a standby only needs to be started, and a restore from the seed runs without postgres.url first`,
-      );
-    return { place: host.store.place, bytes: await moveToLog(host, database, options) };
-  });
+  return withHost(
+    config,
+    async (host) => {
+      const { database } = host.folder;
+      if (database === undefined)
+        throw new LogError(
+          'log_conflict',
+          `${config.dataDir} has no database: a standby only needs to be started, and a restore from the seed runs without postgres.url first`,
+        );
+      return { place: host.store.place, bytes: await moveToLog(host, database, options) };
+    },
+    () => giveUpOwnStorage(config),
+  );
 }
 
 /** Returns whether the folder may lack the latest state of its channels. With `force`, PostgreSQL is not asked. */
@@ -69,13 +74,14 @@ export function saveUrl(dataDir: string, url: string | undefined): boolean {
   return true;
 }
 
-async function withHost<T>(config: Config, work: (host: OpenHost) => Promise<T>): Promise<T> {
+async function withHost<T>(config: Config, work: (host: OpenHost) => Promise<T>, before?: () => void): Promise<T> {
   const signer = createSigner(seedFromMnemonic(readSeed(config).mnemonic), config.network);
   const lock = lockDataFolder(config.dataDir);
   // The timers of a host do not keep the process alive.
   const alive = setInterval(ignore, 60_000);
   let host: OpenHost | undefined;
   try {
+    before?.();
     host = openHost(config, signer, { debug: ignore, info: ignore, warn: ignore, error: ignore });
     return await work(host);
   } finally {

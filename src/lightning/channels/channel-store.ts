@@ -4,15 +4,34 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { decodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
+import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { packEntries, SEVERAL, unpackEntries, type PackedEntries } from './journal-packing.ts';
-import { entryText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
+import {
+  entryText,
+  hashState,
+  rowText,
+  type ChainedEntry,
+  type JournalHead,
+  type Journals,
+  type NewEntry,
+} from './journal.ts';
 import { channelMigrations } from './schema.ts';
 
 interface ChannelRow {
   readonly channel_index: number;
   readonly row: string;
 }
+
+export interface StoredRow {
+  readonly index: number;
+  readonly row: string;
+  readonly checksum: number | null;
+}
+
+/** A row's checksum is the beginning of its hash. */
+export const checksumOf = (stateHash: Uint8Array): number =>
+  new DataView(stateHash.buffer, stateHash.byteOffset).getUint32(0);
 
 interface JournalRecord extends PackedEntries {
   readonly sequence: number;
@@ -29,7 +48,12 @@ export class ChannelStore implements Journals {
   constructor(database: Database) {
     this.#database = database;
     this.htlcs = new HtlcStore(database);
+    migrateLastCommit(database);
     database.migrate('channels', channelMigrations);
+  }
+
+  get path(): string {
+    return this.#database.path;
   }
 
   /**
@@ -62,16 +86,41 @@ export class ChannelStore implements Journals {
     return { value, data, htlcs: this.htlcs.load(channelIndex) };
   }
 
-  save(data: ChannelData, row: string, ended: boolean): void {
+  /** `stateHash` is the hash of the row. */
+  save(data: ChannelData, row: string, stateHash: Uint8Array, ended: boolean): void {
+    const checksum = checksumOf(stateHash);
+    this.#count(data.channelIndex, ended ? 0 : checksum);
     this.#database.run(
-      `INSERT INTO channels (channel_index, peer, row, ended, first_local_msat) VALUES (?, ?, ?, ?, ?)
-       ON CONFLICT (channel_index) DO UPDATE SET row = excluded.row, ended = excluded.ended`,
+      `INSERT INTO channels (channel_index, peer, row, ended, first_local_msat, checksum) VALUES (?, ?, ?, ?, ?, ?)
+       ON CONFLICT (channel_index) DO UPDATE SET row = excluded.row, ended = excluded.ended, checksum = excluded.checksum`,
       data.channelIndex,
       data.remoteNodeId,
       row,
       ended,
       data.toLocalMsat,
+      checksum,
     );
+  }
+
+  /** Returns the rows of the channels that have not ended, and the sum that their checksums had at the last commit. */
+  liveRows(): { readonly rows: readonly StoredRow[]; readonly checksumSum: number | undefined } {
+    const sql = 'SELECT channel_index AS "index", row, checksum FROM channels WHERE ended = 0';
+    return { rows: this.#database.all<StoredRow>(sql), checksumSum: lastCommitOf(this.#database)?.channels };
+  }
+
+  /** Writes these channels over their damaged rows, in a transaction of its own. */
+  repair(snapshots: readonly ChannelSnapshot[]): void {
+    const database = this.#database;
+    database.transaction(() => {
+      for (const snapshot of snapshots) {
+        const row = rowText(snapshot);
+        this.save(snapshot.data, row, hashState(row), false);
+        this.htlcs.replace(snapshot.data, snapshot.htlcs);
+      }
+      database.run(
+        'UPDATE last_commit SET channels = (SELECT coalesce(sum(checksum), 0) FROM channels WHERE ended = 0)',
+      );
+    });
   }
 
   /** Returns our balance before any payment. Channels of earlier versions have it only in their journals. */
@@ -82,6 +131,7 @@ export class ChannelStore implements Journals {
 
   /** Deletes all of a channel. */
   forget(channelIndex: number): void {
+    this.#count(channelIndex, 0);
     for (const table of [
       'htlcs',
       'htlc_onions',
@@ -194,6 +244,16 @@ export class ChannelStore implements Journals {
     for (const table of ['journal', 'journal_checkpoints']) {
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ? AND sequence < ?`, channelIndex, first.sequence);
     }
+  }
+
+  /** Puts a checksum into the sum, in place of the one that the channel's row has. */
+  #count(channelIndex: number, checksum: number): void {
+    this.#database.run(
+      `UPDATE last_commit
+       SET channels = channels + ? - coalesce((SELECT checksum FROM channels WHERE channel_index = ? AND ended = 0), 0)`,
+      checksum,
+      channelIndex,
+    );
   }
 }
 

@@ -1,11 +1,13 @@
+import type { Doubt, DoubtState } from '../../../machines/doubt/doubt.machine.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 
 export const doubtMigrations: readonly Migration[] = [
   { name: 'doubted channels', sql: 'CREATE TABLE doubted_channels (channel_index INTEGER PRIMARY KEY) STRICT;' },
+  { name: 'kinds of doubt', sql: "ALTER TABLE doubted_channels ADD COLUMN state TEXT NOT NULL DEFAULT 'suspect';" },
 ];
 
 /** This row stands for every channel, until a start has replaced it by their indexes. */
-const EVERY_CHANNEL = -1;
+export const EVERY_CHANNEL = -1;
 
 /** Keeps the channels whose latest state may be missing from the database. */
 export class DoubtStore {
@@ -16,32 +18,26 @@ export class DoubtStore {
     database.migrate('doubts', doubtMigrations);
   }
 
-  /** Has the next start doubt all channels. */
-  doubtAll(): void {
-    this.#add(EVERY_CHANNEL);
+  /** Has the next start doubt all channels. A stronger doubt that is due already stays. */
+  doubtAll(doubt: Doubt = 'suspect'): void {
+    if (this.all().get(EVERY_CHANNEL) !== 'suspect') this.save(EVERY_CHANNEL, doubt);
   }
 
   get isAllDoubted(): boolean {
-    return this.indexes().includes(EVERY_CHANNEL);
+    return this.all().has(EVERY_CHANNEL);
   }
 
-  indexes(): number[] {
-    return this.#database.all<{ at: number }>('SELECT channel_index AS at FROM doubted_channels').map(({ at }) => at);
+  /** Returns the doubts by the indexes of their channels. */
+  all(): Map<number, Doubt> {
+    const rows = this.#database.all<{ at: number; state: string }>(
+      'SELECT channel_index AS at, state FROM doubted_channels',
+    );
+    return new Map(rows.map(({ at, state }) => [at, state === 'unconfirmed' ? state : 'suspect']));
   }
 
-  /** Replaces the doubt about all channels by one about these. Earlier doubts stay. */
-  doubtOnly(indexes: readonly number[]): void {
-    this.#database.transaction(() => {
-      this.remove(EVERY_CHANNEL);
-      for (const index of indexes) this.#add(index);
-    });
-  }
-
-  remove(index: number): void {
-    this.#database.run('DELETE FROM doubted_channels WHERE channel_index = ?', index);
-  }
-
-  #add(index: number): void {
-    this.#database.run('INSERT OR IGNORE INTO doubted_channels (channel_index) VALUES (?)', index);
+  save(index: number, state: DoubtState): void {
+    if (state === 'trusted') this.#database.run('DELETE FROM doubted_channels WHERE channel_index = ?', index);
+    else
+      this.#database.run('INSERT OR REPLACE INTO doubted_channels (channel_index, state) VALUES (?, ?)', index, state);
   }
 }

@@ -90,6 +90,16 @@ export class HtlcStore {
     }
   }
 
+  /** Writes a channel's HTLCs anew. Any commitment of the peer counts as one that may have had them. */
+  replace(channel: ChannelData, rows: readonly HtlcRow[]): void {
+    for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
+      this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channel.channelIndex);
+    for (const row of rows) {
+      this.#add({ ...channel, remoteCommitmentNumber: 0 }, row);
+      this.#saveRemoval(channel, row);
+    }
+  }
+
   /**
    * Returns the HTLCs that may have had an output in this commitment of the peer. It includes those that were pending
    * when the turn began, since one of them may end with the very revocation that makes the commitment an old one.

@@ -129,4 +129,5 @@ export const channelMigrations: readonly Migration[] = [
   { name: 'extra fees of HTLCs', sql: 'ALTER TABLE htlc_onions ADD COLUMN extra_fee_msat INTEGER;' },
   // An earlier version must refuse the database, or it would go on from an old state after a crash.
   { name: 'a redo log beside the database', sql: 'SELECT 1;' },
+  { name: 'checksums of rows', sql: 'ALTER TABLE channels ADD COLUMN checksum INTEGER;' },
 ];

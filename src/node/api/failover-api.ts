@@ -15,7 +15,10 @@ export function failoverApi(
       throw new ApiError('refused', 'no_standby', 'this node runs on SQLite alone, so it has no standby', { hint });
     },
     async confirmstate({ channel }) {
-      const confirmed = node.doubts.confirm(channel === undefined ? undefined : [findLiveChannel(node, channel)]);
+      const confirmed = node.doubts.end(
+        'ownerConfirms',
+        channel === undefined ? undefined : [findLiveChannel(node, channel)],
+      );
       return { channelIds: confirmed.map(({ data }) => hexOf(channelIdOf(data))) };
     },
   };

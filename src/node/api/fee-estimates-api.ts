@@ -47,6 +47,9 @@ export interface FeeEstimatesParts extends CloseParts {
 type Estimate = Output<'estimatefee'>;
 
 const REFERENCE = 'estimate';
+const DOUBT_WARNING =
+  'the node did not stop in order, and the peer has not confirmed the state of this channel since. If the data folder is ' +
+  'an earlier copy or a snapshot, the peer can take the whole channel';
 
 /** The API's method that says what a transaction would cost. Nothing of what it tries is kept. */
 export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimatefee'> {
@@ -146,8 +149,10 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const { data } = channel;
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
-    if (own !== undefined)
-      return { feeSat: forcedCost(channel, own).feeSat, amountSat, ...forceCloseWarning(node, channel) };
+    if (own !== undefined) {
+      const doubt = node.doubts.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNING };
+      return { feeSat: forcedCost(channel, own).feeSat, amountSat, ...doubt, ...forceCloseWarning(node, channel) };
+    }
     const feerate = feeratePerKw ?? (await closingFeerate(chain, data));
     if (hasNegotiated(data, 'option_simple_close'))
       return { feeSat: termsAt(data, 'local', feerate)?.feeSatoshis ?? 0n, amountSat };

@@ -1,14 +1,15 @@
-import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 /**
  * Interfaces for what the API's methods read of a node. Each method asks for no more than it uses, so that a test can
  * give it just that. A `Node` offers all of it.
  */
+import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import type { Doubts } from '../channels/doubts.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { NodeOptions } from '../node-options.ts';
 
@@ -27,6 +28,7 @@ export interface OwnChannels {
 export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
   readonly options: Pick<NodeOptions, 'channelPolicy'>;
+  readonly doubts: Pick<Doubts, 'stateOf'>;
   readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
   readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
   readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;

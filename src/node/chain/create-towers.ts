@@ -1,4 +1,5 @@
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { CoverOptions } from '../../services/watchtower/client/cover-options.ts';
 import { Towers } from '../../services/watchtower/client/towers.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -23,6 +24,7 @@ export function createTowers(
     logger,
   }: NodeOptions,
   { dispatcher, channels, alarms, wallet, feed }: Earlier,
+  onAgreed: CoverOptions['onAgreed'],
 ): Towers {
   return new Towers({
     database,
@@ -39,6 +41,7 @@ export function createTowers(
     dispatcher,
     wallet: { owns: (script) => wallet.owns(script) || wallet.cold.wasGiven(script) },
     penaltyScript: (channel, presignedSat) => penaltyScript(wallet, channel, presignedSat),
+    onAgreed,
     minGainSat: towerMinGainSat,
     blockHeight: () => feed.height,
   });

@@ -1,3 +1,4 @@
+import { checkChannels } from '../../lightning/channels/channel-check.ts';
 import { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -7,6 +8,8 @@ import { ChannelEvents } from './channel-events.ts';
 /** The node's channels with their forwarding policies, and the source of their events. */
 export interface ChannelParts {
   readonly channelStore: ChannelStore;
+  /** The rows of these channels were damaged, and have been made anew from their journals. */
+  readonly repairedIndexes: readonly number[];
   readonly channels: ChannelManager;
   readonly channelEvents: ChannelEvents;
   readonly policies: ForwardingPolicies;
@@ -25,6 +28,7 @@ export function createChannels({
   'database' | 'signer' | 'clock' | 'channelPolicy' | 'forwardingPolicy' | 'journalLimits'
 >): ChannelParts {
   const channelStore = new ChannelStore(database);
+  const repairedIndexes = checkChannels(channelStore, signer);
   const channels = new ChannelManager({
     store: channelStore,
     signer,
@@ -34,6 +38,7 @@ export function createChannels({
   });
   return {
     channelStore,
+    repairedIndexes,
     channels,
     channelEvents: new ChannelEvents(channels.all()),
     policies: new ForwardingPolicies(database, forwardingPolicy, clock),

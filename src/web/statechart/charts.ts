@@ -8,6 +8,7 @@ const outputCharts = () => import('../../../machines/onchain/output-charts.ts');
 /** A machine is imported only when it is needed, since that of the channel loads all of the cryptography. */
 const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   channel: async () => (await import('../../../machines/channel/channel.machine.ts')).channelMachine,
+  doubt: async () => (await import('../../../machines/doubt/doubt.machine.ts')).doubtMachine,
   batch: async () => (await import('../../../machines/batch/batch.machine.ts')).batchMachine,
   interactive: async () => (await import('../../../machines/interactive/interactive.machine.ts')).interactiveMachine,
   htlc: async () => (await import('../../../machines/htlc/htlc.machine.ts')).htlcMachine,

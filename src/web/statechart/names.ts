@@ -15,6 +15,7 @@ export const chartTitles = {
   peer: 'Peer',
   role: 'Role of a machine in failover',
   'peer-copy': 'Copy of the backup at a peer',
+  doubt: "Doubt about a channel's state",
   'bitcoin-peer': 'Bitcoin peer of a light node',
   'light-chain': 'Chain of a light node',
   'nostr-relay': 'Nostr relay',

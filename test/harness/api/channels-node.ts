@@ -1,3 +1,4 @@
+/** As much of a node as the API's methods of channels ask for, around the parts of a bench. */
 import { expect } from 'vitest';
 import { z } from 'zod';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
@@ -13,7 +14,6 @@ import { type ChannelsApiParts, channelsApi } from '../../../src/node/api/channe
 import type { MomentsApiParts } from '../../../src/node/api/channels/moments-api.ts';
 import { pendingApi } from '../../../src/node/api/closing/pending-api.ts';
 import type { RaisedAlarms } from '../../../src/node/api/reads.ts';
-/** As much of a node as the API's methods of channels ask for, around the parts of a bench. */
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../../src/node/fees/fee-reserve.ts';
 import { type Bench, benchWith } from '../node/bench.ts';
 import { silentLog } from '../node/node-parts.ts';
@@ -24,6 +24,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
   readonly channels: ChannelManager;
   readonly channelStore: ChannelStore;
   readonly options: ChannelsApiParts['options'] & MomentsApiParts['options'];
+  readonly doubts: ChannelsApiParts['doubts'];
   readonly wallet: Wallet;
   readonly sweeper: ChannelsApiParts['sweeper'];
   readonly peers: ChannelsApiParts['peers'];
@@ -35,7 +36,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
 
 function nodeOf(bench: Bench): ChannelsNode {
   return {
-    doubts: { has: () => false },
+    doubts: { stateOf: () => 'trusted', end: () => [] },
     provider: { leaseWarning: () => undefined },
     towers: { compare: () => Promise.resolve(), list: () => [] },
     nodeId: bench.nodeId,

@@ -150,8 +150,15 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   },
   state_unconfirmed: {
     topic: 'Backups',
-    meaning: 'The log in PostgreSQL may lack the latest state of a channel, so the node does not force close it.',
-    see: '[when the log may be old](../operating/failover.md#when-the-log-may-be-old)',
+    meaning:
+      'The database, or the log in PostgreSQL, may lack the latest state of a channel. So the node does not force close it.',
+    see: '[channels in doubt](../operating/backup.md#channels-in-doubt)',
+  },
+  storage_repaired: {
+    topic: 'Backups',
+    meaning:
+      "An index, a cache or a channel's row was damaged, and the node has repaired it at its start. No channel was lost, but the disk may be failing.",
+    see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
   state_lost: {
     topic: 'Backups',

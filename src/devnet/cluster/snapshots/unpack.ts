@@ -10,6 +10,7 @@ import { writeSeedFile } from '../../../adapters/files/seed-file.ts';
 import { restoreImage } from '../../../adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
+import { forgetLastCommit } from '../../../common/storage/last-commit.ts';
 import { DATABASE_FILE } from '../../../daemon/data-files.ts';
 import { loadingError } from '../../testing/mesh-file.ts';
 import type { MeshImage, NodeImage } from '../../testing/mesh-image.ts';
@@ -71,6 +72,7 @@ function writeNode({ words, database: image, backup }: NodeImage, dataDir: strin
   const database = openDatabase({ path: join(dataDir, DATABASE_FILE) });
   try {
     restoreImage(database, image);
+    forgetLastCommit(database);
   } finally {
     database.close();
   }

@@ -12,6 +12,7 @@ const ALARMS = [
   'feerate_refused',
   'closing_fee_refused',
   'splice_stalled',
+  'state_unconfirmed',
 ] satisfies AlarmCode[];
 
 /** A node says this to its peer when its owner or an HTLC's deadline closes by force, or a block shows such a close. */

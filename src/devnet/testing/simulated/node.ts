@@ -10,6 +10,7 @@ import { EventHub } from '../../../api/events.ts';
 import { CHAIN_HASHES } from '../../../bitcoin/chain/chain-hashes.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { DoubtStore } from '../../../lightning/channels/doubt-store.ts';
 import type { SignatureChecker } from '../../../lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../../lightning/network/network.ts';
 import type { Recovery } from '../../../node/channels/backups.ts';
@@ -69,6 +70,8 @@ export class MeshNode extends MeshProgram<Node> {
   #database: Database | undefined;
   #backup: string | (() => string) | undefined;
   #conduct: Conduct | undefined;
+  /** The last process has ended in order. */
+  #hasStopped = true;
 
   constructor(name: string, world: MeshWorld, random: Seeded, signer = signerOf(name)) {
     super(name, world, random);
@@ -107,6 +110,7 @@ export class MeshNode extends MeshProgram<Node> {
   /** Empties the data folder, all but the seed. The node must be down. */
   loseData(): void {
     this.#database = undefined;
+    this.#hasStopped = true;
     this.backup = undefined;
   }
 
@@ -117,10 +121,17 @@ export class MeshNode extends MeshProgram<Node> {
 
   protected launch(process: MeshProcess): Launched<Node> {
     if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
+    // A daemon on its own database knows this from the mark that its last process has left.
+    if (!this.#hasStopped && this.options.database === undefined) new DoubtStore(this.database).doubtAll('unconfirmed');
+    this.#hasStopped = false;
     const node = this.#make(process);
     // The sockets to Nostr relays are real, and must end with the simulated process.
     this.endListeners.add(() => node.nwc.stop());
-    return { running: node, start: () => node.start(), stop: () => node.stop() };
+    return {
+      running: node,
+      start: () => node.start(),
+      stop: () => node.stop().then(() => void (this.#hasStopped = process.isAlive)),
+    };
   }
 
   protected override ended(): void {

@@ -74,6 +74,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const splice = spliceView(node, snapshot);
   const receivableMsat =
     isNormal && !lacksFunding ? receivableOf(negotiated(data), htlcs, node.options.channelPolicy) : 0n;
+  const doubt = shown.live === undefined ? 'trusted' : node.doubts.stateOf(shown.live);
   const reason = data.failure === undefined ? error : failureWords(data.failure);
   return {
     channelId: hexOf(channelIdOf(data)),
@@ -87,6 +88,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     connection: value.connection,
     ...((quiescenceOf(value) !== undefined || lacksFunding) && { paused: true }),
     ...(lacksFunding && { waitsForFunding: true }),
+    ...(doubt !== 'trusted' && { doubt }),
     opener: data.isOpener ? 'local' : 'remote',
     announced: data.announce,
     capacitySat: data.fundingSatoshis,

@@ -30,6 +30,7 @@ export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes
   readonly channelStore: ChannelStore;
   readonly options: CloseParts['options'] &
     Pick<NodeOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };
+  readonly doubts: CloseParts['doubts'];
   readonly sweeper: CloseParts['sweeper'];
   readonly towers: ChannelDetails['towers'] & CloseParts['towers'];
   readonly wallet: CloseParts['wallet'];

@@ -33,7 +33,7 @@ export interface CloseParts extends RaiseFeeParts {
   readonly peers: ClosingParts['peers'];
   readonly reserve: ReserveParts['reserve'];
   readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
-  readonly doubts: Pick<Doubts, 'has'>;
+  readonly doubts: Pick<Doubts, 'stateOf' | 'end'>;
   readonly towers: Pick<Towers, 'compare'>;
   readonly provider: Pick<Provider, 'leaseWarning'>;
 }
@@ -51,8 +51,8 @@ export function closeChannel(node: CloseParts, channel: LiveChannel, options: Cl
       hint: 'wait for the end of the lease, or break your promise with `--break-lease`',
     });
   }
-  if (options.force === true && node.doubts.has(channel)) {
-    const message = 'the log may lack the latest state of this channel, and an old commitment would lose all of it';
+  if (options.force === true && node.doubts.stateOf(channel) === 'suspect') {
+    const message = 'the latest state of this channel may be missing, and an old commitment would lose all of it';
     throw new ApiError('refused', 'state_unconfirmed', message, { hint: alarmAdvice.state_unconfirmed });
   }
   if (options.force === true) return forceClose(node, channel);
@@ -172,7 +172,10 @@ async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Outpu
   }
   const { lifecycle } = channel;
   const own = ownCommitment(channel);
-  if ((!FORCEABLE.has(lifecycle) && !canReplaceClose(node, channel)) || own === undefined)
+  // A channel that has failed while it was in doubt has not broadcast its commitment yet.
+  const wasWithheld =
+    own !== undefined && node.doubts.end('ownerCloses', [channel]).length > 0 && lifecycle === 'failed';
+  if ((!FORCEABLE.has(lifecycle) && !wasWithheld && !canReplaceClose(node, channel)) || own === undefined)
     throw refusal(node, channel, true);
   await node.dispatcher.inTurn((turn) => {
     turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'forceClose' } });

@@ -37,6 +37,8 @@ export interface CoverOptions {
    */
   readonly minGainSat: Sat;
   readonly blockHeight: () => number;
+  /** Called with the channels of which a tower of the owner knows the same state as the disk. */
+  readonly onAgreed?: ((channels: LiveChannel[]) => void) | undefined;
 }
 
 export interface LinkOptions extends CoverOptions {

@@ -195,7 +195,7 @@ function CloseForm(
   };
   return (
     <Loaded from={loader}>
-      {({ localMsat, waitsForSplice, feeSat, reserveWarning, leaseWarning }) => (
+      {({ localMsat, waitsForSplice, feeSat, doubtWarning, reserveWarning, leaseWarning }) => (
         <Step>
           <Form
             submit={leaseWarning === undefined || breaksLease.value ? submit : undefined}
@@ -211,7 +211,9 @@ function CloseForm(
                 }}
               />
             </div>
-            <Warnings texts={[reserveWarning, leaseWarning, waitsForSplice ? WAITS_FOR_SPLICE : undefined]} />
+            <Warnings
+              texts={[doubtWarning, reserveWarning, leaseWarning, waitsForSplice ? WAITS_FOR_SPLICE : undefined]}
+            />
             {leaseWarning !== undefined && (
               <Check name="breakLease" state={breaksLease}>
                 Break the lease

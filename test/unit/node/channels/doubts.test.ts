@@ -20,10 +20,19 @@ it('withholds our commitment on each funding of a channel in doubt, whichever a 
   pair.settle();
   const transactions = [...commitmentsOf(alice), lastBroadcast(alice)];
   const database = openDatabase({ path: ':memory:' });
-  new DoubtStore(database).doubtOnly([0]);
-  const channels = { get: () => ({ index: 0, lifecycle: 'failed', data: alice.data, rivalTxids: [] }) };
+  new DoubtStore(database).save(0, 'suspect');
+  const channels = {
+    get: () => ({
+      index: 0,
+      lifecycle: 'failed',
+      data: alice.data,
+      htlcs: alice.actor.getSnapshot().context.htlcs,
+      rivalTxids: [],
+    }),
+  };
   const doubts = new Doubts({ database, chainHash: REGTEST_CHAIN_HASH, randomBytes: (size) => new Uint8Array(size) }, {
     channels,
+    repairedIndexes: [],
     alarms: new Alarms({ logger: silentLog }),
   } as unknown as ConstructorParameters<typeof Doubts>[1]);
   await doubts.start();

@@ -1,9 +1,9 @@
+/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
 import { networks } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import { confirmedSplice } from '../../../../../machines/channel/splice/fundings.ts';
 import { totalSat } from '../../../../../machines/interactive/construction.ts';
-/** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../../../protocols/errors.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
@@ -85,6 +85,8 @@ export class Owner {
   readonly arrivals = new Map<string, Arrival>();
   /** The node had first broadcast each transaction at this height. */
   readonly offeredAt = new Map<string, number>();
+  /** The node has said that it withholds its commitment of these channels, in which it had these balances. */
+  readonly withheldSat = new Map<number, Sat>();
   readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
   readonly #coins = new Map<number, Coins>();
@@ -186,6 +188,10 @@ export class Owner {
     this.shownSat = maxOf(this.shownSat, risk.totalSat());
     const { height } = this.#mesh.chain;
     for (const txid of this.self.broadcasts) if (!this.offeredAt.has(txid)) this.offeredAt.set(txid, height);
+    for (const { code, channelIndex = -1 } of this.node.alarms.list()) {
+      const channel = code === 'state_unconfirmed' ? channels.get(channelIndex) : undefined;
+      if (channel !== undefined) this.withheldSat.set(channelIndex, toSatFloor(channel.data.toLocalMsat));
+    }
     for (const { htlcs } of channels.all()) {
       for (const { details } of htlcs.rows()) {
         const hash = hexOf(details.paymentHash);

@@ -32,6 +32,7 @@ export type Excuse =
   | 'over budget'
   | 'over reserve'
   | 'without coins'
+  | 'in doubt'
   | 'cycled'
   | 'unseen preimage'
   | 'fee exposure'

@@ -63,6 +63,9 @@ export class Excuses {
       );
     };
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && getsCoin(height))) return 'over budget';
+    // A node that was killed withholds its commitment for HTLCs below a tenth of its balance, until it has heard the peer.
+    const isWithheld = (index: number): boolean => (owner.withheldSat.get(index) ?? 0n) > 10n * amountSat;
+    if (owner.self.mishaps.crashes > 0 && channelIndexes.some(isWithheld)) return 'in doubt';
     const fundedHeight = this.#trustedFundingHeight(htlc);
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && height >= fundedHeight))
       return 'unconfirmed funding';

@@ -195,9 +195,10 @@ export class OwnLink implements TowerLink {
 
   #compare({ standings }: Attempt, message: OwnMessageOf<'standing'>): void {
     if (!addStandings(standings, message)) return;
-    const { outdated, unknown } = this.#knowledge.compare(standings.splice(0));
+    const { outdated, agreed, unknown } = this.#knowledge.compare(standings.splice(0));
     for (const { index: channelIndex } of outdated)
       this.#options.dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'outdated' } });
+    this.#options.onAgreed?.(agreed);
     this.#warnOfUnknown(unknown);
     this.#send({ type: 'compared' });
   }

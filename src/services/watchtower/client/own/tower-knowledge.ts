@@ -31,6 +31,8 @@ export interface Batch {
 export interface Excess {
   /** The tower has later states of these channels. */
   readonly outdated: readonly LiveChannel[];
+  /** The tower has the same states of these channels, so they are no excess. */
+  readonly agreed: LiveChannel[];
   /** The tower watches these open channels, and the disk has never heard of them. */
   readonly unknown: readonly Funding[];
 }
@@ -68,7 +70,8 @@ export class TowerKnowledge {
       else if (standing.isOpen) unknown.push(standing.funding);
     }
     for (const index of this.#ahead) this.#known.delete(index);
-    return { outdated: [...this.#ahead].flatMap((index) => channels.get(index) ?? []), unknown };
+    const agreed = [...channels.all()].filter((each) => this.#known.has(each.index) && !this.lacks(each));
+    return { outdated: [...this.#ahead].flatMap((index) => channels.get(index) ?? []), agreed, unknown };
   }
 
   /** Whether the tower must be told something about this channel. */

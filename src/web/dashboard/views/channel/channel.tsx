@@ -120,6 +120,7 @@ function Head(props: {
     <div class="page-head">
       <h1>Channel with {peerName}</h1>
       <ChannelState state={state} connection={connection} paused={isPaused} />
+      {!isPast && detail.doubt !== undefined && <Badge tone="warn">state {detail.doubt}</Badge>}
       {!isPast && splice !== undefined && <Badge tone="busy">splice {splice.state}</Badge>}
       {shortChannelId !== undefined && <span class="mono muted">{shortChannelId}</span>}
       <Id of={channelId} what="channel id" />

@@ -1,0 +1,80 @@
+import { randomUUID } from 'node:crypto';
+import { Gate, GateClosedError } from '../../common/runtime/gate.ts';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+import { toStorageError } from '../../common/storage/errors.ts';
+import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
+import { RecordingDatabase } from '../../common/storage/recording-database.ts';
+import { CommitFile } from './commit-file.ts';
+
+/**
+ * A node's database, which numbers its commits and says that it is in use until it is closed. A commit is on the disk
+ * when it returns, so the gate is open. After a failure of the disk the gate closes, and nothing more is written: a sync
+ * that succeeds after one that has failed promises nothing.
+ */
+export class CountedDatabase extends RecordingDatabase {
+  readonly gate: Gate = new Gate();
+  readonly #file: CommitFile;
+  readonly #onFailure: (error: unknown) => void;
+  #number: number;
+  #failure: StorageError | undefined;
+  #isClosed = false;
+
+  constructor(inner: Database, nodeId: string, onFailure: (error: unknown) => void) {
+    super(inner);
+    this.#onFailure = onFailure;
+    migrateLastCommit(inner);
+    const last = lastCommitOf(inner);
+    const databaseId = last?.database_id ?? randomUUID();
+    const number = (this.#number = (last?.number ?? 0) + 1);
+    const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
+    inner.run(sql, databaseId, nodeId, number);
+    this.#file = new CommitFile(inner.path, { databaseId, number });
+    // A copy of the main file alone then shows that it was made while the node ran.
+    inner.get('PRAGMA wal_checkpoint(PASSIVE)');
+  }
+
+  transaction<T>(work: () => T): T {
+    if (this.#failure !== undefined) throw this.#failure;
+    let number = this.#number;
+    let result: T;
+    try {
+      result = this.recording(work, (statements) => {
+        if (statements.some(({ outcome }) => outcome !== 0))
+          this.inner.run('UPDATE last_commit SET number = ?', (number += 1));
+      });
+    } catch (error) {
+      // Another program's lock is no failure of the disk.
+      if (error instanceof StorageError && error.endsTransaction && error.code !== 'storage_locked') this.#fail(error);
+      throw error;
+    }
+    if (number > this.#number) this.#note(number);
+    return result;
+  }
+
+  /** Notes a clean stop, unless the disk has failed or a transaction is open. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    try {
+      if (this.#failure === undefined && !this.inTransaction) this.run('UPDATE last_commit SET is_running = 0');
+    } finally {
+      this.inner.close();
+      this.#file.close();
+    }
+  }
+
+  #note(number: number): void {
+    this.#number = number;
+    try {
+      this.#file.note(number);
+    } catch (error) {
+      this.#fail(toStorageError(error, this.path, 'noting the last commit of'));
+    }
+  }
+
+  #fail(error: StorageError): void {
+    this.#failure = error;
+    this.gate.close(new GateClosedError('storage_failed', 'the disk failed'));
+    this.#onFailure(error);
+  }
+}

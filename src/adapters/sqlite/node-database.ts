@@ -1,0 +1,85 @@
+/** Opens the database of a node without PostgreSQL, and finds out whether it is the latest one. */
+import { existsSync, statSync } from 'node:fs';
+import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+import { AFTER_DAMAGE, damagedError } from '../../common/storage/errors.ts';
+import { hasTable, lastCommitOf } from '../../common/storage/last-commit.ts';
+import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
+import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { commitPathOf, readCommitFile } from './commit-file.ts';
+import { ConnectedDatabase } from './connected-database.ts';
+import { CountedDatabase } from './counted-database.ts';
+import { inspectFile, openCheckedFile } from './database-file.ts';
+import { recover, redoPathOf, saltOf } from './redo-log.ts';
+import { adoptCopy, copySoundParts, damageOf } from './repair.ts';
+
+export interface OpenedDatabase {
+  readonly database: Database;
+  /** Says what was damaged, if the file has been made anew. */
+  readonly repaired: string | undefined;
+}
+
+/**
+ * Checks the file at this absolute path, repairs what it can, and notes in it whether its channels are in doubt. Throws
+ * `StorageError`, and changes nothing, if the file lacks commits or cannot be repaired.
+ */
+export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabase {
+  const hasLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
+  const { doubt, damage } =
+    inspectFile(path, (connection) => {
+      const file = new ConnectedDatabase(connection, path, true);
+      const found = { doubt: doubtOf(file, hasLog), damage: damageOf(file) };
+      if (found.damage === undefined) return found;
+      if (saltOf(file) !== 0) throw damagedError(path, found.damage.finding);
+      copySoundParts(file, found.damage);
+      return found;
+    }) ?? {};
+  const repaired = damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;
+  const database = new ConnectedDatabase(openCheckedFile(path, false, pageBytes), path, false);
+  try {
+    recover(database);
+    if (doubt !== undefined) new DoubtStore(database).doubtAll(doubt);
+    return { database, repaired };
+  } catch (error) {
+    database.close();
+    throw error;
+  }
+}
+
+/** Lets a node write to the database. Throws `StorageError` if that holds the money of another node. */
+export function takeDatabase(database: Database, nodeId: string, onFailure: (error: unknown) => void): CountedDatabase {
+  const owner = lastCommitOf(database)?.node_id ?? nodeId;
+  const hasRows = (table: string): boolean =>
+    hasTable(database, table) && database.get(`SELECT 1 FROM ${table}`) !== undefined;
+  if (owner !== nodeId && ['channels', 'wallet_transactions'].some(hasRows)) throw ofAnotherNode(database.path, owner);
+  return new CountedDatabase(database, nodeId, onFailure);
+}
+
+/** `hasLog` tells whether a write-ahead log came with the file. */
+function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
+  const { path } = file;
+  const [last, noted] = [lastCommitOf(file), readCommitFile(path)];
+  if (!hasTable(file, 'channels')) return undefined;
+  if (last === undefined) {
+    if (noted !== undefined) throw behind(path, 'it is from before the upgrade of this data folder');
+    // An earlier version had a salt while it ran, and removed its redo log when it stopped.
+    if (saltOf(file) !== 0) return 'unconfirmed';
+    return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
+  }
+  if (last.database_id === null) return noted && 'suspect';
+  if (noted?.databaseId !== last.database_id) {
+    if (last.is_running === 0 || hasLog || existsSync(commitPathOf(path))) return 'suspect';
+    throw behind(path, 'it was copied alone from a node that was running');
+  }
+  if (last.number < noted.number)
+    throw behind(path, `its last commit has the number ${last.number}, and the node had come to ${noted.number}`);
+  // After a crash the file may lag, but a clean stop has written it last.
+  return last.is_running === 0 ? (last.number > noted.number ? 'unconfirmed' : undefined) : 'unconfirmed';
+}
+
+const behind = (path: string, how: string): StorageError =>
+  new StorageError(
+    'storage_damaged',
+    `${path} lacks its last changes: ${how}. It is an earlier copy, or its write-ahead log is damaged or missing (${AFTER_DAMAGE})`,
+    { path },
+  );

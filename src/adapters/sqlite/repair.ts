@@ -1,0 +1,93 @@
+/** Finds the damage in a database, and makes the file anew if only indexes and caches are hit. */
+import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+import { damagedError, toStorageError } from '../../common/storage/errors.ts';
+import { decodeStatements, runAgain } from '../../common/storage/statements.ts';
+import { dump } from '../../services/failover/dump.ts';
+import { syncFolder } from '../files/files.ts';
+import { ConnectedDatabase } from './connected-database.ts';
+import { openScratch } from './database-file.ts';
+
+/** The node learns all that is in these tables again: the graph, what payments have shown of it, and exchange rates. */
+const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
+/** A larger file gets the quick check, which does not compare indexes with their tables, so that a start stays short. */
+const FULL_CHECK_BYTES = 64 * 1_024 * 1_024;
+const MOST_FINDINGS = 1_000_000;
+
+export interface Damage {
+  /** SQLite's first finding. */
+  readonly finding: string;
+  readonly isCacheHit: boolean;
+}
+
+/** Returns undefined for a sound database. Throws `StorageError` if the damage cannot be repaired. */
+export function damageOf(database: Database): Damage | undefined {
+  const check = statSync(database.path).size > FULL_CHECK_BYTES ? 'quick_check' : 'integrity_check';
+  // The first row has all findings about pages. The later ones may be impossible to read.
+  const findings = firstAnswer(database, `PRAGMA ${check}(${MOST_FINDINGS})`)
+    .split('\n')
+    .filter((line) => !line.startsWith('***'));
+  const [finding = 'ok'] = findings;
+  if (finding === 'ok') return undefined;
+  const trees = database.all<{ root: number; type: string; name: string }>(
+    'SELECT rootpage AS root, type, name FROM sqlite_schema',
+  );
+  const tables = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))].flatMap((root) => {
+    const tree = trees.find((each) => each.root === Number(root));
+    return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
+  });
+  const lost = tables.find((name) => !CACHE.test(name));
+  if (lost !== undefined) throw damagedError(database.path, `its table ${lost} cannot be read`);
+  return { finding, isCacheHit: tables.length > 0 || CACHE.test(finding) };
+}
+
+function firstAnswer(database: Database, sql: string): string {
+  try {
+    return String(Object.values(database.get(sql) ?? {})[0]);
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.code !== 'storage_damaged') throw error;
+    return 'a row or an entry of an index cannot be read';
+  }
+}
+
+const scratchOf = (path: string): string => `${path}.repairing`;
+
+/** Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid. */
+export function copySoundParts(database: Database, { isCacheHit }: Damage): void {
+  const path = scratchOf(database.path);
+  rmSync(path, { force: true });
+  const { page_size: pageBytes = 0 } = database.get<{ page_size: number }>('PRAGMA page_size') ?? {};
+  const copy = new ConnectedDatabase(openScratch(path, pageBytes), path, false);
+  try {
+    copy.run('PRAGMA foreign_keys = OFF');
+    for (const chunk of dump(database, (table) => isCacheHit && CACHE.test(table))) {
+      if (copy.transaction(() => runAgain(copy, decodeStatements(chunk))) !== undefined)
+        throw damagedError(database.path, 'one of its tables has an invalid row');
+    }
+  } catch (error) {
+    rmSync(path, { force: true });
+    throw error;
+  } finally {
+    copy.close();
+  }
+}
+
+/** Puts the copy in the place of the database, which must be closed. Returns the new name of the damaged file. */
+export function adoptCopy(path: string): string {
+  const aside = `${path}.damaged`;
+  try {
+    const file = openSync(scratchOf(path), 'r+');
+    fsyncSync(file);
+    closeSync(file);
+    for (const name of [aside, `${aside}-wal`, `${path}-shm`]) rmSync(name, { force: true });
+    linkSync(path, aside);
+    if (existsSync(`${path}-wal`)) renameSync(`${path}-wal`, `${aside}-wal`);
+    syncFolder(dirname(path));
+    renameSync(scratchOf(path), path);
+    syncFolder(dirname(path));
+  } catch (error) {
+    throw toStorageError(error, path, 'repairing');
+  }
+  return aside;
+}

@@ -1,0 +1,45 @@
+import type { Database, Migration } from './database.ts';
+
+/**
+ * One row says how far a node's database has come. All its fields share a page, so a page of another time cannot agree
+ * with some of them and not with the others.
+ */
+export const lastCommitMigrations: readonly Migration[] = [
+  {
+    name: 'the last commit',
+    sql: `
+      CREATE TABLE last_commit (
+        -- Both ids are NULL unless a daemon runs on this database alone, and counts its commits.
+        database_id TEXT,
+        node_id TEXT,
+        number INTEGER NOT NULL,
+        is_running INTEGER NOT NULL,
+        -- The sum of the checksums of all channels that have not ended.
+        channels INTEGER NOT NULL
+      ) STRICT;
+      INSERT INTO last_commit VALUES (NULL, NULL, 0, 0, 0);
+    `,
+  },
+];
+
+export interface LastCommit {
+  readonly database_id: string | null;
+  readonly node_id: string | null;
+  readonly number: number;
+  readonly is_running: number;
+  readonly channels: number;
+}
+
+export const hasTable = (database: Database, name: string): boolean =>
+  database.get("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?", name) !== undefined;
+
+export const migrateLastCommit = (database: Database): void => database.migrate('last commit', lastCommitMigrations);
+
+/** Returns undefined for a database that is new, or of an earlier version. */
+export const lastCommitOf = (database: Database): LastCommit | undefined =>
+  hasTable(database, 'last_commit') ? database.get<LastCommit>('SELECT * FROM last_commit') : undefined;
+
+/** Makes the database one whose commits nobody has counted, as it must be when it leaves its data folder. */
+export function forgetLastCommit(database: Database): void {
+  if (lastCommitOf(database)?.database_id) database.run('UPDATE last_commit SET database_id = NULL, is_running = 0');
+}

@@ -1,0 +1,77 @@
+/** Checks the stored channels before a node loads them, and repairs a damaged one from its journal. */
+import { equals } from 'uint8arrays';
+import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { defaultPolicy } from '../../../machines/channel/policy.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import { StorageError } from '../../common/storage/database.ts';
+import { damagedError } from '../../common/storage/errors.ts';
+import { checksumOf, mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
+import { expectLatestSigned } from './checkpoint.ts';
+import { hashState, rowText } from './journal.ts';
+import { replayChannel } from './replay.ts';
+
+/**
+ * Returns the indexes of the channels that it has repaired. Throws `StorageError` if one cannot be repaired, if a row is
+ * missing or of an earlier time, or if the channels are another node's.
+ */
+export function checkChannels(store: ChannelStore, signer: Signer): number[] {
+  const { rows, checksumSum } = store.liveRows();
+  const replayed = new Map<number, ChannelSnapshot>();
+  let sum = 0;
+  for (const stored of rows) {
+    const snapshot = isSound(store, stored, signer) ? undefined : fromJournal(store, stored.index);
+    if (snapshot !== undefined) replayed.set(stored.index, snapshot);
+    // Rows of earlier versions have no checksum until they are written again.
+    if (stored.checksum !== null) sum += checksumOf(hashState(snapshot ? rowText(snapshot) : stored.row));
+  }
+  if (sum !== checksumSum) throw damagedError(store.path, 'a channel is missing, or is older than the last commit');
+  if (replayed.size > 0) store.repair([...replayed.values()]);
+  return [...replayed.keys()];
+}
+
+function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signer: Signer): boolean {
+  if (checksum !== null && checksum !== checksumOf(hashState(row))) return false;
+  let localNodeId: Uint8Array;
+  try {
+    const snapshot = mustLoad(store, index);
+    const { data, htlcs } = snapshot;
+    if (data.channelIndex !== index) return false;
+    ({ localNodeId } = data);
+    if (checksum === null && !isLastOfJournal(store, index, row)) return false;
+    // HTLCs have rows of their own, which the peer's signature covers.
+    if (htlcs.length > 0 && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {
+      const keys = signer.channel(index);
+      const localPoint = (number: number): Uint8Array => keys.perCommitmentPoint(number);
+      const { context } = channelAt(snapshot, { policy: defaultPolicy, localPoint, emit: () => {} }).getSnapshot();
+      expectLatestSigned(data, context.htlcs, localPoint);
+    }
+  } catch {
+    return false;
+  }
+  if (equals(localNodeId, signer.node.nodeId)) return true;
+  throw ofAnotherNode(store.path, hexOf(localNodeId));
+}
+
+/** The journal's last entry names the hash of the row that was written with it. */
+function isLastOfJournal(store: ChannelStore, index: number, row: string): boolean {
+  const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
+  return last?.entry.stateHash !== undefined && equals(last.entry.stateHash, hashState(row));
+}
+
+function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
+  // A journal that cannot be read fails within the replay, which then says so.
+  const entries = (function* () {
+    yield* store.journal(index, store.journalHead(index)?.checkpoint ?? 0, Infinity);
+  })();
+  const replayed = replayChannel(entries);
+  if (replayed.ok && replayed.snapshot.data.channelIndex === index) return replayed.snapshot;
+  throw damagedError(store.path, `neither the row nor the journal of the channel with the index ${index} is sound`);
+}
+
+export const ofAnotherNode = (path: string, nodeId: string): StorageError =>
+  new StorageError(
+    'storage_foreign',
+    `${path} belongs to another node, ${nodeId} (use the seed and the network of that node, or another data folder)`,
+    { path },
+  );

@@ -1,0 +1,59 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { readCommitFile } from '../../../../src/adapters/sqlite/commit-file.ts';
+import { openNodeDatabase, takeDatabase } from '../../../../src/adapters/sqlite/node-database.ts';
+import { rehearse, type Database } from '../../../../src/common/storage/database.ts';
+import { lastCommitOf } from '../../../../src/common/storage/last-commit.ts';
+import { codeOf, count, databaseCompliance, schema } from '../../../compliance/database.ts';
+
+let path: string;
+let failures: unknown[];
+let opened: Database[];
+
+beforeEach(() => {
+  path = join(mkdtempSync(join(tmpdir(), 'runnel-counted-')), 'node.db');
+  [failures, opened] = [[], []];
+});
+afterEach(() => {
+  for (const database of opened) database.close();
+  rmSync(join(path, '..'), { recursive: true });
+});
+
+function open() {
+  const database = takeDatabase(openNodeDatabase(path, 1_024).database, 'id', (error) => void failures.push(error));
+  opened.push(database);
+  return database;
+}
+
+const add = (database: Database, id: number): unknown => database.run('INSERT INTO items (id) VALUES (?)', id);
+
+describe('SQLite with numbered commits', () => databaseCompliance(open, open));
+
+it('syncs each commit, and numbers only those that change something', () => {
+  const database = open();
+  database.migrate('items', schema);
+  const before = readCommitFile(path)!.number;
+  add(database, 1);
+  database.transaction(() => count(database));
+  database.run('DELETE FROM items WHERE id = 2');
+  rehearse(database, () => add(database, 2));
+  expect([readCommitFile(path)?.number, lastCommitOf(database)?.number]).toEqual([before + 1, before + 1]);
+  expect(database.get('PRAGMA synchronous')).toEqual({ synchronous: 2 });
+});
+
+it('closes the gate when the disk fails, writes nothing more, and notes no clean stop', async () => {
+  const database = open();
+  database.migrate('items', schema);
+  database.get('PRAGMA max_page_count = 20');
+  expect(codeOf(() => database.run('INSERT INTO items (bytes) VALUES (?)', new Uint8Array(100_000)))).toBe(
+    'storage_full',
+  );
+  expect([failures.length, codeOf(() => add(database, 1))]).toEqual([1, 'storage_full']);
+  await expect(database.gate.passed()).rejects.toMatchObject({ code: 'storage_failed' });
+  database.close();
+  const again = openNodeDatabase(path, 1_024).database;
+  opened.push(again);
+  expect(lastCommitOf(again)?.is_running).toBe(1);
+});
