@@ -52,7 +52,7 @@ async function trial(files: Files): Promise<Outcome> {
     refusal = String(error);
     return 'refused';
   }
-  if (!history.bob.self.isUp) return 'refused';
+  expect(history.bob.self.isUp, history.mesh.problems.join()).toBe(true);
   const old = channels().filter(({ index, data }) => data.localCommitmentNumber < history.numbers.get(index)!);
   if (old.some(hasBroadcast)) return 'revoked by itself';
   const { alarms, doubts } = history.bob.self.node;
@@ -229,6 +229,8 @@ it(
       const isNoteOld = kind === 'all files earlier' || files['last-commit'] === copy['last-commit'];
       if (!isNoteOld) expect(outcome, `seed ${seed}: ${kind}, ${name}`).not.toMatch(/revoked/);
       if (copy !== earlier.stopped) expect(outcome, `seed ${seed}: ${kind}, ${name}`).not.toBe('revoked by itself');
+      // A whole copy is what a crash at that moment would have left.
+      if (kind === 'all files earlier') expect(outcome, refusal).not.toBe('refused');
       counts[kind] = { ...counts[kind], [outcome]: (counts[kind]?.[outcome] ?? 0) + 1 };
     }
     if (process.env.RUNNEL_DISK_FAULTS) process.stdout.write(`${JSON.stringify(counts)}\n`);

@@ -66,6 +66,8 @@ export class NodeOnFiles {
 
   #end(): void {
     this.self.crash();
+    // A start that has thrown has left its network behind.
+    this.#mesh.hub.crash(this.self.nodeId);
     this.#database?.close();
     if (this.#folder !== '') rmSync(this.#folder, { recursive: true, force: true });
   }
