@@ -53,6 +53,13 @@ const CHANNELS_FULL: PaymentFailure = {
   cause: FULL,
 };
 
+const OLD = 'this node lacks the latest blocks';
+const CHAIN_OLD: PaymentFailure = {
+  code: 'chain_old',
+  message: `Nothing was sent, since ${OLD}. Try again when it has them; \`runnel doctor\` says what it waits for.`,
+  cause: OLD,
+};
+
 /** An event about a part that has already ended changes nothing. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
 
@@ -97,6 +104,7 @@ export const paymentMachine = setup({
       ),
     isAnythingMissing: ({ context: { data } }) =>
       outstanding(data).reduce((sum, { route }) => sum + route.amountMsat, 0n) < data.amountMsat,
+    isChainOld: ({ event }) => event.type === 'giveUp' && event.isChainOld === true,
     isNothingOut: ({ context: { data } }) => outstanding(data).length === 0,
     isProbeAnswered: ({ context: { data }, event }) =>
       data.purpose === 'probe' && event.type === 'partFailed' && event.isUnknownToPayee,
@@ -133,6 +141,7 @@ export const paymentMachine = setup({
       effects: [{ type: 'awaitChannel', shortChannelId }],
     })),
     noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
+    noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
     reportUnexpected,
   },
 }).createMachine({
@@ -165,12 +174,15 @@ export const paymentMachine = setup({
     },
     queued: {
       description:
-        'The channel that leads to the payee has as many HTLCs as the peer accepts. Nothing is in flight, and the ' +
-        'payment waits for its turn. ' +
+        'The channel that leads to the payee has as many HTLCs as the peer accepts, or the node must first read ' +
+        'the chain or meet that peer. Nothing is in flight, and the payment waits for its turn. ' +
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
-        giveUp: { target: 'failed', actions: 'noteFull' },
+        giveUp: [
+          { guard: 'isChainOld', target: 'failed', actions: 'noteChainOld' },
+          { target: 'failed', actions: 'noteFull' },
+        ],
       },
     },
     sending: {

@@ -55,6 +55,10 @@ export type PeerEvent =
   | { readonly type: 'keepApart' }
   /** The user allows a connection again. */
   | { readonly type: 'admit' }
+  /** The node has woken, and wants no connection until it has read the chain. */
+  | { readonly type: 'suspend' }
+  /** The node allows connections, and dials at once if it wants one. */
+  | { readonly type: 'resume' }
   | { readonly type: 'timer' }
   | { readonly type: 'message'; readonly message: Message; readonly bytes: Uint8Array };
 
@@ -172,6 +176,8 @@ const peerSetup = setup({
     disconnect: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node no longer needs the connection' }),
     hangUp: ({ context }) => context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
+    turnAway: ({ context }) =>
+      context.emit({ type: 'disconnect', reason: 'this node has woken, and reads the chain first' }),
     scheduleRetry: ({ context: { emit, retryMs } }) => emit({ type: 'setTimer', delayMs: retryMs }),
     waitAnew: assign(({ context: { timing } }) => ({ retryMs: timing.firstRetryMs })),
     scheduleLasting: ({ context: { emit, timing } }) => emit({ type: 'setTimer', delayMs: timing.lastingMs }),
@@ -220,6 +226,7 @@ export const peerMachine = peerSetup.createMachine({
       on: {
         linkUp: { target: '.initializing', actions: ['sendInit', 'scheduleInitTimeout'] },
         keepApart: { target: '.apart', actions: 'hangUp' },
+        suspend: { target: '.suspended', actions: 'turnAway' },
       },
       states: {
         apart: {
@@ -229,10 +236,20 @@ export const peerMachine = peerSetup.createMachine({
           on: {
             linkUp: { actions: 'hangUp' },
             keepApart: {},
+            suspend: {},
             admit: [
               { guard: 'isWanted', target: 'waiting', actions: ['waitAnew', 'scheduleRetry'] },
               { target: 'down' },
             ],
+          },
+        },
+        suspended: {
+          description:
+            'This node has woken, so its connection may be dead and its height is old. Until it has read the chain, ' +
+            'it does not dial the peer, and hangs up when the peer connects.',
+          on: {
+            linkUp: { actions: 'turnAway' },
+            resume: { target: 'lost', actions: 'waitAnew' },
           },
         },
         down: {
@@ -247,7 +264,11 @@ export const peerMachine = peerSetup.createMachine({
           description:
             'There is no connection although this node wants one. It tries again after a wait that grows with each ' +
             'failure.',
-          on: { timer: { target: 'connecting', actions: 'connect' }, unwant: 'down' },
+          on: {
+            timer: { target: 'connecting', actions: 'connect' },
+            resume: { target: 'connecting', actions: ['waitAnew', 'connect'] },
+            unwant: 'down',
+          },
         },
         initializing: {
           description:

@@ -63,6 +63,7 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
           ? log.info('bitcoind reports new blocks by itself')
           : log.info(`asking for new blocks every ${config.chain.pollIntervalMs} ms: ${problem}`),
     }),
+    onRefresh: () => tipAge.refresh(),
     onAvailability: (problem) => {
       if (problem === undefined) log.info('the chain answers again');
       else log.warn(`the chain does not answer: ${problem.message}`);

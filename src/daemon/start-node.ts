@@ -9,6 +9,7 @@ import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
 import { sourcesOf } from '../adapters/rates/sources.ts';
+import { AddressWatch } from '../adapters/tcp/address-watch.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { joinNetworks } from '../adapters/tcp/joined-network.ts';
@@ -125,6 +126,8 @@ async function startWith(
     const events = lent?.events ?? loggedEvents(logger);
     const addresses = addressResolver(config, dialer);
     release.push(() => addresses.close());
+    const addressWatch = new AddressWatch();
+    release.push(() => addressWatch.stop());
     const started = (node = createNode({
       version: packageVersion(),
       loadScriptVerifier,
@@ -136,6 +139,7 @@ async function startWith(
       chain: connection.chain,
       gossipChain: connection.gossipChain,
       isChainOld: () => connection.isOld(node?.feed.height ?? 0),
+      lostAddress: () => addressWatch.lostAddress(),
       chainName: config.network,
       chainHash,
       network,

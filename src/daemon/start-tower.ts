@@ -6,6 +6,8 @@ import { ApiError } from '../api/errors.ts';
 import { EventHub } from '../api/events.ts';
 import { Alarms } from '../common/alarms/alarms.ts';
 import { ChainAlarms } from '../common/alarms/chain-alarms.ts';
+import { systemClock } from '../common/runtime/clock.ts';
+import { SleepWatch } from '../common/runtime/sleep-watch.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError } from './config/config.ts';
@@ -51,8 +53,11 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   failed.catch(() => {});
   const lock = lockDataFolder(config.dataDir);
   const connection = bitcoind ?? connectLightChain(config, logger, () => chainAlarms, dialer);
+  const sleepWatch = new SleepWatch({ clock: systemClock, onWake: () => connection.chain.refresh?.() });
+  sleepWatch.start();
   let opened: DaemonTower | undefined;
   const release = (): void => {
+    sleepWatch.stop();
     tor?.stop();
     connection.close();
     opened?.close();

@@ -229,6 +229,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
         )
         .finally(() => parts.feeEstimate.refresh());
     },
+    onCaughtUp: () => parts.waking.caughtUp(),
     onEnd: onFatal,
   };
 }

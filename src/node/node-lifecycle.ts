@@ -4,17 +4,10 @@ import { blockHandlers, networkHandlers } from './handlers.ts';
 import type { NodeParts } from './node-parts.ts';
 import { takeUpFees } from './policies/fees-at-start.ts';
 
-/**
- * Peers have this long after a start to show that our state of a channel is outdated. Only then does the node act on
- * deadlines that passed while it was down.
- */
-const MEETING_MS = 30_000;
-
 /** Starts and stops the parts of a node in the order in which they depend on each other. */
 export class NodeLifecycle {
   readonly #parts: NodeParts;
   readonly #stopping: AbortController;
-  #cancelDeadlines: () => void = () => {};
 
   constructor(parts: NodeParts, stopping: AbortController) {
     this.#parts = parts;
@@ -48,8 +41,8 @@ export class NodeLifecycle {
 
   /** Processes the blocks that the node missed, and then joins the mesh. */
   async join(): Promise<void> {
-    const { options, backups, feed, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
-    const { network, clock, recovery } = options;
+    const { options, backups, waking, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
+    const { network, recovery } = options;
     const { signal } = this.#stopping;
     await this.#parts.doubts.start();
     await backups.start(recovery ?? {});
@@ -57,9 +50,8 @@ export class NodeLifecycle {
     // A tower may show that the disk is an old copy. No block and no peer must make a channel broadcast before that.
     await this.#parts.towers.start();
     signal.throwIfAborted();
-    feed.isCatchingUp = true;
+    waking.start();
     await follower.start(blockHandlers(this.#parts));
-    feed.isCatchingUp = false;
     signal.throwIfAborted();
     for (const { index: channelIndex } of channels.all())
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
@@ -77,7 +69,6 @@ export class NodeLifecycle {
     // The announcer knows the channels once the turn that restores them is on disk.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     void backups.reachPeers();
-    this.#cancelDeadlines = clock.setTimer(MEETING_MS, () => dispatcher.run((turn) => feed.checkDeadlines(turn)));
   }
 
   /** Resolves when everything that the node has begun is on disk. */
@@ -86,7 +77,7 @@ export class NodeLifecycle {
     const reason = new RunnelError('node_stopping', 'the node is stopping');
     this.#stopping.abort(reason);
     parts.follower.stop();
-    this.#cancelDeadlines();
+    parts.waking.stop();
     parts.endings.stop();
     parts.provider.stop();
     parts.coldMover.stop();

@@ -42,8 +42,10 @@ export interface NodeOptions {
    * Default: `chain`.
    */
   readonly gossipChain?: Pick<Chain, 'outputAt' | 'tip'>;
-  /** Whether the chain's backend must be missing blocks: see `TipAge`. Default: never. */
+  /** Whether the chain's backend must be missing blocks: see `TipAge`. Parts ask `Waking` instead. Default: never. */
   readonly isChainOld?: () => boolean;
+  /** Tells of a change of network: see `SleepWatch`. Default: there is none. */
+  readonly lostAddress?: () => string | undefined;
   /** The chain's name as bitcoind spells it, and the hash of its first block as BOLT 7 uses it. */
   readonly chainName: string;
   readonly chainHash: Uint8Array;

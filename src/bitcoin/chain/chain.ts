@@ -105,6 +105,11 @@ export interface Chain {
     watchedScripts?: () => readonly Uint8Array[] | undefined,
   ): () => void;
   /**
+   * Asks the backend anew, since connections may be dead and answers old: see `SleepWatch`. Followers hear `onCaughtUp`
+   * next for a look that began after this call.
+   */
+  refresh?(): void;
+  /**
    * Broadcasts a transaction. If it is already in the mempool or a block, this succeeds too. Throws
    * `BroadcastRejectedError` with the reason.
    */

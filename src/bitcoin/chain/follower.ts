@@ -37,16 +37,22 @@ export interface FollowerOptions {
  */
 export type BlockNotices = (onBlock: () => void, onListening: (isListening: boolean) => void) => () => void;
 
-/** Follows the best chain as `Chain.follow` describes it. The returned function stops it. */
+export interface Following {
+  /** See `Chain.refresh`. */
+  refresh(): void;
+  stop(): void;
+}
+
+/** Follows the best chain as `Chain.follow` describes it. */
 export function followChain(
   options: FollowerOptions,
   from: BlockRef | undefined,
   onEvent: (event: ChainEvent) => Promise<void>,
   onError: (error: Error) => void,
-): () => void {
+): Following {
   const follower = new Follower(options, from, onEvent, onError);
   follower.start();
-  return () => follower.stop();
+  return follower;
 }
 
 /** Ends the following for good, because a handler rejected or the chain cannot be followed any further. */
@@ -71,6 +77,8 @@ class Follower {
   #isPolling = false;
   /** True if there may be a new block since the current poll began. */
   #isDue = false;
+  /** True if the current poll began before a `refresh`, so that its outcome says nothing about the present. */
+  #isOutdated = false;
   #isNotified = false;
   #cancelTimer: () => void = () => {};
   #endNotices: () => void = () => {};
@@ -107,6 +115,12 @@ class Follower {
     this.#endNotices();
   }
 
+  refresh(): void {
+    this.#failures = 0;
+    this.#isOutdated = this.#isPolling;
+    this.#poll();
+  }
+
   /** Gives the handler all blocks up to the tip, then sets the timer for the next poll. */
   #poll(): void {
     if (this.#stopped) return;
@@ -117,6 +131,7 @@ class Follower {
     this.#cancelTimer();
     this.#isPolling = true;
     this.#isDue = false;
+    this.#isOutdated = false;
     this.#catchUp().then(
       () => this.#schedule(undefined),
       (error: unknown) => this.#schedule(toError(error)),
@@ -131,13 +146,15 @@ class Follower {
       this.#onError(problem.reason);
       return;
     }
+    if (this.#isOutdated) return this.#poll();
     const { clock, pollIntervalMs, onAvailability, onCaughtUp } = this.#options;
     const before = this.#problem;
     this.#problem = problem;
     this.#failures = problem === undefined ? 0 : this.#failures + 1;
     if (before?.constructor !== problem?.constructor) onAvailability(problem);
     if (problem === undefined) onCaughtUp();
-    if (this.#stopped) return;
+    // `onCaughtUp` may have begun the next poll, by a `refresh`.
+    if (this.#stopped || this.#isPolling) return;
     if (this.#isDue && problem === undefined) return this.#poll();
     const longestMs = Math.max(MAX_INTERVAL_MS, pollIntervalMs);
     const backoffMs = Math.min(pollIntervalMs * 2 ** Math.min(this.#failures, 16), longestMs);

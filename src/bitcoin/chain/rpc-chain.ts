@@ -7,7 +7,7 @@ import { btcToSat } from './amounts.ts';
 import { answers, ask, type TxOut } from './answers.ts';
 import type { BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
 import { BroadcastRejectedError, ChainAnswerError, ChainRpcError, FeeEstimateUnavailableError } from './errors.ts';
-import { followChain, type BlockNotices } from './follower.ts';
+import { followChain, type BlockNotices, type Following } from './follower.ts';
 
 export const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
 const DEFAULT_POLL_INTERVAL_MS = 500;
@@ -57,6 +57,8 @@ export interface RpcChainOptions {
   readonly onAvailability?: (problem: Error | undefined) => void;
   /** The backend's own notices of new blocks. With them, `follow` asks less often. */
   readonly notices?: BlockNotices | undefined;
+  /** Hears of each `refresh`. */
+  readonly onRefresh?: () => void;
 }
 
 /** Implements `Chain` over any `ChainRpc`: bitcoind, or the embedded chain. */
@@ -64,6 +66,7 @@ export class RpcChain implements Chain {
   readonly #options: RpcChainOptions;
   /** The txids of the last blocks that were asked for, since gossip asks for many outputs of one block. */
   readonly #blockTxids = new Map<string, Promise<readonly string[]>>();
+  readonly #followings = new Set<Following>();
 
   constructor(options: RpcChainOptions) {
     this.#options = options;
@@ -94,7 +97,18 @@ export class RpcChain implements Chain {
     onCaughtUp: () => void = () => {},
   ): () => void {
     const { rpc, clock, pollIntervalMs = DEFAULT_POLL_INTERVAL_MS, onAvailability = () => {}, notices } = this.#options;
-    return followChain({ rpc, clock, pollIntervalMs, onAvailability, notices, onCaughtUp }, from, onEvent, onError);
+    const options = { rpc, clock, pollIntervalMs, onAvailability, notices, onCaughtUp };
+    const following = followChain(options, from, onEvent, onError);
+    this.#followings.add(following);
+    return () => {
+      this.#followings.delete(following);
+      following.stop();
+    };
+  }
+
+  refresh(): void {
+    this.#options.onRefresh?.();
+    for (const following of this.#followings) following.refresh();
   }
 
   async broadcast(transaction: Transaction): Promise<void> {

@@ -11,6 +11,8 @@ export const OLDEST_TIP_MS = 120 * MINUTE_MS;
 /** A shorter limit applies if bitcoind has no connections, or does not answer this node. */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
 const LOOK_INTERVAL_MS = MINUTE_MS;
+/** After a sleep, payments wait until the tip is new again. */
+const EAGER_INTERVAL_MS = 2_000;
 
 export interface TipAgeOptions {
   readonly rpc: ChainRpc;
@@ -35,6 +37,8 @@ export class TipAge {
   /** The number of nodes that bitcoind is connected to, or undefined while it does not answer. */
   #connections: number | undefined;
   #said: string | undefined;
+  #hasStarted = false;
+  #isEager = false;
   #isStopped = false;
   #cancelTimer: () => void = () => {};
 
@@ -45,12 +49,20 @@ export class TipAge {
 
   /** Checks the tip now and once a minute from then on. Resolves after the first check. */
   async start(): Promise<void> {
+    this.#hasStarted = true;
     await this.#look();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimer();
+  }
+
+  /** Checks the tip now, and then often until it is not old. It does nothing before `start`. */
+  refresh(): void {
+    if (!this.#hasStarted) return;
+    this.#isEager = true;
+    void this.#look();
   }
 
   /** Tells whether there must be a later block than the last one that bitcoind has. */
@@ -80,7 +92,9 @@ export class TipAge {
       : undefined;
     if (problem !== this.#said) onChange(problem);
     this.#said = problem;
-    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => void this.#look());
+    this.#isEager &&= problem !== undefined;
+    this.#cancelTimer();
+    this.#cancelTimer = clock.setTimer(this.#isEager ? EAGER_INTERVAL_MS : LOOK_INTERVAL_MS, () => void this.#look());
   }
 
   #reason(): string {

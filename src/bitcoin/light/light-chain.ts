@@ -32,8 +32,6 @@ const ASK_INTERVAL_MS = 60_000;
 /** Bitcoin Core gives a `feefilter` of about 0.1 BTC/kvB while it downloads the chain. That is no mempool's floor. */
 const MAX_FLOOR_SAT_PER_KVB = 1_000_000n;
 const SLOW_CLOCK_SECONDS = 600;
-/** If a timer comes this late, the machine has slept, and its connections are dead. */
-const SLEEP_MS = 60_000;
 /** This is bitcoind's code for a height that it does not have. */
 const INVALID_PARAMETER = -8;
 
@@ -191,6 +189,12 @@ export class LightChain implements Chain {
     return end;
   }
 
+  /** Without a peer the tip is not known, so no follower is caught up before new peers have told their headers. */
+  refresh(): void {
+    this.#askedAtMs = 0;
+    this.#pool.renew();
+  }
+
   async broadcast(transaction: Transaction): Promise<void> {
     this.#relay.send([transaction]);
   }
@@ -280,11 +284,7 @@ export class LightChain implements Chain {
 
   #look(): void {
     const { clock } = this.#options;
-    const sinceMs = clock.now();
-    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => {
-      if (clock.now() - sinceMs > SLEEP_MS) for (const peer of this.#pool.ready) peer.end('this machine has slept');
-      this.#look();
-    });
+    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => this.#look());
     if (clock.now() - this.#askedAtMs >= ASK_INTERVAL_MS) {
       this.#askedAtMs = clock.now();
       for (const peer of this.#pool.ready) this.#sync.poke(peer);

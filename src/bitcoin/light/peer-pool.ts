@@ -52,7 +52,7 @@ export class PeerPool {
   readonly #events: PeerEvents;
   readonly #book: AddressBook;
   readonly #peers = new Map<string, Peer>();
-  readonly #retries = new Map<string, { readonly atMs: number; readonly delayMs: number }>();
+  readonly #retries = new Map<string, { readonly atMs: number; readonly delayMs: number; readonly isBan: boolean }>();
   #seedsDueMs = 0;
   #isStopped = false;
   #cancelTimer: () => void = () => {};
@@ -81,6 +81,13 @@ export class PeerPool {
     this.#isStopped = true;
     this.#cancelTimer();
     for (const peer of this.#peers.values()) peer.end('this node stops');
+  }
+
+  /** Ends all connections, which may be dead. The next upkeep dials without regard to earlier failures. */
+  renew(): void {
+    for (const peer of this.#peers.values()) peer.end('this machine has slept, or its network has changed');
+    for (const [name, { isBan }] of this.#retries) if (!isBan) this.#retries.delete(name);
+    this.#seedsDueMs = this.#options.clock.now() + SEED_INTERVAL_MS;
   }
 
   #upkeep(): void {
@@ -181,7 +188,7 @@ export class PeerPool {
         const hasLasted = readyAtMs !== undefined && clock.now() - readyAtMs > LAST_RETRY_MS;
         const beforeMs = hasLasted ? 0 : (this.#retries.get(peer.name)?.delayMs ?? 0);
         const delayMs = Math.min(Math.max(beforeMs * 2, FIRST_RETRY_MS), LAST_RETRY_MS);
-        this.#retries.set(peer.name, { delayMs, atMs: clock.now() + (hasLied ? BAN_MS : delayMs) });
+        this.#retries.set(peer.name, { delayMs, isBan: hasLied, atMs: clock.now() + (hasLied ? BAN_MS : delayMs) });
         // While no peer answers, the fault may be this machine's, and the addresses are kept.
         if (!isNamed && hasLied) this.#book.forget(address);
         else if (!isNamed && readyAtMs === undefined && this.ready.length > 0 && !this.#book.failed(address))

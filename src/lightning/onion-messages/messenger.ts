@@ -23,7 +23,12 @@ export interface MessengerOptions {
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
+  /** Whether the node has woken, and has no working link yet. */
+  readonly awaitsPeers?: () => boolean;
 }
+
+/** A question that waits for a link looks for one this often. */
+const LINK_LOOK_MS = 250;
 
 /** Only this node's own code chooses the types of answers, and it has fewer than these. */
 const MAX_ANSWER_TYPES = 16;
@@ -80,9 +85,13 @@ export class Messenger {
     throw failure;
   }
 
-  /** Sends a message with a reply path, and waits for the answer: see `Questions.ask`. */
+  /** Sends a message with a reply path, and waits for the answer: see `Questions.ask`. After a sleep it waits for a link. */
   ask<T>(to: readonly Destination[], content: Content, options: AskOptions<T>): Promise<Asked<T>> {
-    return this.#questions.ask(to, content, options);
+    const { awaitsPeers, clock } = this.#options;
+    const isAborted = this.#stopping.signal.aborted || options.signal?.aborted === true;
+    if (isAborted || awaitsPeers?.() !== true) return this.#questions.ask(to, content, options);
+    const paused = new Promise<void>((resolve) => void clock.setTimer(LINK_LOOK_MS, resolve));
+    return paused.then(() => this.ask(to, content, options));
   }
 
   /** Answers a message. If its path hid this node, so does the answer, unless `mayConnect` is true. */

@@ -63,7 +63,7 @@ export interface ChannelDirectory {
   channels(): Iterable<OwnChannel>;
   /** Returns the peer of a channel, unless the channel is over. */
   peerOf(channelIndex: number): NodeId | undefined;
-  /** Tells whether a channel is paused for a splice. HTLCs wait for that to end. */
+  /** Tells whether a channel is paused for a splice, or waits for its peer after a sleep. HTLCs wait for that to end. */
   isPaused(channelIndex: number): boolean;
   /**
    * Tells whether a forward over this channel stays within the limits on money at risk. `asked` returns the other
@@ -74,7 +74,10 @@ export interface ChannelDirectory {
   slots(channelIndex: number): number;
   /** Returns what the channel could send now if it had a free slot. */
   freeMsat(channelIndex: number): Msat;
-  /** Returns the ids of the usable channels that take no HTLC of ours until another one, or a pause, has ended. */
+  /**
+   * Returns the ids of the usable channels that take no HTLC of ours until another one, or a pause, has ended. While the
+   * chain is old, these are all of them.
+   */
   fullChannels(): readonly bigint[];
   /**
    * Returns our latest `channel_update` of a channel, under the short channel id that the onion used (BOLT 4). The two

@@ -22,7 +22,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `label_taken`: another invoice has the label
  * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
  * - `preimage_used`: a keysend has the preimage of a payment that has succeeded
- * - `chain_old`: the chain has had no block for hours, so an HTLC may have expired
+ * - `chain_old`: the node lacks the latest blocks, so an HTLC may have expired
  * - `invoice_not_accepted`: no payment is held that the owner could take
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
  * - `invoice_of_another`: a token with limits may not settle a hold invoice that it has not made

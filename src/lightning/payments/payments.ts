@@ -76,7 +76,9 @@ export class Payments {
   constructor(options: PaymentsOptions) {
     this.#options = options;
     const timers = new Timers(options.clock, options.later);
-    this.#queue = new PaymentQueue(timers, (payment) => this.#send(payment, { type: 'giveUp' }));
+    this.#queue = new PaymentQueue(timers, (payment) =>
+      this.#send(payment, { type: 'giveUp', isChainOld: options.directory.isChainOld() }),
+    );
     this.budgets = new Budgets({ ...options, live: () => this.live() });
     this.#load();
   }

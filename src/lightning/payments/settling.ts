@@ -65,4 +65,4 @@ export function notAccepted(invoice: StoredInvoice): PaymentError {
  * Makes the error for a payment that may have expired meanwhile: the payer could take it back, and know the preimage.
  */
 export const chainOld = (): PaymentError =>
-  new PaymentError('chain_old', 'the chain has had no block for hours, so the payment may have expired already');
+  new PaymentError('chain_old', 'this node lacks the latest blocks, so the payment may have expired already');

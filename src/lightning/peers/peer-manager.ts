@@ -27,6 +27,8 @@ export class PeerManager {
   readonly #options: PeerManagerOptions;
   #startedWith: PeerHandlers | undefined;
   readonly #peers = new Map<NodeId, Peer>();
+  /** Each peer's chart is told of this, also that of a new peer. */
+  #isSuspended = false;
   #stopping = false;
 
   constructor(options: PeerManagerOptions) {
@@ -131,7 +133,26 @@ export class PeerManager {
     const peer = this.#peers.get(nodeId);
     if (peer === undefined) return;
     peer.admit();
+    if (this.#isSuspended) peer.suspend();
     this.#forgetIfIdle(peer);
+  }
+
+  /**
+   * Ends all connections, and neither makes nor accepts one until `resume`. This may be called within a turn, so the
+   * handlers hear of it only after the call.
+   */
+  suspend(): void {
+    this.#isSuspended = true;
+    void Promise.resolve().then(() => {
+      for (const peer of this.#peers.values()) peer.suspend();
+    });
+  }
+
+  /** Allows connections, and dials each wanted peer now, however long it would have waited. */
+  resume(): void {
+    this.#isSuspended = false;
+    const isStillDue = (): boolean => !this.#isSuspended && !this.#stopping;
+    for (const peer of this.#peers.values()) void peer.resume(isStillDue).then(() => this.#forgetIfIdle(peer));
   }
 
   /** Resolves when the peer is gone, also if it was not connected. */
@@ -150,7 +171,10 @@ export class PeerManager {
   // The network's handlers call the methods from here on.
 
   linkUp(nodeId: NodeId, info: LinkInfo): void {
-    if (!this.#stopping) this.#peer(nodeId).linkUp(info);
+    if (this.#stopping) return;
+    // A stranger must leave nothing behind.
+    if (this.#isSuspended && !this.#peers.has(nodeId)) void this.disconnect(nodeId, 'this node reads the chain first');
+    else this.#peer(nodeId).linkUp(info);
   }
 
   /**
@@ -215,6 +239,7 @@ export class PeerManager {
       isStopping: () => this.#stopping,
     });
     this.#peers.set(nodeId, peer);
+    if (this.#isSuspended) peer.suspend();
     return peer;
   }
 

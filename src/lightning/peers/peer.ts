@@ -67,6 +67,8 @@ export class Peer {
   #cancelTimer: () => void = () => {};
   /** Resolves when the last connection that the peer's chart closed has ended. */
   #hangingUp: Promise<void> = Promise.resolve();
+  /** Callers of `connect` dial with these once the peer is no longer suspended. */
+  readonly #deferredDials: (() => void)[] = [];
   #inbound = false;
   #relay: NodeId | undefined;
   #isForgotten = false;
@@ -141,6 +143,7 @@ export class Peer {
       () => new PeerError('peer_unreachable', `${nodeId} did not answer in time`),
     );
     try {
+      if (this.#isSuspended) await Promise.race([new Promise<void>((dial) => this.#deferredDials.push(dial)), up]);
       // Either promise may reject first, and the other one must not reject unhandled.
       await Promise.all([this.#options.network.connect(nodeId, address ?? addresses.all()[0]), up]);
     } catch (error) {
@@ -165,6 +168,18 @@ export class Peer {
     this.#send({ type: 'admit' });
   }
 
+  suspend(): void {
+    this.#send({ type: 'suspend' });
+  }
+
+  /** Dials once the old connection has ended, since the network would take that for the new one. */
+  async resume(isStillDue: () => boolean): Promise<void> {
+    for (let ended; ended !== this.#hangingUp;) await (ended = this.#hangingUp);
+    if (!isStillDue()) return;
+    this.#send({ type: 'resume' });
+    for (const dial of this.#deferredDials.splice(0)) dial();
+  }
+
   linkUp({ inbound, address, relay }: LinkInfo): void {
     this.#relay = relay;
     this.#inbound = inbound;
@@ -177,7 +192,8 @@ export class Peer {
 
   linkDown(reason: string): void {
     this.#relay = undefined;
-    this.#callers.rejectAll(new PeerError('peer_refused', `${this.nodeId} closed the connection: ${reason}`));
+    if (!this.#isSuspended)
+      this.#callers.rejectAll(new PeerError('peer_refused', `${this.nodeId} closed the connection: ${reason}`));
     this.#send({ type: 'linkDown' });
   }
 
@@ -205,6 +221,10 @@ export class Peer {
     this.#isForgotten = true;
     this.#cancelTimer();
     this.#actor.stop();
+  }
+
+  get #isSuspended(): boolean {
+    return this.#actor.getSnapshot().value.link === 'suspended';
   }
 
   #send(event: PeerEvent): void {

@@ -10,16 +10,18 @@ import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.t
 import type { ChainFeed } from '../chain/chain-feed.ts';
 import type { ChainFollower } from '../chain/chain-follower.ts';
 import type { NodeOptions } from '../node-options.ts';
+import type { Waking } from '../waking.ts';
 import { alarmsOf, isClosing } from './closing/pending-api.ts';
 import type { RaisedAlarms } from './reads.ts';
 
 /** The parts of a node that `getinfo` uses. */
 export interface InfoApiParts extends RaisedAlarms {
   readonly nodeId: NodeId;
-  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'isChainOld' | 'dialable' | 'tor'> & {
+  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'tor'> & {
     readonly network: Pick<Network, 'listenAddresses' | 'reachability'>;
     readonly chain: Pick<Chain, 'light'>;
   };
+  readonly waking: Pick<Waking, 'isChainOld'>;
   readonly feed: Pick<ChainFeed, 'tip' | 'height'>;
   readonly follower: Pick<ChainFollower, 'tip'>;
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
@@ -30,7 +32,7 @@ export interface InfoApiParts extends RaisedAlarms {
 export const infoApi = (node: InfoApiParts): Pick<NodeApi, 'getinfo'> => ({ getinfo: () => getinfo(node) });
 
 async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
-  const { network, chainName, chainHash, profile, isChainOld, dialable = (address) => [address] } = node.options;
+  const { network, chainName, chainHash, profile, dialable = (address) => [address] } = node.options;
   const { light } = node.options.chain;
   const tor = node.options.tor?.();
   // In the strict mode the node listens on loopback, for Tor alone.
@@ -52,7 +54,7 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     blockHeight: node.feed.height,
     // A node that has not reached its chain yet knows only the chain's first block.
     blockHash: tip?.hash ?? displayHash(chainHash),
-    syncedToChain: tip !== undefined && tip.hash === best?.hash && isChainOld?.() !== true,
+    syncedToChain: tip !== undefined && tip.hash === best?.hash && !node.waking.isChainOld,
     chainBackend: light === undefined ? 'bitcoind' : 'p2p',
     ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
     addresses: [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])],

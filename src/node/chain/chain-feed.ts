@@ -40,8 +40,8 @@ export class ChainFeed {
   readonly #moneyFeed: Pick<MoneyFeed, 'add'>;
   readonly #channels: ChannelManager;
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
-  /** Whether the next blocks are those that the node missed while it was down: see `BlockConnected.wasMissed`. */
-  isCatchingUp = false;
+  /** Tells whether the node has missed the next block while it was away: see `BlockConnected.wasMissed`. */
+  isMissed: () => boolean = () => false;
   #pending: ChainEvent[] = [];
   #tip: BlockRef | undefined;
   #savedTip: BlockRef | undefined;
@@ -110,7 +110,7 @@ export class ChainFeed {
   }
 
   /**
-   * Sends commitments to the chain for HTLCs whose deadline passed while the node was down. The peers have had time to
+   * Sends commitments to the chain for HTLCs whose deadline passed while the node was away. The peers have had time to
    * object by now. Must be called within a turn.
    */
   checkDeadlines(turn: Turn): void {
@@ -172,7 +172,7 @@ export class ChainFeed {
       if (!confirmed.has(channel) && !isBuried) this.#deepen(channel, height, turn);
       const transactions = watch.relevantTo(channel);
       if (transactions === undefined && !isConcerned(channel)) continue;
-      const missed = this.isCatchingUp ? ({ wasMissed: true } as const) : {};
+      const missed = this.isMissed() ? ({ wasMissed: true } as const) : {};
       tell(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...missed }, turn);
     }
   }

@@ -27,6 +27,8 @@ export interface BlockHandlers {
    * then.
    */
   readonly onCurrent: () => void;
+  /** Called after each look at the backend that leaves no block to process, also if it has brought none. */
+  readonly onCaughtUp?: () => void;
   /** Called when the node can follow the chain no longer: no further block will arrive. */
   readonly onEnd: (error: unknown) => void;
 }
@@ -74,6 +76,7 @@ export class ChainFollower {
       // node stopped.
       const caughtUp = (): void => {
         resolve();
+        handlers.onCaughtUp?.();
         this.#becomeCurrent(handlers);
       };
       this.#stop = chain.follow(from, (event) => this.#take(event, handlers), end, caughtUp, watchedScripts);

@@ -106,10 +106,15 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       const channel = channels.get(channelIndex);
       return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
     },
-    fullChannels: () =>
-      [...channels.all()]
-        .filter((each) => (each.isUsable ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments))
-        .flatMap(({ data }) => ownIdOf(data) ?? []),
+    fullChannels() {
+      // An HTLC that is sent with an old height may have expired already, and would take its channel to the chain.
+      const isOld = isChainOld();
+      return [...channels.all()]
+        .filter((each) =>
+          each.isUsable && !isOld ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments,
+        )
+        .flatMap(({ data }) => ownIdOf(data) ?? []);
+    },
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);
       if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);

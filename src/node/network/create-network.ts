@@ -24,6 +24,7 @@ import { localChannels } from '../channels/local-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { BalanceFees } from '../policies/balance-fees.ts';
 import type { StreamRows } from '../streams/create-streams.ts';
+import { Waking } from '../waking.ts';
 import { createAnnouncer } from './announcing.ts';
 import { ChannelUpdates } from './channel-updates.ts';
 import { initFeatures, nodeFeatures, asChosen } from './features.ts';
@@ -32,6 +33,7 @@ import { OwnAnnouncements } from './own-announcements.ts';
 /** The node's peers, the network as gossip describes it, and what the node announces of itself. */
 export interface NetworkParts {
   readonly peers: PeerManager;
+  readonly waking: Waking;
   /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
   readonly isKept: (nodeId: NodeId) => boolean;
   readonly backlog: Backlog;
@@ -81,6 +83,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     ...(peerTiming && { timing: peerTiming }),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
   });
+  const waking = new Waking(options, { channels, dispatcher, feed, peers });
+  feed.isMissed = () => waking.postponesDeadlines;
   const graph = new ChannelGraph();
   const liquidity = new Liquidity(clock);
   const router = new Router({
@@ -128,6 +132,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   };
   return {
     peers,
+    waking,
     isKept,
     backlog: new Backlog(dispatcher, isKept),
     peerLog: log,

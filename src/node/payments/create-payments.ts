@@ -29,7 +29,7 @@ type Earlier = {
   readonly risk: RiskAccount;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'feed' | 'alarms' | 'wallet'> &
-  Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements'>;
+  Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements' | 'waking'>;
 
 /** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
 export const booksMigrations: readonly Migration[] = [
@@ -67,7 +67,6 @@ export function createPayments(
     | 'channelPolicy'
     | 'events'
     | 'logger'
-    | 'isChainOld'
     | 'peerShares'
   >,
   {
@@ -88,9 +87,10 @@ export function createPayments(
     gossip,
     updates,
     announcements,
+    waking,
   }: Earlier,
 ): PaymentHub {
-  const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger, isChainOld } = options;
+  const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger } = options;
   const payments: PaymentHub = new PaymentHub({
     database,
     tokens,
@@ -117,7 +117,7 @@ export function createPayments(
       },
       blockHeight: () => feed.height,
       announceUnusable: (channel) => announcements.disable(channel),
-      isChainOld: () => isChainOld?.() ?? false,
+      isChainOld: () => waking.isChainOld,
     }),
     inTurn: (work, urgency) => dispatcher.inTurn(work, urgency),
     publish(notice) {

@@ -20,11 +20,11 @@ export interface PeerStreamParts {
 type Earlier = { readonly dispatcher: Dispatcher } & StreamParts &
   Pick<ChannelParts, 'channels'> &
   Pick<ChainParts, 'feed'> &
-  Pick<NetworkParts, 'peers' | 'peerLog'>;
+  Pick<NetworkParts, 'peers' | 'peerLog' | 'waking'>;
 
 export function createPeerStreams(
   options: NodeOptions,
-  { streams, streamFunder, streamAccepter, dispatcher, channels, feed, peers, peerLog }: Earlier,
+  { streams, streamFunder, streamAccepter, dispatcher, channels, feed, peers, peerLog, waking }: Earlier,
 ): PeerStreamParts {
   const { signer, clock, logger, randomBytes, events } = options;
   const common = { streams, signer: signer.streams, link: new PeerLink(peers), clock, peerLog };
@@ -35,7 +35,7 @@ export function createPeerStreams(
     dispatcher,
     randomBytes,
     blockHeight: () => feed.height,
-    isChainOld: () => options.isChainOld?.() ?? false,
+    isChainOld: () => waking.isChainOld,
     onPayment: (payment) => events.publish(paymentEvent(payment, clock.now())),
   });
   const peerStreams = new PeerStreams({

@@ -17,6 +17,7 @@ export type ProviderParts = Omit<EndingParts, 'height'> &
     | 'feed'
     | 'alarms'
     | 'peers'
+    | 'waking'
     | 'lsps'
     | 'payments'
     | 'risk'

@@ -83,12 +83,12 @@ export function collectPayments(selling: Selling, reservations: Reservations): J
 }
 
 /** No channel is opened for a part that the rules of forwarding would refuse (BOLT 2, "Forwarding HTLCs"). */
-function isSafe({ channels, feed, options }: Selling, { incoming, outgoing }: HeldPart, terms: Reservation): boolean {
+function isSafe({ channels, feed, waking }: Selling, { incoming, outgoing }: HeldPart, terms: Reservation): boolean {
   const upstream = channels.get(incoming.channelIndex);
   return (
     upstream?.lifecycle === 'normal' &&
     upstream.isFunded &&
-    options.isChainOld?.() !== true &&
+    !waking.isChainOld &&
     incoming.amountMsat >= outgoing.amountMsat &&
     incoming.cltvExpiry >= outgoing.cltvExpiry + terms.cltvExpiryDelta &&
     incoming.cltvExpiry <= feed.height + MAX_HTLC_CLTV &&

@@ -65,6 +65,16 @@ describe('the last block of a chain', () => {
     expect([tipAge.isOld, said]).toEqual([true, [expect.stringContaining(why)]]);
   });
 
+  it('is new within seconds once a bitcoind that slept too has caught up', async () => {
+    const { tipAge, pass, newBlock } = await started({ ageMinutes: 600 });
+    tipAge.refresh();
+    await pass(0.25);
+    expect(tipAge.isOld).toBe(true);
+    newBlock();
+    await pass(0.05);
+    expect(tipAge.isOld).toBe(false);
+  });
+
   it('is judged by the clock as it is: one that slept knows at once', async () => {
     const { tipAge, pass } = await started({ ageMinutes: 100 });
     tipAge.stop();

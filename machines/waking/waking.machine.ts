@@ -1,0 +1,150 @@
+import { and, not, setup, stateIn } from 'xstate';
+
+/**
+ * Peers have this long to give back HTLCs that expired while the node was away, or to show that our state of a channel
+ * is outdated.
+ */
+export const MEETING_MS = 30_000;
+/** A deadline that has passed waits no longer than this while the node runs, whatever its clock and its network do. */
+export const LONGEST_POSTPONEMENT_MS = 120_000;
+/** The network may come back at any moment after a sleep, so peers are dialled this often, without a growing wait. */
+const LOOK_MS = 2_000;
+
+export type WakingTimer = 'look' | 'meetingOver' | 'postponementOver';
+
+export type WakingEffect =
+  /** The links to peers and to the chain's backend are to end. No peer is let in until `dialPeers`. */
+  | { readonly type: 'endLinks'; readonly reason: string }
+  | { readonly type: 'dialPeers' }
+  /** Payments and forwards are to wait for channels that are offline, or to do so no longer. */
+  | { readonly type: 'awaitChannels'; readonly isAwaited: boolean }
+  | { readonly type: 'judgeDeadlines' }
+  | { readonly type: 'setTimer'; readonly timer: WakingTimer; readonly delayMs: number }
+  | { readonly type: 'cancelTimer'; readonly timer: WakingTimer };
+
+export type WakingEvent =
+  | { readonly type: 'start' }
+  /** The machine has slept, its clock has jumped, or its network has changed. */
+  | { readonly type: 'woke'; readonly reason: string }
+  /** The node has read all blocks of its backend. `isOverdue` says that an HTLC is past its deadline at that height. */
+  | { readonly type: 'caughtUp'; readonly isChainOld: boolean; readonly isOverdue: boolean }
+  | { readonly type: WakingTimer; readonly isChainOld: boolean };
+
+interface WakingContext {
+  readonly emit: (effect: WakingEffect) => void;
+}
+
+const emitting =
+  (effect: WakingEffect) =>
+  ({ context }: { readonly context: WakingContext }): void =>
+    context.emit(effect);
+
+export const wakingMachine = setup({
+  types: { context: {} as WakingContext, events: {} as WakingEvent, input: {} as WakingContext },
+  guards: {
+    isChainOld: ({ event }) => 'isChainOld' in event && event.isChainOld,
+    isOverdue: ({ event }) => event.type === 'caughtUp' && event.isOverdue,
+    hasWoken: stateIn({ cause: 'waking' }),
+    isMeeting: stateIn({ phase: 'meeting' }),
+    isAwake: stateIn({ phase: 'awake' }),
+  },
+  actions: {
+    endLinks: ({ context, event }) => {
+      if (event.type === 'woke') context.emit({ type: 'endLinks', reason: event.reason });
+    },
+    dialPeers: emitting({ type: 'dialPeers' }),
+    holdPayments: emitting({ type: 'awaitChannels', isAwaited: true }),
+    releasePayments: emitting({ type: 'awaitChannels', isAwaited: false }),
+    judgeDeadlines: emitting({ type: 'judgeDeadlines' }),
+    scheduleLook: emitting({ type: 'setTimer', timer: 'look', delayMs: LOOK_MS }),
+    cancelLook: emitting({ type: 'cancelTimer', timer: 'look' }),
+    beginMeeting: emitting({ type: 'setTimer', timer: 'meetingOver', delayMs: MEETING_MS }),
+    endMeeting: emitting({ type: 'cancelTimer', timer: 'meetingOver' }),
+    beginPostponement: emitting({ type: 'setTimer', timer: 'postponementOver', delayMs: LONGEST_POSTPONEMENT_MS }),
+    endPostponement: emitting({ type: 'cancelTimer', timer: 'postponementOver' }),
+  },
+}).createMachine({
+  id: 'waking',
+  description: 'A node that starts or wakes reads the blocks, meets its peers, and only then judges deadlines.',
+  context: ({ input }) => input,
+  type: 'parallel',
+  states: {
+    cause: {
+      description: 'Why was the node away?',
+      initial: 'start',
+      states: {
+        start: { description: 'The process has just started, and had no links before.', on: { woke: 'waking' } },
+        waking: { description: 'The machine has slept, its clock has jumped, or its network has changed.' },
+      },
+    },
+    phase: {
+      description: 'How far has the node come back?',
+      initial: 'loading',
+      on: { woke: { target: '.reading', actions: ['holdPayments', 'endLinks'] } },
+      states: {
+        loading: { description: 'The node loads its channels.', on: { start: 'reading' } },
+        reading: {
+          description:
+            'The node reads the blocks that it has missed. It has no link to a peer, sends and accepts no HTLC, and ' +
+            'judges no deadline.',
+          on: {
+            caughtUp: [
+              { guard: 'isChainOld', target: 'behind', actions: 'dialPeers' },
+              { target: 'meeting', actions: 'dialPeers' },
+            ],
+          },
+        },
+        behind: {
+          description:
+            'The backend itself lacks blocks, as a bitcoind does that slept too. Peers may connect and remove HTLCs, ' +
+            'but the node sends and accepts none, and judges no deadline.',
+          entry: 'scheduleLook',
+          exit: 'cancelLook',
+          on: {
+            look: [
+              { guard: 'isChainOld', actions: 'scheduleLook' },
+              { target: 'meeting', actions: 'dialPeers' },
+            ],
+          },
+        },
+        meeting: {
+          description:
+            'Peers have 30 seconds to remove expired HTLCs, or to show that our state is old. After a start, only a ' +
+            'new block makes the node judge deadlines earlier. (BOLT 2, "Message Retransmission")',
+          entry: ['beginMeeting', 'scheduleLook'],
+          exit: ['endMeeting', 'cancelLook'],
+          on: {
+            look: { guard: 'hasWoken', actions: ['dialPeers', 'scheduleLook'] },
+            meetingOver: [
+              { guard: 'hasWoken', target: 'awake', actions: ['releasePayments', 'judgeDeadlines'] },
+              { target: 'awake', actions: 'judgeDeadlines' },
+            ],
+          },
+        },
+        awake: { description: 'The node judges deadlines with each block.' },
+      },
+    },
+    deadlines: {
+      description: 'Does an HTLC wait that is past its deadline?',
+      initial: 'inTime',
+      states: {
+        inTime: {
+          description: 'No deadline is being postponed.',
+          on: { caughtUp: { guard: and(['isOverdue', not('isAwake')]), target: 'postponed' } },
+        },
+        postponed: {
+          description:
+            'An HTLC is past its deadline. The node judges it after two minutes at the latest, however often it ' +
+            'wakes again, and however old its chain looks.',
+          entry: 'beginPostponement',
+          exit: 'endPostponement',
+          on: {
+            caughtUp: { guard: not('isOverdue'), target: 'inTime' },
+            meetingOver: { guard: 'isMeeting', target: 'inTime' },
+            postponementOver: { target: 'inTime', actions: 'judgeDeadlines' },
+          },
+        },
+      },
+    },
+  },
+});

@@ -1,0 +1,139 @@
+import { createActor, type Actor } from 'xstate';
+import { deadlineFailure, FORCEABLE } from '../../machines/channel/deadlines.ts';
+import { wakingMachine } from '../../machines/waking/waking.machine.ts';
+import type { WakingEffect, WakingEvent, WakingTimer } from '../../machines/waking/waking.machine.ts';
+import type { Dispatcher } from '../common/runtime/dispatcher.ts';
+import { SleepWatch } from '../common/runtime/sleep-watch.ts';
+import type { ChannelManager } from '../lightning/channels/channel-manager.ts';
+import type { PeerManager } from '../lightning/peers/peer-manager.ts';
+import type { ChainFeed } from './chain/chain-feed.ts';
+import type { NodeOptions } from './node-options.ts';
+
+type Options = Pick<NodeOptions, 'clock' | 'chain' | 'logger' | 'isChainOld' | 'lostAddress'>;
+
+interface Parts {
+  readonly channels: ChannelManager;
+  readonly dispatcher: Dispatcher;
+  readonly feed: ChainFeed;
+  readonly peers: PeerManager;
+}
+
+/**
+ * Runs the chart that brings a node back after a start or a sleep. Each question to it first looks at the clock, so
+ * that nothing acts on the state from before a sleep which no timer has noticed yet.
+ */
+export class Waking {
+  readonly #options: Options;
+  readonly #parts: Parts;
+  readonly #watch: SleepWatch;
+  readonly #actor: Actor<typeof wakingMachine>;
+  readonly #effects: WakingEffect[] = [];
+  readonly #timers = new Map<WakingTimer, () => void>();
+
+  constructor(options: Options, parts: Parts) {
+    const { clock, lostAddress } = (this.#options = options);
+    this.#parts = parts;
+    this.#watch = new SleepWatch({ clock, lostAddress, onWake: (reason) => this.#send({ type: 'woke', reason }) });
+    this.#actor = createActor(wakingMachine, { input: { emit: (effect) => void this.#effects.push(effect) } }).start();
+  }
+
+  /** Must be called before the node reads its first block. */
+  start(): void {
+    this.#send({ type: 'start' });
+    this.#watch.start();
+  }
+
+  stop(): void {
+    this.#watch.stop();
+    for (const cancel of this.#timers.values()) cancel();
+    this.#actor.stop();
+  }
+
+  /** Whether the chain may have later blocks than the node has read, so that no HTLC may be sent or accepted. */
+  get isChainOld(): boolean {
+    const { cause, phase } = this.#state();
+    return (cause === 'waking' && phase === 'reading') || this.#isBackendOld;
+  }
+
+  /** Whether the node has woken, and is still waiting for the first peer of its channels. */
+  get awaitsPeers(): boolean {
+    const { cause, phase } = this.#state();
+    if (cause === 'start' || phase === 'awake') return false;
+    const { channels, peers } = this.#parts;
+    const all = [...channels.all()];
+    return phase === 'reading' || (all.length > 0 && !all.some(({ nodeId }) => peers.isUp(nodeId)));
+  }
+
+  /**
+   * Whether a block counts as one that the node has missed: see `BlockConnected.wasMissed`. After a sleep the backend
+   * may get such blocks late, since it lost its network too.
+   */
+  get postponesDeadlines(): boolean {
+    const { cause, phase } = this.#state();
+    return phase !== 'awake' && !(cause === 'start' && phase === 'meeting');
+  }
+
+  /** Must be called each time that the node has read all blocks of its backend. */
+  caughtUp(): void {
+    const { channels, feed } = this.#parts;
+    if (this.#actor.getSnapshot().value.phase !== 'awake') {
+      const isOverdue = [...channels.all()].some(
+        (channel) => FORCEABLE.has(channel.lifecycle) && deadlineFailure(channel, feed.height) !== undefined,
+      );
+      this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue });
+    }
+    // If the backend's answer is from before a sleep, this takes the chart back before anybody can act on it.
+    this.#watch.check();
+  }
+
+  get #isBackendOld(): boolean {
+    return this.#options.isChainOld?.() === true;
+  }
+
+  #state() {
+    this.#watch.check();
+    return this.#actor.getSnapshot().value;
+  }
+
+  #send(event: WakingEvent): void {
+    if (this.#actor.getSnapshot().status !== 'active') return;
+    this.#actor.send(event);
+    for (const effect of this.#effects.splice(0)) this.#perform(effect);
+  }
+
+  #perform(effect: WakingEffect): void {
+    const { chain, clock, logger } = this.#options;
+    const { channels, dispatcher, feed, peers } = this.#parts;
+    switch (effect.type) {
+      case 'endLinks':
+        logger.info(`${effect.reason}: the node reads the chain, and then connects to its peers again`);
+        peers.suspend();
+        chain.refresh?.();
+        return;
+      case 'dialPeers':
+        peers.resume();
+        // Payments may wait for a channel that is online already. Any turn continues them.
+        if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
+        return;
+      case 'awaitChannels':
+        // `ResumptionWatch` decides for a channel that is paused.
+        for (const channel of channels.all()) {
+          if (!channel.isPaused) channel.isAwaited = effect.isAwaited && peers.isSought(channel.nodeId);
+        }
+        return;
+      case 'judgeDeadlines':
+        dispatcher.run((turn) => feed.checkDeadlines(turn));
+        return;
+      case 'cancelTimer':
+        this.#timers.get(effect.timer)?.();
+        return;
+      case 'setTimer': {
+        const fire = (): void => {
+          this.#watch.check();
+          this.#send({ type: effect.timer, isChainOld: this.#isBackendOld });
+        };
+        this.#timers.set(effect.timer, clock.setTimer(effect.delayMs, fire));
+      }
+    }
+  }
+}
