@@ -96,7 +96,7 @@ export class MemoryLinkEnd {
   }
 
   /** Ends this side without telling its owner. The first `keep` messages that it has sent still arrive. */
-  leave(keep: number, reason: string, state: 'leaving' | 'down' = 'down'): void {
+  leave(keep: number, reason: string, state: 'up' | 'leaving' | 'down' = 'down'): void {
     this.state = state;
     this.incoming.destroy();
     const otherEnd = this.inbound ? this.link.dialler : this.link.accepter;

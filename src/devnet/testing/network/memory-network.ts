@@ -34,6 +34,11 @@ export interface MemoryHub {
    */
   cut(a: NodeId, b: NodeId): void;
   heal(a: NodeId, b: NodeId): void;
+  /**
+   * Takes a node off the network until the returned function is called. Its peers see their links end. The node's own
+   * ends stay up and carry nothing, as after a sleep or a change of network.
+   */
+  unplug(nodeId: NodeId): () => void;
   /** Delivers what was held back in directions that `shaping` no longer mutes. */
   resume(): void;
   /**
@@ -55,6 +60,7 @@ export function createMemoryHub(options: MemoryHubOptions): MemoryHub {
     network: (nodeId) => hub.network(nodeId),
     cut: (a, b) => hub.cut(a, b),
     heal: (a, b) => void hub.cuts.delete(pairKey(a, b)),
+    unplug: (nodeId) => hub.unplug(nodeId),
     resume: () => hub.resume(),
     crash: (nodeId) => hub.crash(nodeId),
   };
@@ -64,6 +70,7 @@ class Hub implements LinkTiming {
   readonly clock: Clock;
   readonly nodes = new Map<NodeId, MemoryNetwork>();
   readonly cuts = new Set<string>();
+  readonly #unplugged = new Set<NodeId>();
   readonly #options: MemoryHubOptions;
 
   constructor(options: MemoryHubOptions) {
@@ -93,6 +100,15 @@ class Hub implements LinkTiming {
     network.ends.clear();
   }
 
+  unplug(nodeId: NodeId): () => void {
+    this.#unplugged.add(nodeId);
+    for (const end of this.nodes.get(nodeId)?.ends.values() ?? []) {
+      if (end.state === 'up') end.leave(0, 'the peer is gone', 'up');
+      else end.link.break('the network is gone');
+    }
+    return () => void this.#unplugged.delete(nodeId);
+  }
+
   resume(): void {
     for (const { ends } of this.nodes.values()) for (const { incoming } of ends.values()) incoming.resume();
   }
@@ -104,6 +120,7 @@ class Hub implements LinkTiming {
 
   /** Whether two nodes can connect. A handshake needs both directions. */
   isOpen(a: NodeId, b: NodeId): boolean {
+    if (this.#unplugged.has(a) || this.#unplugged.has(b)) return false;
     return !this.cuts.has(pairKey(a, b)) && !this.course(a, b).isMuted && !this.course(b, a).isMuted;
   }
 

@@ -33,6 +33,8 @@ export interface LightSurroundings {
   readonly logger: Logger;
   /** While this is true, no connection can be made, and each one ends with its next bytes. */
   readonly isAway: () => boolean;
+  /** Counts the machine's sleeps. A connection from before the last one carries nothing, and does not say so. */
+  readonly sleeps: () => number;
   /** The connections end when these are called. */
   readonly endListeners: Set<() => void>;
   readonly onBroadcast: (transactions: readonly Transaction[]) => void;
@@ -76,11 +78,13 @@ export function watchAbsence(chain: LightChain, clock: Clock, onChange: (reason:
   look();
 }
 
-function transportIn({ process, peers, clock, isAway, endListeners }: LightSurroundings): BitcoinTransport {
+function transportIn({ process, peers, clock, isAway, sleeps, endListeners }: LightSurroundings): BitcoinTransport {
   return {
     askSeed: () => peers.askSeed(),
     connect(address, events) {
       let isOpen = true;
+      const sleepsBefore = sleeps();
+      const isDead = (): boolean => sleeps() > sleepsBefore;
       const close = (): void => {
         isOpen = false;
         endListeners.delete(close);
@@ -92,12 +96,17 @@ function transportIn({ process, peers, clock, isAway, endListeners }: LightSurro
         process.run(() => events.onEnd(reason));
       };
       const connection = peers.connect(address, {
-        onData: (chunk) => (isAway() ? end(AWAY) : process.run(() => events.onData(chunk))),
+        onData(chunk) {
+          if (isDead()) return;
+          if (isAway()) end(AWAY);
+          else process.run(() => events.onData(chunk));
+        },
         onEnd: end,
       });
       endListeners.add(close);
       return {
         send(data) {
+          if (isDead()) return;
           if (isAway()) clock.setTimer(0, () => end(AWAY));
           else if (process.isAlive) connection.send(data);
         },

@@ -23,6 +23,9 @@ export interface MeshProcessEvents {
 export class MeshProcess {
   readonly #events: MeshProcessEvents;
   #alive = true;
+  #sleptMs = 0;
+  /** While the machine sleeps, this holds the timers that would have fired. */
+  #parked: Set<() => void> | undefined;
   #boundaries = 0;
   #lastBoundary = Infinity;
   #commits = 0;
@@ -79,7 +82,28 @@ export class MeshProcess {
   clock(clock: Clock): Clock {
     return {
       now: () => clock.now(),
-      setTimer: (delayMs, callback) => clock.setTimer(delayMs, () => this.run(callback)),
+      setTimer: (delayMs, callback) => {
+        const dueAwakeMs = clock.now() + Math.max(0, delayMs) - this.#sleptMs;
+        const setAgain = (): void => void (cancel = clock.setTimer(dueAwakeMs + this.#sleptMs - clock.now(), fire));
+        const fire = (): void => {
+          const parked = this.#parked?.add(setAgain);
+          if (parked !== undefined) cancel = () => void parked.delete(setAgain);
+          else if (this.#sleptMs > 0 && clock.now() < dueAwakeMs + this.#sleptMs) setAgain();
+          else this.run(callback);
+        };
+        let cancel = clock.setTimer(delayMs, fire);
+        return () => cancel();
+      },
+    };
+  }
+
+  /** Makes the timers stand still until the returned function is called. Each then has as long left as it has now. */
+  sleep(clock: Clock): () => void {
+    const [sinceMs, parked] = [clock.now(), (this.#parked = new Set<() => void>())];
+    return () => {
+      this.#sleptMs += clock.now() - sinceMs;
+      this.#parked = undefined;
+      for (const setAgain of parked) setAgain();
     };
   }
 

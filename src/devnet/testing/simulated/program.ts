@@ -70,6 +70,7 @@ export abstract class MeshProgram<Running> {
   /** A light chain must have its peers before the program starts. */
   #startChain: (() => Promise<void>) | undefined;
   #lives = 0;
+  #sleeps = 0;
   #crashes = 0;
   #failedCommits = 0;
   #life: { readonly process: MeshProcess; readonly launched: Launched<Running>; isReady: boolean } | undefined;
@@ -160,6 +161,16 @@ export abstract class MeshProgram<Running> {
   }
 
   /**
+   * Suspends the machine until the returned function is called: see `MeshProcess.sleep`. Its connections to Bitcoin peers
+   * die without a sign. `MemoryHub.unplug` does that to its links.
+   */
+  sleep(): () => void {
+    this.world.trace(() => `${this.name} falls asleep`);
+    this.#sleeps += 1;
+    return this.#life?.process.sleep(this.world.clock) ?? (() => {});
+  }
+
+  /**
    * The process is to end at the `boundaries`-th effect from now on: before a commit, between two messages, before a
    * broadcast…
    */
@@ -246,6 +257,7 @@ export abstract class MeshProgram<Running> {
       peers,
       database,
       isAway: () => this.isChainAway,
+      sleeps: () => this.#sleeps,
       endListeners: this.endListeners,
       onBroadcast: (transactions) => {
         for (const transaction of transactions) this.broadcasts.add(transaction.getId());

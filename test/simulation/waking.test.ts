@@ -1,0 +1,145 @@
+/** Tests a node whose machine sleeps, whose clock jumps, or whose network changes. */
+import { describe, expect, it } from 'vitest';
+import { LONGEST_POSTPONEMENT_MS, MEETING_MS } from '../../machines/waking/waking.machine.ts';
+import { payApi } from '../../src/node/api/payments/pay-api.ts';
+import { BACKENDS, HOUR_MS, Laptop, MINUTE_MS } from './laptop.ts';
+
+/** Returns how often the laptop's links have ended since this call. */
+function countHangUps({ laptop }: Laptop): () => number {
+  let count = 0;
+  const { peers } = laptop.node;
+  const linkDown = peers.linkDown.bind(peers);
+  peers.linkDown = (...end) => {
+    count += 1;
+    linkDown(...end);
+  };
+  return () => count;
+}
+
+/** Lets the laptop sleep for two days, in which the hub cancels a payment that it held. */
+async function sleepOnPayment(world: Laptop, blocks?: number): Promise<Uint8Array> {
+  const paymentHash = await world.payHeld(world.hub);
+  world.fallAsleep();
+  await world.mesh.outcome(world.hub.node.payments.cancelInvoice(paymentHash));
+  await world.pass(48 * HOUR_MS, blocks);
+  return paymentHash;
+}
+
+async function restartWith({ mesh, laptop }: Laptop, options: Laptop['laptop']['options']): Promise<void> {
+  await mesh.outcome(laptop.stop());
+  laptop.options = options;
+  laptop.start();
+  await mesh.runFor(40_000);
+}
+
+describe.each(BACKENDS)('a laptop with the chain backend %s', { timeout: 60_000 }, (backend) => {
+  it('holds what its owner pays before any timer has fired, and pays it with the new height', async () => {
+    const world = await Laptop.create('pay', backend);
+    const { mesh, laptop, hub, shop } = world;
+    const terms = { amountMsat: 1_000_000n, description: 'tea' };
+    const { text: offer } = await mesh.outcome(hub.node.offers.offers.create(terms));
+    world.fallAsleep();
+    await world.pass(8 * HOUR_MS);
+    const invoice = await world.invoiceOf(hub);
+    world.wake(3_000);
+    const { payments } = laptop.node;
+    const begun = await mesh.outcome(
+      Promise.all([
+        payments.pay({ invoice }),
+        payments.keysend({ nodeId: shop.nodeId, amountMsat: 1_000_000n }),
+        payments.probe({ target: hub.nodeId, amountMsat: 1_000_000n }),
+        payApi(laptop.node).pay({ invoice: offer }),
+      ]),
+    );
+    await mesh.runFor(MINUTE_MS);
+    const [paid, sent, probe, bought] = begun;
+    const hashes = [paid.paymentHash, sent.paymentHash, Buffer.from(bought.paymentHash, 'hex')];
+    expect(hashes.map((hash) => world.statusOf(hash))).toEqual(['succeeded', 'succeeded', 'succeeded']);
+    expect(payments.getPayment(paid.paymentHash).attempts).toHaveLength(1);
+    expect(payments.getProbe(probe.paymentHash).status).toBe('arrived');
+    expect([world.lifecycle, mesh.problems]).toEqual(['normal', []]);
+  });
+
+  it('keeps a channel whose HTLC expired in its sleep, though the network is back only after 20 seconds', async () => {
+    const world = await Laptop.create('expired', backend);
+    const paymentHash = await sleepOnPayment(world);
+    world.wake(20_000);
+    await world.mesh.runFor(3 * MINUTE_MS);
+    expect([world.lifecycle, world.statusOf(paymentHash), world.mesh.problems]).toEqual(['normal', 'failed', []]);
+  });
+
+  it('goes to the chain if the peer stays away, however often its clock jumps', async () => {
+    const world = await Laptop.create('jumps', backend);
+    const { mesh, laptop, hub } = world;
+    await sleepOnPayment(world);
+    mesh.cut(laptop, hub);
+    world.wake();
+    const seen: unknown[] = [];
+    for (let passedMs = 0; passedMs < LONGEST_POSTPONEMENT_MS + 20_000; passedMs += 10_000) {
+      await mesh.runFor(10_000);
+      laptop.clockSkewMs += seen.push(world.lifecycle) % 2 === 0 ? HOUR_MS : -HOUR_MS;
+    }
+    expect([seen[5], seen.at(-1)]).toEqual(['normal', 'failed']);
+  });
+});
+
+describe('a laptop', { timeout: 60_000 }, () => {
+  it('goes to the chain after the meeting if its peer connects and keeps the HTLC', async () => {
+    const world = await Laptop.create('kept', 'bitcoind');
+    await sleepOnPayment(world);
+    world.hub.loses = (type) => type === 'update_fail_htlc' || type === 'commitment_signed';
+    world.wake();
+    await world.mesh.runFor(MEETING_MS + 5_000);
+    expect(world.lifecycle).toBe('failed');
+  });
+
+  it('waits for a bitcoind that has slept too, and gives the peer its time after that', async () => {
+    const world = await Laptop.create('behind', 'bitcoind');
+    const { mesh, laptop, hub } = world;
+    let isOld = false;
+    await restartWith(world, { isChainOld: () => isOld });
+    await sleepOnPayment(world, 0);
+    isOld = true;
+    world.wake(70_000);
+    const pay = (timeoutSeconds: number) =>
+      mesh.outcome(laptop.node.payments.keysend({ nodeId: hub.nodeId, amountMsat: 1_000n, timeoutSeconds }));
+    const [hasty, patient] = [await pay(10), await pay(120)];
+    await mesh.runFor(MINUTE_MS);
+    await mesh.mine(287);
+    isOld = false;
+    await mesh.runFor(3_000);
+    await mesh.mine(1);
+    await mesh.runFor(3 * MINUTE_MS);
+    const { failure, attempts } = laptop.node.payments.getPayment(hasty.paymentHash);
+    expect([failure?.code, attempts]).toEqual(['chain_old', []]);
+    expect([world.lifecycle, world.statusOf(patient.paymentHash)]).toEqual(['normal', 'succeeded']);
+  });
+
+  it('lets a forward wait for a peer that is back later than the sender', async () => {
+    const { mesh, laptop, hub, shop } = await Laptop.create('forward', 'bitcoind');
+    mesh.cut(hub, shop);
+    hub.clockSkewMs = 5 * MINUTE_MS;
+    await mesh.runFor(5_000);
+    const paymentHash = await mesh.outcome(mesh.keysend(laptop, shop, 1_000_000n));
+    await mesh.runFor(5_000);
+    mesh.heal(hub, shop);
+    await mesh.runFor(10_000);
+    expect(laptop.node.payments.getPayment(paymentHash)).toMatchObject({ status: 'succeeded', attempts: [{}] });
+  });
+
+  it('renews its links when the clock is set back or an address is lost, but not when it is merely late', async () => {
+    const world = await Laptop.create('causes', 'bitcoind');
+    const { mesh, laptop, hub } = world;
+    const lost: string[] = [];
+    await restartWith(world, { lostAddress: () => lost.pop() });
+    const hangUps = countHangUps(world);
+    const after = async (change: () => unknown): Promise<unknown[]> => {
+      change();
+      await mesh.runFor(15_000);
+      return [hangUps(), laptop.node.peers.isUp(hub.nodeId)];
+    };
+    expect(await after(() => (laptop.clockSkewMs += 45_000))).toEqual([0, true]);
+    expect(await after(() => (laptop.clockSkewMs -= HOUR_MS))).toEqual([1, true]);
+    expect(await after(() => lost.push('192.0.2.7'))).toEqual([2, true]);
+  });
+});
