@@ -1,17 +1,19 @@
-import pg from 'pg';
 import { LogError } from '../../services/failover/log-store.ts';
+import { cancelStatement } from './cancel.ts';
+import { Sessions, TlsError } from './sessions.ts';
 
 const CONNECT_TIMEOUT_MS = 3_000;
 /** Appends, looks, a snapshot and a handover each get a connection, so that none waits for another. */
 const MAX_CONNECTIONS = 4;
 
 const LOCK_NOT_AVAILABLE = '55P03';
+const QUERY_TIMEOUT = 'Query read timeout';
 
 /** These codes stay until the operator acts (https://www.postgresql.org/docs/current/errcodes-appendix.html). */
 const REFUSALS: Readonly<Record<string, string>> = {
   '28000': 'check the user in postgres.url, sslmode, and pg_hba.conf',
   '28P01': 'check the user and the password in postgres.url',
-  '3D000': 'create the database, or correct postgres.url',
+  '3D000': 'correct postgres.url, or create the database if it is to be a new one',
   '3F000': 'give the user a schema in which it may create tables',
   '42501': 'let the user own the database, or create tables in its schema',
 };
@@ -22,27 +24,30 @@ export const codeOf = (error: unknown): string | undefined => (error as { code?:
 export class PostgresConnection {
   /** Names the server for people, without the login. */
   readonly place: string;
-  readonly #pool: pg.Pool;
+  readonly #sessions: Sessions;
 
   constructor(url: string) {
-    this.place = placeOf(url);
-    this.#pool = new pg.Pool({
-      connectionString: url,
+    this.#sessions = new Sessions(url, {
       max: MAX_CONNECTIONS,
       connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
       fallback_application_name: 'runnel',
       keepAlive: true,
     });
-    // A connection that breaks is dropped, and a statement on it fails by itself.
-    this.#pool.on('error', () => {}).on('connect', (client) => client.on('error', () => {}));
+    this.place = placeOf(url, this.#sessions);
   }
 
   /**
    * Resolves with the rows once the statement has committed. Rejects with `LogError` otherwise, and also after a
-   * warning: a commit whose wait for the replica is cancelled reports success with one.
+   * warning: a commit whose wait for the replica is cancelled reports success with one. If there are rows, `check`
+   * then runs in the same session, and gives a `reason` if the commit must not be relied on.
    */
-  async query<Row extends object>(text: string, values: readonly unknown[], timeoutMs: number): Promise<Row[]> {
-    const client = await this.#pool.connect().catch((error: unknown) => Promise.reject(this.#failure(error)));
+  async query<Row extends object>(
+    text: string,
+    values: readonly unknown[],
+    timeoutMs: number,
+    check?: string,
+  ): Promise<Row[]> {
+    const client = await this.#sessions.connect().catch((error: unknown) => Promise.reject(this.#failure(error)));
     let warning: string | undefined;
     // The severity is translated. Class 00 is that of mere notices.
     const onNotice = ({ code, message }: { code?: string | undefined; message?: string | undefined }): void => {
@@ -53,25 +58,37 @@ export class PostgresConnection {
       const config = { text, values: [...values], query_timeout: timeoutMs };
       const { rows } = await client.query<Row>(config);
       if (warning !== undefined) throw new Error(warning);
+      if (check !== undefined && rows.length > 0) {
+        const checking = { text: check, query_timeout: timeoutMs };
+        const reason = (await client.query<{ reason: string | null }>(checking)).rows[0]?.reason;
+        if (reason) throw this.unsafe(reason);
+      }
       client.release();
       return rows;
     } catch (error) {
-      client.release(true);
-      throw this.#failure(error);
+      if ((error as Error).message === QUERY_TIMEOUT) void cancelStatement(client).then(() => client.release(true));
+      else client.release(true);
+      throw error instanceof LogError ? error : this.#failure(error);
     } finally {
       client.off('notice', onNotice);
     }
   }
 
+  unsafe(reason: string): LogError {
+    return new LogError('postgres_unsafe', `PostgreSQL at ${this.place} is not safe for channels: ${reason}`);
+  }
+
   /** Closes each connection as soon as it is idle. */
   close(): void {
-    this.#pool.end().catch(() => {});
+    this.#sessions.end().catch(() => {});
   }
 
   #failure(cause: unknown): LogError {
+    if (cause instanceof TlsError)
+      return new LogError('postgres_refused', `PostgreSQL at ${this.place} is not trusted: ${cause.message}`);
     const code = codeOf(cause) ?? '';
     const said = (cause instanceof Error && cause.message) || code;
-    const isWaiting = code === LOCK_NOT_AVAILABLE || said === 'Query read timeout';
+    const isWaiting = code === LOCK_NOT_AVAILABLE || said === QUERY_TIMEOUT;
     const reason = isWaiting ? 'it does not answer, or its commits wait for the synchronous replica' : said;
     const advice = REFUSALS[code];
     return advice === undefined
@@ -80,12 +97,11 @@ export class PostgresConnection {
   }
 }
 
-function placeOf(connectionString: string): string {
+function placeOf(url: string, sessions: Sessions): string {
   try {
     // Part of a password would be taken for the place, and shown.
-    if (/^[^/]*\/\/[^/?#]*[/?#].*@/.test(connectionString)) throw new RangeError('the login is misread');
-    const { host, port, database } = new pg.Client({ connectionString });
-    return `${host}:${port}/${database}`;
+    if (/^[^/]*\/\/[^/?#]*[/?#].*@/.test(url)) throw new RangeError('the login is misread');
+    return sessions.place();
   } catch (error) {
     // The error of a file that the URL names is safe to show. That of the URL itself may hold the password.
     const reason =

@@ -1,4 +1,5 @@
-import type { Pool, PoolClient } from 'pg';
+import type { PoolClient } from 'pg';
+import type { Sessions } from '../../../adapters/postgres/sessions.ts';
 import { PaywallError } from '../errors.ts';
 
 /** Requests share one statement at a time. The other connections serve payments, refunds and chores. */
@@ -29,14 +30,16 @@ export function placeOf(url: string): string {
  */
 export class Connection implements Queries {
   readonly place: string;
-  readonly #pool: Pool;
+  readonly #sessions: Sessions;
   readonly #passwords: readonly string[];
 
   /** Loads the driver. Nothing is dialled before the first statement. */
   static async to(url: string, queryTimeoutMs: number = QUERY_TIMEOUT_MS): Promise<Connection> {
-    const { default: pg } = await import('pg');
-    const pool = new pg.Pool({
-      connectionString: url,
+    const [{ default: pg }, { Sessions }] = await Promise.all([
+      import('pg'),
+      import('../../../adapters/postgres/sessions.ts'),
+    ]);
+    const sessions = new Sessions(url, {
       max: MAX_CONNECTIONS,
       connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
       query_timeout: queryTimeoutMs,
@@ -44,17 +47,14 @@ export class Connection implements Queries {
       keepAlive: true,
       types: { getTypeParser: (type) => (WHOLE_NUMBERS.includes(type) ? BigInt : pg.types.getTypeParser(type)) },
     });
-    // The pool drops a connection that breaks, and a statement that was under way rejects by itself.
-    pool.on('error', () => {});
-    pool.on('connect', (client) => client.on('error', () => {}));
-    return new Connection(pool, url);
+    return new Connection(sessions, url);
   }
 
-  private constructor(pool: Pool, url: string) {
+  private constructor(sessions: Sessions, url: string) {
     const { password, searchParams } = new URL(url);
     const decoded = new URLSearchParams(`p=${password.replaceAll('+', '%2B').replaceAll('&', '%26')}`).get('p');
     this.place = placeOf(url);
-    this.#pool = pool;
+    this.#sessions = sessions;
     this.#passwords = [password, decoded, searchParams.get('password')].flatMap((text) => text || []);
   }
 
@@ -86,12 +86,12 @@ export class Connection implements Queries {
   }
 
   close(): Promise<void> {
-    return this.#pool.end();
+    return this.#sessions.end();
   }
 
   async #connect(): Promise<PoolClient> {
     try {
-      return await this.#pool.connect();
+      return await this.#sessions.connect();
     } catch (error) {
       throw this.#errorOf(error);
     }

@@ -1,0 +1,104 @@
+/** The log and the paywall read a URL as `psql` does. */
+import { execFileSync } from 'node:child_process';
+import { chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { PostgresConnection } from '../../../../src/adapters/postgres/connection.ts';
+import { tlsSettingsOf } from '../../../../src/adapters/postgres/tls-settings.ts';
+import { Connection } from '../../../../src/sdk/paywall/postgres/connection.ts';
+import { hasPostgres, PostgresServer } from '../../../harness/postgres/postgres.ts';
+
+const TLS = 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()';
+
+it.each([
+  ['postgres://u@host/d', {}, ['tls', 'plain']],
+  ['postgres://u@host/d', { PGSSLMODE: 'disable' }, ['plain']],
+  ['postgres://u@host/d?sslmode=require', { PGSSLMODE: 'disable' }, ['tls']],
+  ['postgres://u@host/d?sslrootcert=ca', {}, ['tls']],
+  ['postgres://u@host/d?sslnegotiation=direct', {}, ['tls']],
+  ['postgres://u@host/d?ssl=0', {}, ['plain']],
+  ['postgres://u@%2Frun%2Fpostgresql/d', {}, ['plain']],
+  ['postgres://u@/d?host=/run/postgresql&sslmode=require', {}, ['plain']],
+])('dials %s with %j by %j', (url, environment, ways) => {
+  expect(tlsSettingsOf(url, environment).ways).toEqual(ways);
+});
+
+describe.skipIf(!hasPostgres)('a URL of PostgreSQL', { timeout: 60_000 }, () => {
+  let server: PostgresServer;
+  const file = (name: string): string => join(server.folder, 'data', name);
+
+  /** Returns `tls`, `plain` or the error, for the log and for the paywall. */
+  async function outcomes(user: string, query: string): Promise<string[]> {
+    const url = `${server.url().replace('//runnel:', `//${user}:`)}?${query.replace(/\w+\.crt/, file)}`;
+    const [log, paywall] = [new PostgresConnection(url), await Connection.to(url)];
+    const told = (rows: Promise<{ ssl: boolean }[]>): Promise<string> =>
+      rows.then(
+        ([row]) => (row!.ssl ? 'tls' : 'plain'),
+        (error: Error) => error.message,
+      );
+    const both = await Promise.all([told(log.query(TLS, [], 20_000)), told(paywall.query(TLS))]);
+    log.close();
+    await paywall.close();
+    return both;
+  }
+
+  const expectOutcome = async (user: string, query: string, outcome: RegExp): Promise<void> =>
+    expect(await outcomes(user, query)).toEqual([expect.stringMatching(outcome), expect.stringMatching(outcome)]);
+
+  beforeAll(async () => {
+    server = await PostgresServer.create();
+  }, 60_000);
+  afterAll(() => server?.remove());
+
+  it.each([
+    ['', /^plain$/],
+    ['sslmode=prefer', /^plain$/],
+    ['sslmode=require', /does not support SSL/],
+    ['channel_binding=require', /does not support SSL/],
+  ])('with "%s" gives %s on a server without TLS', (query, outcome) => expectOutcome('runnel', query, outcome));
+
+  describe('on a server with its own certificate, which names another host', () => {
+    beforeAll(async () => {
+      const { uid, gid } = statSync(file('.'));
+      for (const name of ['server', 'other']) {
+        const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', file(`${name}.key`)];
+        execFileSync('openssl', ['req', '-x509', ...key, '-subj', `/CN=${name}`, '-out', file(`${name}.crt`)], {
+          stdio: 'ignore',
+        });
+        chownSync(file(`${name}.key`), uid, gid);
+      }
+      const rules = [
+        'hostssl all no_tls all reject',
+        'hostnossl all only_tls all reject',
+        'host all trusted all trust',
+        'host all clear all password',
+      ];
+      writeFileSync(file('pg_hba.conf'), `${rules.join('\n')}\n${readFileSync(file('pg_hba.conf'), 'utf8')}`);
+      for (const user of ['no_tls', 'only_tls', 'trusted', 'clear'])
+        await server.query(`CREATE USER ${user} PASSWORD '${server.password}'`);
+      await server.set('ssl', 'on');
+    }, 60_000);
+
+    it.each([
+      ['runnel', '', /^tls$/],
+      ['no_tls', '', /^plain$/],
+      ['runnel', 'sslmode=disable', /^plain$/],
+      ['runnel', 'sslmode=allow', /^plain$/],
+      ['only_tls', 'sslmode=allow', /^tls$/],
+      ['runnel', 'sslmode=require', /^tls$/],
+      ['no_tls', 'sslmode=require', /rejects/],
+      ['runnel', 'sslmode=no-verify', /^tls$/],
+      ['runnel', 'sslmode=require&sslrootcert=other.crt', /self.signed.*sslrootcert/],
+      ['runnel', 'sslmode=prefer&sslrootcert=other.crt', /self.signed.*sslrootcert/],
+      ['runnel', 'sslmode=verify-ca&sslrootcert=server.crt', /^tls$/],
+      ['runnel', 'sslmode=verify-full&sslrootcert=server.crt', /does not match/],
+      ['runnel', 'sslmode=verify-full', /self.signed.*sslrootcert/],
+      ['runnel', 'sslmode=verify_full', /self.signed/],
+      ['runnel', 'sslrootcert=system', /self.signed/],
+      ['runnel', 'sslmode=require&channel_binding=require', /^tls$/],
+      ['runnel', 'sslmode=disable&channel_binding=require', /does not bind/],
+      ['trusted', 'channel_binding=require', /does not bind/],
+      ['clear', 'channel_binding=require', /does not bind/],
+    ])('of %s with "%s" gives %s', expectOutcome);
+  });
+});
