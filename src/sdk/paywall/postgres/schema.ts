@@ -1,6 +1,7 @@
 import type { Migration } from '../../../common/storage/database.ts';
 import { PaywallError } from '../errors.ts';
 import { BATCH_FUNCTION } from './batch-function.ts';
+import { CHECK_SETTINGS } from './check-settings.ts';
 import type { Connection } from './connection.ts';
 import { FUNCTIONS } from './functions.ts';
 import { TABLES } from './tables.ts';
@@ -8,6 +9,7 @@ import { TABLES } from './tables.ts';
 /** As with a folder, a migration that was released never changes: a later one replaces a function. */
 const MIGRATIONS: readonly Migration[] = [
   { name: 'accounts, holds, answers and sales', sql: TABLES + BATCH_FUNCTION + FUNCTIONS },
+  { name: 'refuse remote_write', sql: CHECK_SETTINGS },
 ];
 
 /** Any number will do, if all versions use the same. */

@@ -267,11 +267,11 @@ describe.skipIf(!hasPostgres)('a store in PostgreSQL', () => {
       },
     );
 
-    it('is refused if commits do not wait for it', async () => {
-      const store = `${place.store}?options=-csynchronous_commit%3Dlocal`;
+    it.each(['local', 'remote_write'])('is refused if commits do not wait for its disk, as with %s', async (level) => {
+      const store = `${place.store}?options=-csynchronous_commit%3D${level}`;
       await openStore(store);
       await loseReplica();
-      await expect(openStore(store)).rejects.toThrow('is refused: synchronous_commit is local');
+      await expect(openStore(store)).rejects.toThrow(`is refused: synchronous_commit is ${level}`);
     });
   });
 
