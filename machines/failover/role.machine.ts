@@ -10,6 +10,8 @@ export interface Look {
   readonly serverRun: string;
   /** The working copy holds the whole log. */
   readonly isLevel: boolean;
+  /** The machine could run the node: its chain backend answers. */
+  readonly isFit: boolean;
   /** The last leader has stopped in order. */
   readonly isFree: boolean;
   /** This machine was the last leader. `moved` says that the server has promoted a replica or restored a backup since. */
@@ -20,7 +22,7 @@ export type RoleEvent =
   | Look
   /** The server does not answer, or its commits are not safe. */
   | { readonly type: 'unusable' }
-  /** The log lacks acknowledged records, or cannot be replayed. */
+  /** The log lacks acknowledged records, cannot be replayed, or needs a newer version. */
   | { readonly type: 'distrusted' }
   | { readonly type: 'claimed' }
   | { readonly type: 'outrun' }
@@ -42,7 +44,7 @@ const onLook =
   ({ context, event }: { context: RoleContext; event: RoleEvent }): boolean =>
     event.type === 'looked' && guard(context, event);
 
-const mayClaim = and(['isLevel', or(['isFree', 'hasExpired'])]);
+const mayClaim = and(['isLevel', 'isFit', or(['isFree', 'hasExpired'])]);
 
 /**
  * This chart decides when a machine claims a node's log, and whether it can be sure that the log is whole. Its clock
@@ -52,6 +54,7 @@ export const roleMachine = setup({
   types: { context: {} as RoleContext, events: {} as RoleEvent, input: {} as Pick<RoleContext, 'leaseMs'> },
   guards: {
     isLevel: onLook((_, look) => look.isLevel),
+    isFit: onLook((_, look) => look.isFit),
     isFree: onLook((_, look) => look.isFree),
     isOwn: onLook((_, look) => look.own !== undefined),
     isOwnHere: onLook((_, look) => look.own === 'here'),
@@ -84,15 +87,16 @@ export const roleMachine = setup({
       on: { looked: { target: 'following', actions: 'note' } },
     },
     refusing: {
-      description: 'The log lacks records or is damaged. The machine keeps its working copy, and does not lead.',
+      description:
+        'The log lacks records, is damaged or is too new. The machine keeps its working copy, and does not lead.',
       on: { looked: { target: 'following', actions: 'note' } },
     },
     following: {
       description: 'The machine applies the log. It has seen no leader write to it, so the log may be an old one.',
       on: {
         looked: [
-          { guard: and(['isLevel', 'isOwnHere']), target: 'claiming' },
-          { guard: and(['isLevel', 'isOwn']), target: 'claiming.doubtful' },
+          { guard: and(['isLevel', 'isFit', 'isOwnHere']), target: 'claiming' },
+          { guard: and(['isLevel', 'isFit', 'isOwn']), target: 'claiming.doubtful' },
           { guard: 'hasBeaten', target: 'witnessing', actions: 'note' },
           { guard: mayClaim, target: 'claiming.doubtful' },
           { actions: 'note' },

@@ -126,6 +126,25 @@ export function logStoreCompliance(open: () => Promise<readonly [LogStore, LogSt
       expect([await store.hashAt(2), await store.chunk('first', 0)]).toEqual([undefined, undefined]);
     });
 
+    it('shuts out the leader for a rollback, which stays noted until a claim or a new log', async () => {
+      const { store, other, start } = await begun();
+      const rollback = { position: 9, hash: '09', machine: 'b' };
+      const append = await next(store, 50);
+      const seen = (await other.look()).head!;
+      expect([await other.noteRollback(seen, rollback), await other.noteRollback(seen, rollback)]).toEqual([
+        true,
+        false,
+      ]);
+      expect(await store.append(append)).toBe(false);
+      expect((await store.look()).head).toMatchObject({ epoch: 2, tip: seen.tip, rollback });
+      expect((await store.look()).head!.snapshot).toEqual(seen.snapshot);
+      await claim(store, 'a');
+      expect((await store.look()).head!.rollback ?? undefined).toBeUndefined();
+      expect(await other.noteRollback((await other.look()).head!, rollback)).toBe(true);
+      expect(await store.begin(start, (await store.look()).head)).toBe(true);
+      expect((await store.look()).head!.rollback ?? undefined).toBeUndefined();
+    });
+
     it('lists a standby until it leaves', async () => {
       const { store, other } = await begun();
       for (const position of [1, 2]) await other.report({ id: 'x', name: "b'; --", position });

@@ -1,5 +1,10 @@
 /** A later version of Runnel that changes the tables or the records raises this number. */
 export const LOG_FORMAT = 1;
+/**
+ * A head has this format while the key `rollback` of its column `snapshot` is set. Versions that do not know the key
+ * refuse the format, so they do not lead from such a log either.
+ */
+export const ROLLED_BACK_FORMAT = 2;
 
 /** The lock keeps two first starts apart. Records and chunks are encrypted, so compressing them would only cost time. */
 export const LOG_SCHEMA = `

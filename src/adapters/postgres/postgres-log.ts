@@ -9,11 +9,12 @@ import {
   type Head,
   type LogStore,
   type LogView,
+  type Rollback,
   type Snapshot,
 } from '../../services/failover/log-store.ts';
 import { HASH_BYTES } from '../../services/failover/record.ts';
 import { codeOf, PostgresConnection } from './connection.ts';
-import { LOG_FORMAT, LOG_SCHEMA } from './log-schema.ts';
+import { LOG_FORMAT, LOG_SCHEMA, ROLLED_BACK_FORMAT } from './log-schema.ts';
 import { unsafeReason } from './server-safety.ts';
 
 /** Statements that move megabytes may take this long. Others may take as long as the lease. */
@@ -30,12 +31,16 @@ const CAREFULLY = `set_config('lock_timeout', '500', true) || set_config('client
 /** A promotion begins a new timeline, and a restored dump has new tables. */
 const HISTORY = `CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END
   || ' ' || to_regclass('runnel_heads')::oid`;
+/** Two new servers that are filled from a dump differ only in this. Every user may read it, unless that was revoked. */
+const SYSTEM = `' ' || (pg_control_system()).system_identifier`;
+const MAY_READ_SYSTEM = `SELECT has_function_privilege('pg_control_system()', 'EXECUTE') AS may`;
 
 const HEAD = `(SELECT json_build_object(
     'format', format, 'epoch', epoch, 'beat', beat, 'lease', lease, 'writer', writer, 'leader', leader,
     'tip', json_build_object('position', position, 'hash', hash),
     'acknowledged', json_build_object('position', acknowledged_position, 'hash', acknowledged_hash),
-    'isDoubted', is_doubted, 'snapshot', snapshot, 'bytesSinceSnapshot', bytes_since_snapshot
+    'isDoubted', is_doubted, 'snapshot', snapshot - 'rollback', 'rollback', snapshot->'rollback',
+    'bytesSinceSnapshot', bytes_since_snapshot
   ) FROM runnel_heads WHERE node = $1)`;
 const STANDBYS = `(SELECT json_agg(json_build_object('id', id, 'name', name, 'position', position) ORDER BY name)
   FROM runnel_standbys WHERE node = $1 AND seen > now() - interval '5 seconds')`;
@@ -62,6 +67,8 @@ export class PostgresLog implements LogStore {
   readonly #node: string;
   readonly #timeoutMs: number;
   readonly #unsafe: string;
+  readonly #check: string | undefined;
+  #historySql: string | undefined;
 
   /** Connects only when it is used. Throws `LogError` for a URL that cannot be read. */
   constructor({ url, node, leaseMs, replicatedStorage }: PostgresLogOptions) {
@@ -69,6 +76,7 @@ export class PostgresLog implements LogStore {
     this.#node = node;
     this.#timeoutMs = leaseMs;
     this.#unsafe = unsafeReason(replicatedStorage);
+    this.#check = replicatedStorage ? undefined : `SELECT ${this.#unsafe} AS reason`;
   }
 
   get place(): string {
@@ -76,19 +84,19 @@ export class PostgresLog implements LogStore {
   }
 
   async look(): Promise<LogView> {
-    const server = `${HISTORY} AS history, pg_postmaster_start_time()::text AS started, ${this.#unsafe} AS unsafe`;
+    const server = `${await this.#history()} AS history, pg_postmaster_start_time()::text AS started, ${this.#unsafe} AS unsafe`;
     const [row] =
       (await this.#query<ViewRow>(`SELECT ${server}, ${HEAD} AS head, ${STANDBYS} AS standbys`).catch(unlessEmpty)) ??
       (await this.#query<ViewRow>(`SELECT ${server}, $1::text`));
     const { head, standbys, history, started, unsafe } = row as ViewRow;
-    if (head && head.format !== LOG_FORMAT)
+    if (head && head.format !== LOG_FORMAT && !(head.format === ROLLED_BACK_FORMAT && head.rollback))
       throw new LogError('postgres_refused', 'a newer version of Runnel has written the log: upgrade this machine');
     return {
       head: head ?? undefined,
       standbys: standbys ?? [],
       history: history ?? '',
       run: `${history} ${started}`,
-      unsafe: unsafe === null ? undefined : `PostgreSQL at ${this.place} is not safe for channels: ${unsafe}`,
+      unsafe: unsafe === null ? undefined : this.#connection.unsafe(unsafe).message,
     };
   }
 
@@ -98,10 +106,21 @@ export class PostgresLog implements LogStore {
   }
 
   async claim({ seen, history, writer, leader, lease, isDoubted }: Claim): Promise<boolean> {
-    const rows = await this.#query(
-      `UPDATE runnel_heads SET epoch = epoch + 1, beat = beat + 1, writer = $6, leader = $7, lease = $8, is_doubted = $9
-       WHERE node = $1 AND epoch = $2 AND beat = $3 AND hash = $4 AND ${HISTORY} = $5 AND ${this.#isSafe} RETURNING 1`,
+    const rows = await this.#commit(
+      `UPDATE runnel_heads SET epoch = epoch + 1, beat = beat + 1, writer = $6, leader = $7, lease = $8, is_doubted = $9,
+         format = ${LOG_FORMAT}, snapshot = snapshot - 'rollback'
+       WHERE node = $1 AND epoch = $2 AND beat = $3 AND hash = $4 AND ${await this.#history()} = $5 AND ${this.#isSafe}
+       RETURNING 1`,
       [seen.epoch, seen.beat, seen.tip.hash, history, writer, leader, lease, isDoubted],
+    );
+    return rows.length === 1;
+  }
+
+  async noteRollback({ epoch, writer }: Head, rollback: Rollback): Promise<boolean> {
+    const rows = await this.#query(
+      `UPDATE runnel_heads SET epoch = epoch + 1, format = ${ROLLED_BACK_FORMAT}, snapshot = snapshot || $4::jsonb
+       WHERE node = $1 AND epoch = $2 AND writer = $3 AND ${CAREFULLY} RETURNING 1`,
+      [epoch, writer, JSON.stringify({ rollback })],
     );
     return rows.length === 1;
   }
@@ -121,12 +140,12 @@ export class PostgresLog implements LogStore {
     let end = 1;
     const lengths = records.map(({ length }) => length);
     const starts = lengths.map((length) => (end += length) - length);
-    const rows = await this.#query(
+    const rows = await this.#commit(
       `WITH moved AS (
          UPDATE runnel_heads SET beat = beat + 1, position = $7, hash = $8, acknowledged_position = $9,
            acknowledged_hash = $10, lease = $11, is_doubted = $12,
            bytes_since_snapshot = bytes_since_snapshot + length($13::bytea)
-         WHERE node = $1 AND epoch = $2 AND writer = $3 AND ${HISTORY} = $4 AND position = $5 AND hash = $6
+         WHERE node = $1 AND epoch = $2 AND writer = $3 AND ${await this.#history()} = $4 AND position = $5 AND hash = $6
            AND ${this.#isSafe}
          RETURNING 1
        ), added AS (
@@ -192,12 +211,13 @@ export class PostgresLog implements LogStore {
 
   async begin(...[{ snapshot, writer, leader, isDoubted }, replaced]: Parameters<LogStore['begin']>): Promise<boolean> {
     const epoch = (replaced?.epoch ?? -1) + 1;
-    const rows = await this.#query(
+    const rows = await this.#commit(
       `WITH begun AS (
          INSERT INTO runnel_heads AS head
          SELECT $1, ${LOG_FORMAT}, $2, 0, 'free', $4, $5, $6, $7, $6, $7, $8, $9, 0 WHERE ${this.#isSafe}
          ON CONFLICT (node) DO UPDATE SET (epoch, lease, writer, leader, position, hash, acknowledged_position,
-           acknowledged_hash, is_doubted, snapshot, bytes_since_snapshot) = ($2, 'free', $4, $5, $6, $7, $6, $7, $8, $9, 0)
+           acknowledged_hash, is_doubted, snapshot, bytes_since_snapshot, format)
+           = ($2, 'free', $4, $5, $6, $7, $6, $7, $8, $9, 0, ${LOG_FORMAT})
          WHERE head.epoch = $2::bigint - 1 AND head.beat = $3
          RETURNING 1
        ), emptied AS (DELETE FROM runnel_records WHERE node = $1 AND EXISTS (SELECT FROM begun))
@@ -227,6 +247,21 @@ export class PostgresLog implements LogStore {
 
   get #isSafe(): string {
     return `${this.#unsafe} IS NULL AND ${CAREFULLY}`;
+  }
+
+  /** Returns the expression in SQL for the server's history. */
+  async #history(): Promise<string> {
+    if (this.#historySql !== undefined) return this.#historySql;
+    const [row] = await this.#connection.query<{ may: boolean }>(MAY_READ_SYSTEM, [], this.#timeoutMs);
+    return (this.#historySql = row?.may === true ? `${HISTORY} || ${SYSTEM}` : HISTORY);
+  }
+
+  /**
+   * Runs a write on which the node will rely, and judges the settings again afterwards. If `synchronous_standby_names`
+   * is emptied while a commit waits for the replica, PostgreSQL reports success without a warning.
+   */
+  #commit(sql: string, values: readonly unknown[], timeoutMs = this.#timeoutMs): Promise<object[]> {
+    return this.#connection.query(sql, [this.#node, ...values], timeoutMs, this.#check);
   }
 
   /** This is a statement of its own, since appends would wait for it if it locked the head. */

@@ -15,7 +15,10 @@ export const failoverInfo = z
         'PostgreSQL; refusing: will not lead before the operator has acted',
     }),
     name: machineName,
-    problem: z.string().optional().meta({ description: 'Why the daemon is paused or refuses, and what to do' }),
+    problem: z
+      .string()
+      .optional()
+      .meta({ description: 'What keeps this daemon from leading, or its standbys from following, and what to do' }),
     leader: machineName.optional().meta({ description: 'The machine that leads, as far as this one knows' }),
     epoch: count.meta({ description: 'Number of times that a machine has begun to lead' }),
     position: count.meta({ description: "Number of the last record in this machine's working copy" }),

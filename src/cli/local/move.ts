@@ -61,7 +61,7 @@ export const moveToSqliteVerb: LocalVerb = {
       !saveUrl(dataDir, undefined) && 'Remove postgres.url from runneld.toml.',
       surroundings.environment.RUNNEL_POSTGRES_URL && 'Unset RUNNEL_POSTGRES_URL.',
       force &&
-        'The log was not ended: delete the data folders of all other machines, so that none of them runs the node.',
+        'The log was not ended, so no other machine may start its daemon again. Keep their folders until the peers have confirmed all channels.',
       isDoubted &&
         'This folder may be old, so no channel is force closed before its peer or `runnel confirmstate` confirms it.',
     ];

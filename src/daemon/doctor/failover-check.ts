@@ -27,14 +27,15 @@ const behind = ({ lagRecords, lagMs }: FailoverInfo): string =>
   `${counted(lagRecords, 'record')} and ${(lagMs / 1_000).toFixed(1)} s behind`;
 
 function checkLeader(info: FailoverInfo): Finding {
-  const { name, epoch, lagMs, standbys } = info;
+  const { name, epoch, lagMs, standbys, problem } = info;
   const leads = `${name} leads in epoch ${epoch}`;
+  if (problem !== undefined) return failed(`${leads}, but ${problem}`, "check this machine's disk");
   if (lagMs >= MAX_LAG_MS)
     return warning(`${leads}, but PostgreSQL is ${behind(info)}`, 'payments wait for it: check it and its replica');
   if (standbys.length === 0)
     return warning(
       `${leads}, but no standby could take over`,
-      'start runneld on another machine, with the same seed and postgres.url',
+      'start runneld on another machine, with the same version, seed and postgres.url, or run `runnel doctor` there',
     );
   const each = standbys.map((standby) => `${standby.name} is ${counted(standby.lagRecords, 'record')} behind`);
   const message = `${leads}, with ${counted(standbys.length, 'standby')}: ${each.join(', ')}`;
@@ -44,7 +45,9 @@ function checkLeader(info: FailoverInfo): Finding {
 }
 
 function checkStandby(info: FailoverInfo): Finding {
-  const { name, leader, lagMs } = info;
+  const { name, leader, lagMs, problem } = info;
+  if (problem !== undefined)
+    return failed(`${name} is a standby, but ${problem}`, "check this machine's bitcoind, chain.rpc_url and its login");
   if (leader === undefined)
     return warning(`${name} is a standby, and knows of no leader`, 'ask again in some seconds: a standby takes over');
   const message = `${name} is a standby of ${leader}, ${behind(info)}`;

@@ -7,6 +7,7 @@ import { TokenStore } from '../../api/tokens/token-store.ts';
 import { CHAIN_HASHES } from '../../bitcoin/chain/chain-hashes.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { alarmAdvice } from '../../common/alarms/alarm-advice.ts';
+import type { AlarmCode } from '../../common/alarms/alarms.ts';
 import { GateClosedError } from '../../common/runtime/gate.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { overriding } from '../../node/gate/overriding.ts';
@@ -41,13 +42,18 @@ export class Front {
   /** Each of these ends a call that is under way. */
   readonly #calls = new Set<(error: Error) => void>();
   #wasLeader = false;
-  #pausedSinceMs: number | undefined;
+  /** These alarms concern the machine, so they outlast the nodes that it runs. */
+  readonly #alarms = new Map<AlarmCode, { readonly message: string; readonly sinceMs: number }>();
 
   constructor(options: FrontOptions) {
     this.#options = options;
     const passed = methodNames.map((name) => [name, (...input: unknown[]) => this.#pass(name, input)]);
     const own: Pick<NodeApi, 'getinfo' | 'handover'> = {
-      getinfo: async (input) => this.node?.api.getinfo(input) ?? this.#infoWithoutNode(),
+      getinfo: async (input) => {
+        const info = (await this.node?.api.getinfo(input)) ?? this.#infoWithoutNode();
+        const alarms = [...this.#alarms].map(([code, alarm]) => ({ code, advice: alarmAdvice[code], ...alarm }));
+        return { ...info, alarms: [...alarms, ...info.alarms] };
+      },
       handover: async () => {
         if (options.failover.role !== 'leader') throw this.#refusal();
         return { leader: await options.failover.handOver(options.stopping) };
@@ -61,22 +67,31 @@ export class Front {
     return this.node === undefined ? this.#doing() : this.node.startup();
   }
 
-  /** Must be called when the role may have changed. */
-  roleChanged(): void {
+  /** Must be called when the role or a problem may have changed. */
+  update(): void {
     const { failover, events, host } = this.#options;
-    const { role } = failover;
+    const { role, problem } = failover.status;
     const timeMs = host.clock.now();
-    const isUnusable = role === 'paused' || role === 'refusing';
-    if (isUnusable !== (this.#pausedSinceMs !== undefined)) {
-      this.#pausedSinceMs = isUnusable ? timeMs : undefined;
-      const { problem: message = 'the log can be used again' } = failover.status;
-      events.publish({ type: 'alarm', timeMs, code: 'log_unusable', message, raised: isUnusable });
-    }
+    // A standby has no other problem than its chain.
+    const isStandby = role === 'standby';
+    this.#setAlarm('log_unusable', isStandby ? undefined : problem, 'the log can be used again');
+    this.#setAlarm('chain_away', isStandby ? problem : undefined, 'this machine no longer waits for its chain');
+    this.#setAlarm('storage_repaired', failover.repaired);
     if (this.#wasLeader === (role === 'leader')) return;
     this.#wasLeader = role === 'leader';
     for (const end of this.#calls) end(new GateClosedError());
     const message = 'this daemon does not run the node';
     events.publish({ type: 'alarm', timeMs, code: 'not_leader', message, raised: !this.#wasLeader });
+  }
+
+  /** Raises an alarm, or ends it with the words `over` if there is no problem. */
+  #setAlarm(code: AlarmCode, problem: string | undefined, over = ''): void {
+    const { events, host } = this.#options;
+    const [timeMs, before, raised] = [host.clock.now(), this.#alarms.get(code), problem !== undefined];
+    if (problem !== undefined) this.#alarms.set(code, { message: problem, sinceMs: before?.sinceMs ?? timeMs });
+    else this.#alarms.delete(code);
+    if (raised !== (before !== undefined))
+      events.publish({ type: 'alarm', timeMs, code, message: problem ?? over, raised });
   }
 
   #pass(name: MethodName, input: unknown[]): Promise<unknown> {
@@ -126,10 +141,8 @@ export class Front {
   }
 
   #infoWithoutNode(): Awaited<ReturnType<NodeApi['getinfo']>> {
-    const { config, signer, failover } = this.#options;
+    const { config, signer } = this.#options;
     const nodeId = hexOf(signer.node.nodeId);
-    const sinceMs = this.#pausedSinceMs;
-    const message = failover.status.problem ?? '';
     return {
       nodeId,
       peerId: peerIdFromNodeId(signer.node.nodeId).toString(),
@@ -147,8 +160,7 @@ export class Front {
       numClosingChannels: 0,
       numGraphNodes: 0,
       numGraphChannels: 0,
-      alarms:
-        sinceMs === undefined ? [] : [{ code: 'log_unusable', message, advice: alarmAdvice.log_unusable, sinceMs }],
+      alarms: [],
     };
   }
 }

@@ -3,9 +3,10 @@ import { lockDataFolder } from '../../adapters/files/lock.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
+import { TWO_STATES } from '../../services/failover/advice.ts';
 import { Failover } from '../../services/failover/failover.ts';
 import { LogError } from '../../services/failover/log-store.ts';
-import { lookIfSafe, moveToLog, TWO_STATES } from '../../services/failover/move.ts';
+import { lookIfSafe, moveToLog } from '../../services/failover/move.ts';
 import type { Lead } from '../../services/failover/term.ts';
 import { WorkingCopy } from '../../services/failover/working-copy.ts';
 import { connectChain } from '../chain-connection.ts';
@@ -18,6 +19,7 @@ import { loadSigner } from '../load-signer.ts';
 import { originOfSeed } from '../made-seed.ts';
 import { Metrics } from '../metrics.ts';
 import type { Lent } from '../start-node.ts';
+import { fitnessOf, watchStart } from './fitness.ts';
 import { Front } from './front.ts';
 import { openHost, openLog, type OpenHost } from './open-host.ts';
 
@@ -32,8 +34,8 @@ export async function startFailover(
 ): Promise<RunningNode> {
   if ((files.backup ?? files.rescanFrom ?? files.rescanGap) !== undefined) {
     throw new ConfigError([
-      'a backup cannot be restored, nor the chain searched, while postgres.url is set: do that on SQLite alone, and ' +
-        'run `runnel move-to-postgres` afterwards',
+      'a backup cannot be restored, nor the chain searched, while postgres.url is set: a standby needs neither; ' +
+        'otherwise stop all daemons of this node, do that on SQLite alone, and run `runnel move-to-postgres` afterwards',
     ]);
   }
   // A standby must learn of a missing login now, and not when it has to take over.
@@ -75,6 +77,9 @@ export async function startFailover(
       over.throwIfAborted();
       front.node = node;
       first.resolve(node);
+      // Without a standby that could do better, the handover is refused, and the node goes on waiting here.
+      const handOver = (): Promise<unknown> => failover.handOver(stopping.signal).catch(() => {});
+      watchStart(node, { clock: host.clock, signal: over }, handOver).catch(() => {});
       await Promise.race([node.failed, isOver]);
     } catch (error) {
       if (!over.aborted) throw error;
@@ -84,9 +89,9 @@ export async function startFailover(
     }
   }
 
-  const failover = new Failover(host, runNode);
+  const failover: Failover = new Failover(host, runNode, fitnessOf(config, host.clock));
   const front = new Front({ config, failover, host, events, signer: loaded.signer, stopping: stopping.signal });
-  const running = failover.run(stopping.signal, () => front.roleChanged()).finally(release);
+  const running = failover.run(stopping.signal, () => front.update()).finally(release);
   const failed = running.then(() => new Promise<never>(() => {}));
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
@@ -158,6 +163,6 @@ async function beginIfNew(host: OpenHost, { signer, origin }: Lent['loaded']): P
   if (lease === 'held' || lease === 'free') throw new ConfigError([TWO_STATES]);
   throw new ConfigError([
     `postgres.url is set, but this node runs on SQLite alone, and PostgreSQL at ${host.store.place} holds no current ` +
-      'log of it: run `runnel move-to-postgres`, or remove the setting',
+      'log of it: if this is the folder that has run the node last, run `runnel move-to-postgres`, or remove the setting',
   ]);
 }

@@ -134,6 +134,7 @@ export class Appender implements RecordSink {
     const { head, history, unsafe } = await this.#host.store.look();
     if (this.ended.aborted) return;
     if (unsafe !== undefined) return this.#stop(unsafe);
+    if (head?.rollback) return this.#stop(`${head.rollback.machine} has found that the log was rolled back`);
     if (head !== undefined && head.epoch > this.#tenure.epoch) return this.#stop(`${head.leader} has taken over`);
     const isOwn = head?.writer === this.#tenure.writer && history === this.#tenure.history;
     const records = isOwn ? this.#copy.recordsAfter(head.tip, this.#host) : undefined;

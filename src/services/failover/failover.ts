@@ -2,7 +2,9 @@ import { createActor, type ActorRefFrom } from 'xstate';
 import { roleMachine, type RoleEvent } from '../../../machines/failover/role.machine.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { Follower, REPLACE, type Standing } from './follower.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { DISPUTED, hasLeft, MISSING, rolledBack } from './advice.ts';
+import { Follower, type Refusal, type Standing } from './follower.ts';
 import { pause, unlessAborted, type Host } from './host.ts';
 import { LogError, type Head, type LogView } from './log-store.ts';
 import { Term, type RunNode } from './term.ts';
@@ -12,6 +14,8 @@ const LOOK_INTERVAL_MS = 100;
 /** A machine that cannot use the log looks this often. */
 const RETRY_INTERVAL_MS = 500;
 const REPORT_INTERVAL_MS = 1_000;
+/** A standby with such an id reports only while it could run the node. Those of earlier versions report regardless. */
+const FIT = 'fit-';
 
 export type Role = 'leader' | 'standby' | 'paused' | 'refusing';
 
@@ -29,14 +33,19 @@ export interface FailoverStatus {
   readonly standbys: { readonly name: string; readonly lagRecords: number }[];
 }
 
-const MISSING = `the database holds no log of this node: check postgres.url and the seed; if the log is lost, ${REPLACE}`;
-export const hasLeft = ({ leader }: Head): string =>
-  `the node has moved back to SQLite on ${leader}, and runs there without postgres.url: stop this daemon, and delete its folder`;
+/** Tells whether this machine could run the node. */
+export interface Fitness {
+  /** Says so if a newer version has migrated these tables. */
+  versionProblem(database: Database): string | undefined;
+  /** Says so if this machine's chain backend cannot be used. */
+  chainProblem(): Promise<string | undefined>;
+}
 
 /** Follows a node's log, and runs the node whenever this machine's chart lets it lead. */
 export class Failover {
   readonly #host: Host;
   readonly #runNode: RunNode;
+  readonly #fitness: Fitness;
   readonly #follower: Follower;
   readonly #chart: ActorRefFrom<typeof roleMachine>;
   readonly #id: string;
@@ -44,23 +53,32 @@ export class Failover {
   #term: Term | undefined;
   #problem: string | undefined = 'PostgreSQL has not answered yet';
   #levelAtMs: number;
-  #reportedAtMs = -Infinity;
-  #onRole = (): void => {};
+  /** Undefined while the leader has no report of this machine. */
+  #reportedAtMs: number | undefined;
+  #notedAtMs = -Infinity;
+  #onChange = (): void => {};
 
-  constructor(host: Host, runNode: RunNode) {
+  constructor(host: Host, runNode: RunNode, fitness: Fitness) {
     this.#host = host;
     this.#runNode = runNode;
+    this.#fitness = fitness;
     this.#follower = new Follower(host, (_, bytes) => {
-      this.#problem = `this machine restores the log's snapshot: ${Math.round(bytes / 1e6)} MB are done`;
+      const done = `this machine restores the log's snapshot: ${Math.round(bytes / 1e6)} MB are done`;
+      if (this.role !== 'standby') this.#problem = done;
     });
     this.#chart = createActor(roleMachine, { input: { leaseMs: host.leaseMs } }).start();
-    this.#id = hexOf(host.randomBytes(8));
+    this.#id = FIT + hexOf(host.randomBytes(8));
     this.#levelAtMs = host.clock.now();
   }
 
   get role(): Role {
     const { value } = this.#chart.getSnapshot();
     return value === 'leading' ? 'leader' : value === 'paused' || value === 'refusing' ? value : 'standby';
+  }
+
+  /** Says that this machine's tables were damaged, and restored from the log. */
+  get repaired(): string | undefined {
+    return this.#follower.repaired;
   }
 
   get status(): FailoverStatus {
@@ -75,7 +93,7 @@ export class Failover {
     return {
       role,
       name,
-      problem: this.#problem,
+      problem: this.#term?.problem ?? this.#problem,
       leader: role === 'leader' ? name : isOther ? head.leader : undefined,
       epoch: head?.epoch ?? 0,
       ...(this.#term?.lag ?? { position, acknowledged, lagRecords: behind(position), lagMs }),
@@ -86,9 +104,12 @@ export class Failover {
     };
   }
 
-  /** Resolves after `signal` is aborted, when the node has stopped. Rejects if the node or this machine's disk fails. */
-  async run(signal: AbortSignal, onRole: () => void = () => {}): Promise<void> {
-    this.#onRole = onRole;
+  /**
+   * Calls `onChange` whenever `status` or `repaired` may have changed. Resolves after `signal` is aborted,
+   * when the node has stopped. Rejects if the node or this machine's disk fails.
+   */
+  async run(signal: AbortSignal, onChange: () => void = () => {}): Promise<void> {
+    this.#onChange = onChange;
     signal.addEventListener('abort', () => this.#term?.resign());
     try {
       while (!signal.aborted) {
@@ -109,8 +130,13 @@ export class Failover {
   async handOver(signal: AbortSignal): Promise<string> {
     const { store, clock, leaseMs } = this.#host;
     const { standbys, head: before } = await store.look();
-    if (this.#others(standbys).length === 0 || this.#term === undefined)
-      throw new RunnelError('no_standby', 'no standby follows the log, so this daemon goes on leading');
+    if (this.#others(standbys).length === 0 || this.#term === undefined) {
+      throw new RunnelError(
+        'no_standby',
+        'no standby follows the log and could run the node, so this daemon goes on leading: a standby needs this ' +
+          'version of Runnel or a later one, and a chain backend that answers',
+      );
+    }
     this.#term.resign();
     for (let waitedMs = 0; waitedMs < 4 * leaseMs && !signal.aborted; waitedMs += LOOK_INTERVAL_MS) {
       await pause(clock, LOOK_INTERVAL_MS, signal);
@@ -129,20 +155,34 @@ export class Failover {
     const nowMs = clock.now();
     const { head, unsafe } = view;
     if (unsafe !== undefined) return this.#wait('unusable', unsafe);
-    if (head === undefined || head.lease === 'left') return this.#wait('distrusted', head ? hasLeft(head) : MISSING);
-    const standing: Standing = await this.#follower.step(head, signal);
-    if (typeof standing === 'object') return this.#wait('distrusted', standing.refusal);
-    const { copy } = this.#follower;
-    const isLevel = standing === 'level' && copy !== undefined;
-    const own = copy?.isWriter(head.writer) === true ? (copy.history === view.history ? 'here' : 'moved') : undefined;
-    // A server without its replica answers each look, so only an acknowledged write ends a pause.
-    if (this.role === 'paused' || (own === undefined && Math.abs(nowMs - this.#reportedAtMs) >= REPORT_INTERVAL_MS)) {
-      await unlessAborted(this.#report(copy?.tip.position ?? 0), signal);
-      this.#reportedAtMs = nowMs;
+    if (head === undefined) return this.#wait('distrusted', MISSING);
+    if (head.lease === 'left') {
+      // A backup may be from a time at which the node had left, and this machine has run it since.
+      const rollback = this.#follower.copy && (await this.#follower.rollbackOf(this.#follower.copy, head));
+      return this.#wait('distrusted', rollback ? rolledBack(rollback) : hasLeft(head));
     }
+    const standing: Standing = await this.#follower.step(head, signal);
+    if (typeof standing === 'object') return this.#refuse(standing, head, signal);
+    const { copy } = this.#follower;
+    const refusal = copy && (copy.has('disputed') ? DISPUTED : this.#fitness.versionProblem(copy.database));
+    if (refusal !== undefined) {
+      const delayMs = await this.#refuse({ refusal }, head, signal);
+      return standing === 'behind' ? 0 : delayMs;
+    }
+    const isLevel = standing === 'level' && copy !== undefined;
+    const own = copy?.isWriter(head.writer) === true ? (copy.hasLedIn(view.history) ? 'here' : 'moved') : undefined;
+    // A last leader that nobody could replace waits for its chain with the node loaded, so that its API answers.
+    const isAlone = own !== undefined && this.#others(view.standbys).length === 0;
+    const problem = isAlone ? undefined : await unlessAborted(this.#fitness.chainProblem(), signal);
+    const isFit = problem === undefined;
+    const isDue = Math.abs(nowMs - (this.#reportedAtMs ?? -Infinity)) >= REPORT_INTERVAL_MS;
+    // A server without its replica answers each look, so only an acknowledged write ends a pause.
+    if (this.role === 'paused' || (own === undefined && isFit && isDue))
+      await unlessAborted(this.#report(copy?.tip.position ?? 0), signal);
+    if (!isFit && this.#reportedAtMs !== undefined) await unlessAborted(this.#report(undefined), signal);
     if (isLevel) this.#levelAtMs = nowMs;
-    const beat = `${head.epoch} ${head.beat}`;
-    this.#send({ type: 'looked', nowMs, beat, serverRun: view.run, isLevel, isFree: head.lease === 'free', own });
+    const [beat, isFree] = [`${head.epoch} ${head.beat}`, head.lease === 'free'];
+    this.#send({ type: 'looked', nowMs, beat, serverRun: view.run, isLevel, isFit, isFree, own }, problem);
     if (copy !== undefined && this.#chart.getSnapshot().matches('claiming'))
       return this.#claim(copy, view, head, signal);
     return isLevel ? LOOK_INTERVAL_MS : 0;
@@ -168,7 +208,10 @@ export class Failover {
     if (isDoubted) logger.warn('the log may be old: no channel is force closed before its peer or you confirm it');
     if (signal.aborted) term.resign();
     const problem = await term
-      .run(this.#runNode, (next) => (this.#view = next))
+      .run(this.#runNode, (next) => {
+        this.#view = next;
+        this.#onChange();
+      })
       .finally(() => (this.#term = undefined));
     this.#levelAtMs = clock.now();
     if (problem !== undefined) this.#wait('unusable', problem);
@@ -176,32 +219,46 @@ export class Failover {
     return 0;
   }
 
-  /** A leader's own last report as a standby may still show. */
+  /** Returns the standbys that could take over. A leader's own last report as a standby may still show. */
   #others(standbys: LogView['standbys']): LogView['standbys'] {
-    return standbys.filter(({ id }) => id !== this.#id);
+    return standbys.filter(({ id }) => id !== this.#id && id.startsWith(FIT));
   }
 
-  #report(position: number | undefined): Promise<void> {
-    return this.#host.store.report({ id: this.#id, name: this.#host.name, position });
+  async #report(position: number | undefined): Promise<void> {
+    const { store, name, clock } = this.#host;
+    await store.report({ id: this.#id, name, position });
+    this.#reportedAtMs = position === undefined ? undefined : clock.now();
+  }
+
+  /** Keeps this machine from leading, and all others too if it knows of a rollback. */
+  async #refuse({ refusal, rollback }: Refusal, head: Head, signal: AbortSignal): Promise<number> {
+    const { store, clock, leaseMs } = this.#host;
+    const isNews = rollback !== undefined && rollback.position > (head.rollback?.position ?? 0);
+    // A leader that has claimed the log since the last note needs a moment to append the lost records again.
+    if (isNews && Math.abs(clock.now() - this.#notedAtMs) >= leaseMs / 2) {
+      if (await unlessAborted(store.noteRollback(head, rollback), signal)) this.#notedAtMs = clock.now();
+    }
+    if (this.#reportedAtMs !== undefined) await unlessAborted(this.#report(undefined), signal);
+    return this.#wait('distrusted', refusal);
   }
 
   #wait(type: 'unusable' | 'distrusted', problem: string): number {
     if (problem !== this.#problem) this.#host.logger.error({ alarm: 'log_unusable' }, problem);
     this.#problem = problem;
     this.#chart.send({ type });
-    this.#onRole();
+    this.#onChange();
     return RETRY_INTERVAL_MS;
   }
 
-  #send(event: RoleEvent): void {
+  #send(event: RoleEvent, problem?: string): void {
+    const { logger } = this.#host;
     const before = this.role;
     this.#chart.send(event);
-    this.#problem = undefined;
-    if (this.role === before) return;
-    this.#host.logger.info(
-      { epoch: this.#view?.head?.epoch },
-      `this daemon is ${this.role === 'leader' ? 'the' : 'a'} ${this.role} now`,
-    );
-    this.#onRole();
+    if (problem !== undefined && problem !== this.#problem) logger.error({ alarm: 'chain_away' }, problem);
+    this.#problem = problem;
+    const { role } = this;
+    if (role !== before)
+      logger.info({ epoch: this.#view?.head?.epoch }, `this daemon is ${role === 'leader' ? 'the' : 'a'} ${role} now`);
+    this.#onChange();
   }
 }

@@ -1,18 +1,32 @@
+import { DISPUTED, notReplayed, rebuilt, rolledBack } from './advice.ts';
 import { digestOf } from './dump.ts';
 import { messageOf, unlessAborted, type Host } from './host.ts';
-import { isSameMark, LogError, type Head, type Mark } from './log-store.ts';
+import {
+  isLogDamaged,
+  isSameMark,
+  LogError,
+  TablesDifferError,
+  type Head,
+  type Mark,
+  type Rollback,
+} from './log-store.ts';
 import { openRecord, recordAt, replay } from './record.ts';
 import { restoreSnapshot, type Progress } from './snapshots.ts';
-import { WorkingCopy } from './working-copy.ts';
+import { notedAt, WorkingCopy } from './working-copy.ts';
 
 /** `level`: the working copy holds the whole log, and at most records of its own beyond that. */
-export type Standing = 'level' | 'behind' | { readonly refusal: string };
+export type Standing = 'level' | 'behind' | Refusal;
 
-export const REPLACE =
-  'stop all daemons, and run `runnel move-to-postgres --replace` on the machine that knows the highest acknowledged record';
+export interface Refusal {
+  readonly refusal: string;
+  /** This machine knows of a record that the log has lost. */
+  readonly rollback?: Rollback;
+}
 
 /** Brings a machine's working copy up to the log, and finds out when the two do not fit. */
 export class Follower {
+  /** Says that this machine's tables were damaged, and restored. It stays, since the disk may do that again. */
+  repaired: string | undefined;
   readonly #host: Host;
   readonly #onProgress: Progress | undefined;
   /** This machine's own digest at the last place where the leader made a snapshot. */
@@ -36,11 +50,21 @@ export class Follower {
     const repair = this.#repair?.snapshotId === head.snapshot.id ? this.#repair : undefined;
     if (repair?.problem !== undefined) return { refusal: repair.problem };
     try {
-      return await this.#step(head, signal);
+      const standing = await this.#step(head, signal);
+      const lost = standing === 'level' ? await this.#lostRecord(head) : undefined;
+      if (lost === undefined) return standing;
+      const own = this.copy?.recordsAfter(head.tip, this.#host) ?? [];
+      return own.some((record) => isSameMark(record, lost)) ? standing : { refusal: rolledBack(lost) };
     } catch (error) {
-      if (!(error instanceof LogError) || error.code !== 'log_damaged') throw error;
-      const problem = `the log does not give the leader's tables: ${error.message}`;
-      this.#host.logger.error(problem);
+      if (!isLogDamaged(error)) throw error;
+      const { copy } = this;
+      // A later snapshot that nobody has checked would bring the very damage that made the statement differ.
+      const isSuspect = head.snapshot.isChecked !== true && head.snapshot.position > (copy?.tip.position ?? Infinity);
+      if (error instanceof TablesDifferError && isSuspect) copy?.note('disputed');
+      const kept = await this.#reasonToKeep(head);
+      if (kept !== undefined) return kept;
+      const problem = notReplayed(error.message);
+      this.#host.logger.error(`the log does not fit this machine's tables: ${error.message}`);
       // Until a restore succeeds, the same difference shows again, so nothing is lost if this one fails.
       if (repair === undefined) await this.#restore(head, signal).catch(rethrowUnlessDamaged);
       this.#repair = { snapshotId: head.snapshot.id, ...(repair && { problem }) };
@@ -53,13 +77,29 @@ export class Follower {
     this.#digesting.abort();
   }
 
-  /** Tells whether the log lacks a record that this machine knows to be acknowledged. */
-  async isRolledBack(copy: WorkingCopy, head: Head): Promise<boolean> {
-    const { acknowledged } = copy;
-    if (acknowledged.position >= head.tip.position) return !isSameMark(acknowledged, head.tip);
+  /** Returns the record that this machine knows to be acknowledged, if the log lacks it. */
+  async rollbackOf({ acknowledged }: WorkingCopy, head: Head): Promise<Rollback | undefined> {
+    const rollback = { ...acknowledged, machine: this.#host.name };
+    if (acknowledged.position >= head.tip.position) return isSameMark(acknowledged, head.tip) ? undefined : rollback;
     // A record that is pruned lies behind a snapshot.
     const hash = await this.#host.store.hashAt(acknowledged.position);
-    return hash !== undefined && hash !== acknowledged.hash;
+    return hash === undefined || hash === acknowledged.hash ? undefined : rollback;
+  }
+
+  /** Returns the record that some machine has missed in the log, unless a leader has appended it again. */
+  async #lostRecord({ rollback }: Head): Promise<Rollback | undefined> {
+    return rollback && (await this.#host.store.hashAt(rollback.position)) !== rollback.hash ? rollback : undefined;
+  }
+
+  /** Says why the working copy must not be replaced by the snapshot: it may hold what the log does not. */
+  async #reasonToKeep(head: Head): Promise<Refusal | undefined> {
+    const { copy } = this;
+    if (copy === undefined) return undefined;
+    const rollback = await this.rollbackOf(copy, head);
+    if (rollback !== undefined) return { refusal: rolledBack(rollback), rollback };
+    const lost = await this.#lostRecord(head);
+    if (lost !== undefined) return { refusal: rolledBack(lost) };
+    return copy.has('disputed') ? { refusal: DISPUTED } : undefined;
   }
 
   async #step(head: Head, signal: AbortSignal): Promise<Standing> {
@@ -68,9 +108,11 @@ export class Follower {
     if (copy === undefined) return this.#restore(head, signal);
     const { tip } = copy;
     if (this.#digest !== undefined && isSameMark(this.#digest, head.snapshot)) {
-      if (this.#digest.digest !== head.snapshot.digest)
-        throw new LogError('log_damaged', `the tables differ at record ${head.snapshot.position}`);
+      if (this.#digest.digest === head.snapshot.digest) copy.forget('disputed');
+      else copy.note(head.snapshot.isChecked === true && !copy.has('disputed') ? 'damaged' : 'disputed');
+      this.#digest = undefined;
     }
+    if (copy.has('damaged')) return (await this.#reasonToKeep(head)) ?? this.#restore(head, signal);
     if (isSameMark(tip, head.tip)) {
       if (head.acknowledged.position > copy.acknowledged.position) copy.moveTo(tip, head.acknowledged);
       return 'level';
@@ -84,9 +126,7 @@ export class Follower {
       if ((await store.hashAt(tip.position)) === tip.hash)
         throw new LogError('log_damaged', `record ${tip.position + 1} is missing or altered`);
     }
-    if (!(await this.isRolledBack(copy, head))) return this.#restore(head, signal);
-    const lack = `it lacks record ${copy.acknowledged.position}, which PostgreSQL had acknowledged`;
-    return { refusal: `the log was rolled back: ${lack}; ${REPLACE}` };
+    return (await this.#reasonToKeep(head)) ?? this.#restore(head, signal);
   }
 
   /** Applies the records that follow the working copy, up to the place of a snapshot. Returns false if none does. */
@@ -130,11 +170,13 @@ export class Follower {
     WorkingCopy.begin(scratch.database, snapshot);
     this.stop();
     this.#digest = undefined;
+    const damagedAt = this.copy && notedAt(this.copy.database, 'damaged');
     scratch.adopt();
+    if (damagedAt !== undefined) this.repaired = rebuilt(damagedAt);
     return 'behind';
   }
 }
 
 function rethrowUnlessDamaged(error: unknown): void {
-  if (!(error instanceof LogError) || error.code !== 'log_damaged') throw error;
+  if (!isLogDamaged(error)) throw error;
 }

@@ -16,6 +16,13 @@ export interface Snapshot extends Mark {
   readonly digest: string;
   readonly chunks: number;
   readonly bytes: number;
+  /** The former snapshot and the records since give the same tables, so no damage of the leader's disk is in it. */
+  readonly isChecked?: boolean;
+}
+
+/** Names an acknowledged record that the log has lost, and the machine that knows of it. */
+export interface Rollback extends Mark {
+  readonly machine: string;
 }
 
 /** The one row of a node that each write must find as it expects. */
@@ -37,6 +44,8 @@ export interface Head {
   readonly isDoubted: boolean;
   readonly snapshot: Snapshot;
   readonly bytesSinceSnapshot: number;
+  /** A machine has found the log rolled back. Only one that can bring this record back may claim it. */
+  readonly rollback?: Rollback | null | undefined;
 }
 
 /** What one look at the server shows. */
@@ -71,8 +80,10 @@ export interface Append extends Pick<Head, 'epoch' | 'writer' | 'lease' | 'tip' 
  */
 export interface LogStore {
   look(): Promise<LogView>;
-  /** Raises the epoch by one. */
+  /** Raises the epoch by one, and clears `rollback`. */
   claim(claim: Claim): Promise<boolean>;
+  /** Sets `rollback`, and shuts out the leader by raising the epoch, unless that has changed since the look. */
+  noteRollback(seen: Head, rollback: Rollback): Promise<boolean>;
   append(append: Append): Promise<boolean>;
   /** Returns the next records in order: some megabytes at most, but at least one if there is any. */
   recordsAfter(position: number): Promise<Uint8Array[]>;
@@ -112,3 +123,13 @@ export class LogError extends RunnelError {
     super(code, message, {}, options);
   }
 }
+
+/** The log can be read, but a database does not hold what it says. So that database or the leader's is damaged. */
+export class TablesDifferError extends LogError {
+  constructor(message: string) {
+    super('log_damaged', message);
+  }
+}
+
+export const isLogDamaged = (error: unknown): error is LogError =>
+  error instanceof LogError && error.code === 'log_damaged';

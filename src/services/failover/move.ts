@@ -2,20 +2,16 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
-import { hasLeft } from './failover.ts';
+import { hasLeft, TWO_STATES } from './advice.ts';
 import { Follower, type Standing } from './follower.ts';
 import { pause, type Host } from './host.ts';
 import { LogError, type LogView } from './log-store.ts';
 import { HASH_BYTES } from './record.ts';
 import { makeSnapshot, type Progress } from './snapshots.ts';
-import { WorkingCopy } from './working-copy.ts';
+import { notedAt, WorkingCopy } from './working-copy.ts';
 
 const never = new AbortController().signal;
 const conflict = (message: string): LogError => new LogError('log_conflict', message);
-
-export const TWO_STATES =
-  'this folder has run the node on SQLite alone, and PostgreSQL holds a log of it too: if the node has last run from ' +
-  'this folder, use `runnel move-to-postgres --replace`; for a standby, take an empty folder with only the seed';
 
 /** Looks at the log. Throws `LogError` `postgres_unsafe` if the server could lose commits. */
 export async function lookIfSafe({ store }: Pick<Host, 'store'>): Promise<LogView> {
@@ -26,7 +22,7 @@ export async function lookIfSafe({ store }: Pick<Host, 'store'>): Promise<LogVie
 
 /**
  * Begins the log with the folder's database, and returns the size of its snapshot. A log that is in use is replaced
- * only with `replace`, and never by a working copy that it has not lost records of. Returns undefined if nothing had to be done.
+ * only with `replace`, and by a working copy only if it was rolled back. Returns undefined if nothing had to be done.
  */
 export async function moveToLog(
   host: Host,
@@ -36,20 +32,31 @@ export async function moveToLog(
   const { store, randomBytes, name, clock, leaseMs } = host;
   const { head } = await lookIfSafe(host);
   const copy = WorkingCopy.of(database);
-  if (head?.lease === 'left' && copy !== undefined) throw conflict(hasLeft(head));
   const isInUse = head !== undefined && head.lease !== 'left';
-  if (isInUse && copy !== undefined && !(await new Follower(host).isRolledBack(copy, head))) return undefined;
   if (isInUse && copy === undefined && !replace) throw conflict(TWO_STATES);
+  if (head !== undefined && copy !== undefined) {
+    const rollback = head.rollback ?? (await new Follower(host).rollbackOf(copy, head));
+    if (rollback === undefined && !isInUse) throw conflict(hasLeft(head));
+    if (rollback === undefined) return undefined;
+    // A machine that has led since the rollback has records of its own, and only the owner can weigh the two.
+    if (copy.tip.position < rollback.position && !copy.isWriter(head.writer)) {
+      throw conflict(
+        `${rollback.machine} knows record ${rollback.position}, which this folder lacks: run the command there; only ` +
+          'if that folder is lost for good, run `runnel move-to-sqlite --force` here first',
+      );
+    }
+  }
   if (copy !== undefined && !replace) {
     throw conflict(
-      `the database lacks record ${copy.acknowledged.position}, which this folder knows to be acknowledged: if no ` +
+      `the log has lost records, and this folder knows record ${copy.acknowledged.position} to be acknowledged: if no ` +
         'other machine knows a higher one, stop all daemons, and repeat the command with --replace',
     );
   }
   // The new log is refused below if a leader has written meanwhile.
   if (head?.lease === 'held') await pause(clock, leaseMs, never);
   // The position lies beyond the old log, so that each working copy of that is restored from the snapshot.
-  const position = Math.max(copy?.tip.position ?? 0, head?.tip.position ?? 0) + 1;
+  const known = [copy?.tip.position, head?.tip.position, head?.rollback?.position, notedAt(database, 'left')];
+  const position = Math.max(...known.map((each) => each ?? 0)) + 1;
   const mark = { position, hash: hexOf(randomBytes(HASH_BYTES)) };
   const snapshot = await makeSnapshot(host, database, mark, never, onProgress);
   const writer = hexOf(randomBytes(16));
@@ -65,7 +72,12 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
   const { store, clock, leaseMs, randomBytes, name } = host;
   const follower = new Follower(host, onProgress);
   const { head: seen, history } = await lookIfSafe(host);
-  if (seen === undefined) throw conflict('the database holds no log of this node: check postgres.url, or use --force');
+  if (seen === undefined) {
+    throw conflict(
+      'the database holds no log of this node: check postgres.url; if the log is lost, stop all daemons, and use ' +
+        '--force on the machine that knows the highest acknowledged record',
+    );
+  }
   const isOwn = follower.copy?.isWriter(seen.writer) === true;
   if (seen.lease === 'left' && !isOwn) throw conflict(hasLeft(seen));
   const leads = conflict(`${seen.leader} leads: stop the standbys and then the leader, and repeat the command`);
@@ -77,7 +89,7 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
   follower.stop();
   if (standing !== 'level') throw conflict(standing.refusal);
   const copy = follower.copy as WorkingCopy;
-  const isDoubted = seen.isDoubted || !copy.isWriter(seen.writer) || copy.history !== history;
+  const isDoubted = seen.isDoubted || !copy.isWriter(seen.writer) || !copy.hasLedIn(history);
   const writer = hexOf(randomBytes(16));
   copy.claiming(writer, seen.writer);
   if (!(await store.claim({ seen, history, writer, leader: name, lease: 'left', isDoubted }))) throw leads;

@@ -9,7 +9,7 @@ import type { BackupCipher } from '../../bitcoin/keys/signer-api.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { decodeStatements, encodeStatements, runAgain, type Statement } from '../../common/storage/statements.ts';
-import { LogError, type Mark } from './log-store.ts';
+import { TablesDifferError, type Mark } from './log-store.ts';
 
 export interface SealedRecord extends Mark {
   readonly bytes: Uint8Array;
@@ -51,8 +51,8 @@ export function openRecord(secrets: Secrets, bytes: Uint8Array, previous: Mark):
   return plain && decodeStatements(plain);
 }
 
-/** Runs statements again. Throws `LogError` `log_damaged` if one of them ends otherwise than it did for the leader. */
+/** Runs statements again. Throws `TablesDifferError` if one of them ends otherwise than it did for the leader. */
 export function replay(database: Database, statements: readonly Statement[]): void {
   const difference = runAgain(database, statements);
-  if (difference !== undefined) throw new LogError('log_damaged', difference);
+  if (difference !== undefined) throw new TablesDifferError(difference);
 }

@@ -1,12 +1,15 @@
+/** Copies a whole database into the log's server and back, in encrypted chunks. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database } from '../../common/storage/database.ts';
-/** Copies a whole database into the log's server and back, in encrypted chunks. */
 import { decodeStatements } from '../../common/storage/statements.ts';
 import { digestOf, digestWith, dump } from './dump.ts';
 import { unlessAborted, type Host, type Scratch } from './host.ts';
 import { LogError, type Mark, type Snapshot } from './log-store.ts';
-import { replay, seal, unseal } from './record.ts';
+import { openRecord, recordAt, replay, seal, unseal } from './record.ts';
+
+/** The node waits while so many records are applied. */
+const RECORDS_AT_ONCE = 10;
 
 /** Hears how many bytes a step has done. */
 export type Progress = (step: 'uploading' | 'restoring', bytes: number) => void;
@@ -73,5 +76,37 @@ export async function restoreSnapshot(
   } catch (error) {
     scratch.discard();
     throw error;
+  }
+}
+
+/**
+ * Returns the digest of the tables that a snapshot and the records up to `end` give. All of these are authenticated,
+ * which the rows on a disk are not. Throws `TablesDifferError` if a statement ends otherwise than it did for the leader,
+ * and `LogError` `log_damaged` if the log cannot be read.
+ */
+export async function digestByLog(host: Host, snapshot: Snapshot, end: Mark, signal: AbortSignal): Promise<string> {
+  const scratch = await restoreSnapshot(host, snapshot, signal);
+  const { database } = scratch;
+  let tip: Mark = snapshot;
+  const unreadable = (): LogError => new LogError('log_damaged', `record ${tip.position + 1} is missing or altered`);
+  const apply = (bytes: Uint8Array): void => {
+    const statements = openRecord(host, bytes, tip);
+    if (statements === undefined) throw unreadable();
+    replay(database, statements);
+    tip = recordAt(tip.position + 1, bytes);
+  };
+  try {
+    while (tip.position < end.position) {
+      const read = await unlessAborted(host.store.recordsAfter(tip.position), signal);
+      const records = read.slice(0, end.position - tip.position);
+      if (records.length === 0) throw unreadable();
+      while (records.length > 0) {
+        database.transaction(() => records.splice(0, RECORDS_AT_ONCE).forEach(apply));
+        await letOthersWork();
+      }
+    }
+    return await digestOf(database, signal);
+  } finally {
+    scratch.discard();
   }
 }

@@ -1,11 +1,12 @@
 import type { Gate } from '../../common/runtime/gate.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { notReplayed } from './advice.ts';
 import { Appender, RELEASED, type Tenure } from './appender.ts';
 import { messageOf, pause, unlessAborted, type Host } from './host.ts';
-import type { Head, LogView } from './log-store.ts';
+import { isLogDamaged, TablesDifferError, type Head, type LogView, type Snapshot } from './log-store.ts';
 import { LoggedDatabase } from './logged-database.ts';
-import { makeSnapshot } from './snapshots.ts';
+import { digestByLog, makeSnapshot } from './snapshots.ts';
 import type { WorkingCopy } from './working-copy.ts';
 
 const SNAPSHOT_AFTER_BYTES = 64 * 1_024 * 1_024;
@@ -27,6 +28,8 @@ export type RunNode = (lead: Lead) => Promise<void>;
 
 /** The time from a machine's claim until it no longer leads. */
 export class Term {
+  /** Says that the log cannot be replayed, so that this machine has the only current tables. */
+  problem: string | undefined;
   readonly #host: Host;
   readonly #copy: WorkingCopy;
   readonly #epoch: number;
@@ -81,28 +84,41 @@ export class Term {
     const isDue = ({ epoch, bytesSinceSnapshot, snapshot }: Head): boolean =>
       epoch === this.#epoch && bytesSinceSnapshot >= Math.max(snapshotAfterBytes, SNAPSHOT_GROWTH * snapshot.bytes);
     while (!signal.aborted) {
-      const isIdle = this.#snapshotting === undefined;
+      const isIdle = this.#snapshotting === undefined && this.problem === undefined;
       // The appender notices a server that fails.
       const view = await store.look().catch(() => undefined);
       if (signal.aborted) return;
       if (view !== undefined) onLook(view);
       if (isIdle && view?.head !== undefined && isDue(view.head))
-        this.#snapshotting = this.#snapshot().finally(() => (this.#snapshotting = undefined));
+        this.#snapshotting = this.#snapshot(view.head.snapshot).finally(() => (this.#snapshotting = undefined));
       await pause(clock, LOOK_INTERVAL_MS, signal);
     }
   }
 
-  async #snapshot(): Promise<void> {
+  /** Publishes this machine's tables in place of the former snapshot, unless the log shows that they are damaged. */
+  async #snapshot(former: Snapshot): Promise<void> {
     const { store, folder, logger, clock } = this.#host;
     const { signal } = this.#over;
     try {
       const mark = this.#database.markSnapshot();
       const frozen = folder.freeze();
       const snapshot = await makeSnapshot(this.#host, frozen, mark, signal).finally(() => frozen.close());
-      const publishing = this.#appender.gate.through(() => store.publish(snapshot, this.#epoch));
-      if (await unlessAborted(publishing, signal))
+      await unlessAborted(this.#appender.gate.passed(), signal);
+      const digest = await digestByLog(this.#host, former, mark, signal).catch((error: unknown) => {
+        if (!isLogDamaged(error) || error instanceof TablesDifferError) throw error;
+        // Only a new snapshot mends a log that cannot be read.
+        logger.error(`the new snapshot cannot be checked, since PostgreSQL has damaged the log: ${error.message}`);
+      });
+      const isChecked = digest !== undefined;
+      if (isChecked && digest !== snapshot.digest) {
+        logger.error("this machine's tables are not those that the log gives, so it stops leading and restores them");
+        this.#copy.note('damaged');
+        return this.resign();
+      }
+      if (await unlessAborted(store.publish({ ...snapshot, isChecked }, this.#epoch), signal))
         logger.info({ position: mark.position, bytes: snapshot.bytes }, 'made a snapshot, and pruned the log');
     } catch (error) {
+      if (error instanceof TablesDifferError) this.problem = notReplayed(error.message);
       if (!signal.aborted) logger.warn(`no snapshot could be made, so the log grows: ${messageOf(error)}`);
       await pause(clock, SNAPSHOT_RETRY_MS, signal);
     }

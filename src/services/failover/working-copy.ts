@@ -3,7 +3,7 @@ import { isSameMark, type Mark } from './log-store.ts';
 import { openRecord, recordAt, type SealedRecord, type Secrets } from './record.ts';
 
 /** These tables concern one machine, so they are in no record and no snapshot. */
-export const OWN_TABLES: readonly string[] = ['log_state', 'log_records'];
+export const OWN_TABLES: readonly string[] = ['log_state', 'log_records', 'log_notes'];
 
 // Without rowids, an insert here leaves `last_insert_rowid()` as the node's own statement set it.
 const SCHEMA = `
@@ -13,7 +13,24 @@ const SCHEMA = `
   ) STRICT;
   CREATE TABLE IF NOT EXISTS log_records (position INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT, WITHOUT ROWID;
   DELETE FROM log_state;
-  DELETE FROM log_records;`;
+  DELETE FROM log_records;
+  DROP TABLE IF EXISTS log_notes;`;
+/** This table is made with its first row. */
+const NOTES = 'CREATE TABLE IF NOT EXISTS log_notes (name TEXT PRIMARY KEY, position INTEGER) STRICT, WITHOUT ROWID';
+
+/**
+ * A machine remembers these across restarts, each with the number of a record:
+ * - `damaged`: its tables are not those that the log gives
+ * - `disputed`: its tables differ from a snapshot that nobody has checked, so either may be damaged
+ * - `left`: the node has moved back to SQLite
+ */
+export type Note = 'damaged' | 'disputed' | 'left';
+
+/** Returns the record at which a note was made, or undefined if there is no such note. */
+export function notedAt(database: Database, note: Note): number | undefined {
+  if (database.get("SELECT name FROM sqlite_schema WHERE name = 'log_notes'") === undefined) return undefined;
+  return database.get<{ position: number }>('SELECT position FROM log_notes WHERE name = ?', note)?.position;
+}
 
 /** A leader keeps at least this many acknowledged records, with which it repairs a log that has lost its end. */
 const KEPT_RECORDS = 32;
@@ -63,9 +80,24 @@ export class WorkingCopy {
     return { position: state.acknowledged_position, hash: state.acknowledged_hash };
   }
 
-  /** The server's history when this machine last began to lead, unless it has followed another one since. */
-  get history(): string | undefined {
-    return this.#state.history ?? undefined;
+  /** Tells whether this machine last began to lead in this history of the server, and has followed nobody since. */
+  hasLedIn(history: string): boolean {
+    const own = this.#state.history;
+    // Earlier versions stored a history without its last part, the server's system identifier.
+    return own !== null && (history === own || history.startsWith(`${own} `));
+  }
+
+  has(note: Note): boolean {
+    return notedAt(this.database, note) !== undefined;
+  }
+
+  note(note: Note): void {
+    this.database.execute(NOTES);
+    this.database.run('INSERT OR IGNORE INTO log_notes VALUES (?, ?)', note, this.tip.position);
+  }
+
+  forget(note: Note): void {
+    if (this.has(note)) this.database.run('DELETE FROM log_notes WHERE name = ?', note);
   }
 
   /** Tells whether this machine made the claim with this token. */
@@ -116,7 +148,8 @@ export class WorkingCopy {
 
   /** Makes this the database of a node on SQLite alone. */
   end(): void {
-    this.database.execute(OWN_TABLES.map((table) => `DROP TABLE ${table};`).join(''));
+    this.note('left');
+    this.database.execute('DROP TABLE log_state; DROP TABLE log_records;');
   }
 
   get #state(): StateRow {

@@ -145,7 +145,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   log_unusable: {
     topic: 'Backups',
     meaning:
-      'PostgreSQL is away or unsafe, or its log lacks records. This daemon does not run the node meanwhile, and meets no deadline on the chain.',
+      'PostgreSQL is away or unsafe, or its log lacks records, is damaged or needs a newer version. Unless it still leads, this daemon does not run the node meanwhile, and meets no deadline on the chain.',
     see: '[after a failure](../operating/failover.md#after-a-failure)',
   },
   state_unconfirmed: {
@@ -157,7 +157,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   storage_repaired: {
     topic: 'Backups',
     meaning:
-      "An index, a cache or a channel's row was damaged, and the node has repaired it at its start. No channel was lost, but the disk may be failing.",
+      "An index, a cache or a channel's row was damaged, and the node has repaired it at its start; or a machine with failover has restored its tables from the log. No channel was lost, but the disk may be failing.",
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
   state_lost: {

@@ -6,6 +6,7 @@ import type { NodeApi } from '../../../src/api/contract.ts';
 import type { Clock } from '../../../src/common/runtime/clock.ts';
 import { Gate } from '../../../src/common/runtime/gate.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
+import { versionProblem } from '../../../src/daemon/failover/fitness.ts';
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
@@ -53,6 +54,7 @@ export class Machine {
   folder = memoryFolder();
   failover!: Failover;
   loses: 'nothing' | 'answers' | 'all' = 'nothing';
+  chainProblem: string | undefined;
   onMoment: (moment: Moment) => void = () => {};
   readonly #site: Machines;
   #life = { isAlive: false };
@@ -93,7 +95,8 @@ export class Machine {
 
   start(): this {
     const life = (this.#life = { isAlive: true });
-    const failover = (this.failover = new Failover(this.host(life), (lead) => this.#runNode(lead, life)));
+    const fitness = { versionProblem, chainProblem: async () => this.chainProblem };
+    const failover = (this.failover = new Failover(this.host(life), (lead) => this.#runNode(lead, life), fitness));
     failover.run(new AbortController().signal).catch((error: Error) => {
       if (life.isAlive) this.#site.mesh.problems.push(`${this.name} ends: ${error.stack}`);
     });

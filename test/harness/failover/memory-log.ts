@@ -85,7 +85,12 @@ export class MemoryLog implements LogStore {
     const { head } = this;
     if (head?.epoch !== seen.epoch || head.beat !== seen.beat || head.tip.hash !== seen.tip.hash) return false;
     if (history !== String(this.#history)) return false;
-    return this.#commit({ ...head, ...claim, epoch: head.epoch + 1, beat: head.beat + 1 });
+    return this.#commit({ ...head, ...claim, epoch: head.epoch + 1, beat: head.beat + 1, rollback: undefined });
+  };
+
+  noteRollback: LogStore['noteRollback'] = async ({ epoch, writer }, rollback) => {
+    const { head } = this;
+    return head?.epoch === epoch && head.writer === writer && this.#commit({ ...head, epoch: epoch + 1, rollback });
   };
 
   append: LogStore['append'] = async ({ epoch, writer, history, after, records, ...next }) => {

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PostgresLog } from '../../../../src/adapters/postgres/postgres-log.ts';
 import { logStoreCompliance } from '../../../compliance/log-store.ts';
@@ -32,6 +33,21 @@ describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () =>
   };
   const twice = (url: string, node = randomUUID()) => [open(url, { node }), open(url, { node })] as const;
 
+  async function waitForTable(through = (url: string) => url): Promise<void> {
+    const url = await server.createDatabase();
+    const log = open(through(url), { leaseMs: 300 });
+    await log.putChunk('s', 0, Uint8Array.of(1));
+    const locker = new pg.Client(url);
+    await locker.connect();
+    try {
+      await locker.query('BEGIN; LOCK runnel_heads');
+      for (let attempt = 0; attempt < 3; attempt++) await expect(log.look()).rejects.toThrow('does not answer');
+      await expect.poll(() => server.query('SELECT pid FROM pg_locks WHERE NOT granted')).toEqual([]);
+    } finally {
+      await locker.end();
+    }
+  }
+
   beforeAll(async () => {
     server = await PostgresServer.create();
   });
@@ -57,6 +73,8 @@ describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () =>
     });
     afterAll(() => bouncer.stop());
     logStoreCompliance(async () => twice(bouncer.through(server.url())));
+
+    it('leaves no session behind that waits for a table', () => waitForTable(bouncer.through));
   });
 
   it('lets several nodes make the tables at once', async () => {
@@ -64,6 +82,20 @@ describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () =>
     const logs = ['a', 'b', 'c', 'd'].map((node) => open(url, { node }));
     await Promise.all(logs.map((log, index) => log.putChunk('s', 0, Uint8Array.of(index))));
     expect((await Promise.all(logs.map((log) => log.chunk('s', 0)))).map((chunk) => chunk![0])).toEqual([0, 1, 2, 3]);
+  });
+
+  it('leaves no session behind that waits for a table', () => waitForTable());
+
+  it("has the server's system identifier in its history, unless the user may not read that", async () => {
+    const url = await server.createDatabase('identified');
+    await open(url).putChunk('s', 0, Uint8Array.of(1));
+    await server.query("CREATE USER reader PASSWORD 'reader' IN ROLE pg_read_all_data");
+    const history = async () =>
+      (await open(`postgres://reader:reader@127.0.0.1:${server.port}/identified`).look()).history;
+    const [system] = await server.query<{ id: string }>('SELECT system_identifier AS id FROM pg_control_system()');
+    const whole = await history();
+    await server.query('REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC', 'identified');
+    expect(whole).toBe(`${await history()} ${system!.id}`);
   });
 
   it('says what to do about a missing database, and about missing rights', async () => {
@@ -92,8 +124,8 @@ describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () =>
       await open(url).begin({ snapshot, writer: 'w', leader: 'a', isDoubted: false }, undefined);
       const { head, history } = await log.look();
       const { epoch, writer, tip } = head!;
-      const beat = () =>
-        log.append({
+      const beat = (store = log) =>
+        store.append({
           epoch,
           writer,
           history,
@@ -120,9 +152,37 @@ describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () =>
       for (let attempt = 0; attempt < 5; attempt++)
         await expect(beat()).rejects.toMatchObject({ code: 'postgres_unreachable' });
       const active = "SELECT pid FROM pg_stat_activity WHERE datname = 'strict' AND state = 'active'";
-      await expect.poll(() => server.query(active)).toHaveLength(1);
+      await expect.poll(() => server.query(active)).toHaveLength(0);
+
+      // PostgreSQL reports success, without a warning, for a commit that waits when the setting is emptied.
+      const waiting = beat(open(url, { replicatedStorage: false })).catch((error: unknown) => error);
+      await expect.poll(() => server.query(`${active} AND wait_event = 'SyncRep'`)).toHaveLength(1);
+      await server.set('synchronous_standby_names', '');
+      expect(await waiting).toMatchObject({ code: 'postgres_unsafe' });
     } finally {
       await replica.remove();
+    }
+  });
+
+  it('does not take a logical subscriber for the replica that * asks for', async () => {
+    await server.query("ALTER SYSTEM SET wal_level = 'logical'");
+    await server.stop();
+    await server.start();
+    await server.query("CREATE USER watcher PASSWORD 'watcher'");
+    await server.query("SELECT pg_create_logical_replication_slot('reports', 'pgoutput')");
+    const subscriber = new pg.Client(`${server.url()}?replication=database`).on('error', () => {});
+    await subscriber.connect();
+    subscriber
+      .query("START_REPLICATION SLOT reports LOGICAL 0/0 (proto_version '1', publication_names 'p')")
+      .catch(() => {});
+    try {
+      await server.set('synchronous_standby_names', '*');
+      const log = open(`postgres://watcher:watcher@127.0.0.1:${server.port}/template1`, { replicatedStorage: false });
+      await expect.poll(async () => (await log.look()).unsafe).toContain('logical subscriber');
+      await server.set('synchronous_standby_names', 'one');
+      await expect.poll(async () => (await log.look()).unsafe).toBeUndefined();
+    } finally {
+      await subscriber.end();
     }
   });
 });
