@@ -43,7 +43,7 @@ export class SplicedChannel {
     const { mesh, alice, bob } = channel;
     for (const node of mesh.nodes) {
       node.options = { journalLimits: { checkpointEntries, keepEntries: 0 } };
-      node.crash();
+      await mesh.outcome(node.stop());
       node.start();
     }
     await quiet(mesh);

@@ -209,7 +209,7 @@ export class Market {
 
   /** Lets much time pass while the provider is down, which spares the simulation its timers. */
   async skip(durationMs: number): Promise<void> {
-    this.provider.crash();
+    await this.mesh.outcome(this.provider.stop());
     await this.mesh.runFor(durationMs);
     this.provider.start();
     await this.mesh.runFor(120_000);
