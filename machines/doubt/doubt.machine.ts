@@ -7,8 +7,8 @@ export const WORTHWHILE_PART = 10n;
 export type DoubtEvent =
   | { readonly type: 'uncleanStop' | 'evidence' }
   | { readonly type: 'peerAgrees' | 'towerAgrees' | 'ownerConfirms' | 'ownerCloses' | 'settled' }
-  /** The peer has lost state itself, and knows of no later commitment of ours. */
-  | { readonly type: 'peerIsBehind' }
+  /** The peer has lost state itself or sent an error, and has shown no later commitment of ours. */
+  | { readonly type: 'peerAsksToClose' }
   /** The node wants to broadcast its commitment. It loses `stakeSat` if it does not, and `balanceSat` if that is revoked. */
   | { readonly type: 'broadcast'; readonly stakeSat: Sat; readonly balanceSat: Sat };
 
@@ -36,7 +36,7 @@ export const doubtMachine = setup({
         'only for its owner, or for HTLCs that are worth a tenth of its balance.',
       on: {
         ...ends,
-        peerIsBehind: 'trusted',
+        peerAsksToClose: 'trusted',
         towerAgrees: 'trusted',
         ownerCloses: 'trusted',
         broadcast: { guard: 'isWorthTheRisk', target: 'trusted' },

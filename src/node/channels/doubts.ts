@@ -86,6 +86,7 @@ export class Doubts {
     );
     if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
     const { index, data } = channel;
+    if (data.failure?.code === 'peer_error' && this.#send(index, { type: 'peerAsksToClose' })) return false;
     const stakeSat = fundingStake(channel, (id) => this.#parts.upstreamExpiry(index, id))?.valueAtStakeSat ?? 0n;
     if (this.#send(index, { type: 'broadcast', stakeSat, balanceSat: toSatFloor(data.toLocalMsat) })) return false;
     this.#withheld.set(index, transaction);
@@ -108,7 +109,7 @@ export class Doubts {
     if (reestablishViolation(data, message, localPoint) === undefined)
       turn.afterCommit(() => this.end('peerAgrees', [channel]));
     else if (message.nextRevocationNumber <= data.localCommitmentNumber)
-      turn.afterCommit(() => this.end('peerIsBehind', [channel]));
+      turn.afterCommit(() => this.end('peerAsksToClose', [channel]));
     else if (lifecycle === 'failed' && hasFallenBehind(data, message, localPoint))
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'outdated' } });
   }

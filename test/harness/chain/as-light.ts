@@ -24,7 +24,7 @@ export async function makeLight(mesh: Mesh, node: MeshNode): Promise<Light> {
   const program = node as unknown as { chainOf: (...given: unknown[]) => Chain };
   const full = program.chainOf.bind(node);
   program.chainOf = (...given) => asLight(full(...given), mesh, light);
-  node.crash();
+  await mesh.outcome(node.stop());
   node.start();
   await mesh.until('the light node is up', () => node.isReady);
   return light;

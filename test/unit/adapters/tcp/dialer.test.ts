@@ -119,7 +119,7 @@ it.each([
   expect(await outcome).toBe(`Tor made no connection: ${reason}`);
 });
 
-it("is the only way out for the adapters, apart from bitcoind's RPC and notices", () => {
+it("is the only way out for the adapters, apart from those to the owner's bitcoind and PostgreSQL", () => {
   const folder = join(import.meta.dirname, '../../../../src/adapters');
   const wayOut =
     /import \{[^}]*\b(?:connect|createConnection|get|request)\b[^}]*\} from 'node:(?:net|https?)'|node:(?:dgram|http2)|\bfetch\(/;
@@ -132,6 +132,7 @@ it("is the only way out for the adapters, apart from bitcoind's RPC and notices"
   expect(files.filter((name) => wayOut.test(textOf(name)) && !overDialer.includes(name)).toSorted()).toEqual([
     'bitcoind/rpc.ts',
     'bitcoind/zmq.ts',
+    'postgres/cancel.ts',
     'tcp/dialer.ts',
   ]);
 });
