@@ -30,7 +30,7 @@ const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
  * `StorageError`; a file that is damaged or foreign is left as it is.
  */
 export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
-  inspectFile(path, (native) => {
+  inspectFile(path, readonly, (native) => {
     const found = pragma(native, 'quick_check(1)');
     if (found !== 'ok') throw damagedError(path, String(found));
   });
@@ -43,7 +43,6 @@ export function openCheckedFile(path: string, readonly: boolean, pageBytes: numb
     if (readonly) throw new StorageError('storage_io', `no database at ${path}`, { path });
     createFile(path, pageBytes);
   }
-  if (!readonly) assertWritable(path);
   const native = connect(path, readonly);
   try {
     configure(native, readonly);
@@ -136,13 +135,18 @@ function createFile(path: string, pageBytes: number | undefined): void {
 
 /**
  * Lets `inspect` read a database of ours, unless the file is missing. The connection is read-only, since a writing one
- * would change the file when it closes: it moves the log into the file.
+ * would change the file when it closes: it moves the log into the file. `readonly` says how the caller will open it.
  */
-export function inspectFile<Found>(path: string, inspect: (native: Connection) => Found): Found | undefined {
+export function inspectFile<Found>(
+  path: string,
+  readonly: boolean,
+  inspect: (native: Connection) => Found,
+): Found | undefined {
   if (!existsSync(path)) return undefined;
   if (!statSync(path).isFile()) throw new StorageError('storage_io', `${path} is not a file`, { path });
   // `createFile` never leaves an empty file behind, so this file has lost its content.
   if (statSync(path).size === 0) throw damagedError(path, 'it is empty');
+  if (!readonly) assertWritable(path);
   const native = connect(path, true);
   try {
     const applicationId = pragma(native, 'application_id');

@@ -26,7 +26,7 @@ export interface OpenedDatabase {
 export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabase {
   const hasLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
   const { doubt, damage } =
-    inspectFile(path, (connection) => {
+    inspectFile(path, false, (connection) => {
       const file = new ConnectedDatabase(connection, path, true);
       const found = { doubt: doubtOf(file, hasLog), damage: damageOf(file) };
       if (found.damage === undefined) return found;

@@ -86,7 +86,7 @@ export async function live(flow: CrashFlow, mishap: Mishap): Promise<FlowEnd> {
       victim: victim.name,
       feesSat: mesh.chain.feesSat,
       faults: [
-        ...mesh.problems.filter((problem) => !flow.expectedProblems.test(problem)),
+        ...mesh.problems.filter((problem) => !flow.expectedProblems.test(problem) && !IN_DOUBT.test(problem)),
         ...journalFaults(mesh),
         ...twiceMade(mesh, offered),
       ],
@@ -100,6 +100,8 @@ export async function live(flow: CrashFlow, mishap: Mishap): Promise<FlowEnd> {
     mesh.end();
   }
 }
+
+const IN_DOUBT = /"alarm":"state_unconfirmed"/;
 
 /** The last of what happened, for whoever must find out why. */
 export const endOf = (mesh: Mesh): string =>
@@ -139,12 +141,17 @@ async function play(scene: Scene, mishap: Mishap): Promise<void> {
   await quiet(mesh);
 }
 
-async function revive({ mesh, victim }: Scene, mishap: Mishap): Promise<void> {
+async function revive({ mesh, victim }: Pick<Scene, 'mesh' | 'victim'>, mishap: Mishap): Promise<void> {
   while (!victim.isUp) {
     victim.start();
     if (mishap.kind === 'crashes' && victim.mishaps.crashes < MOST_CRASHES && victim.isUp) befall(victim, mishap);
     await mesh.runFor(STARTING_MS);
   }
+  // After a crash the node withholds its commitment for a small HTLC while the peer is away, until its owner confirms it.
+  if (!victim.node.alarms.list().some(({ code }) => code === 'state_unconfirmed')) return;
+  victim.act(({ doubts }) => void doubts.end('ownerConfirms'));
+  await quiet(mesh);
+  await revive({ mesh, victim }, mishap);
 }
 
 function isOver({ mesh, ends: [a, b], isCheat }: Scene): boolean {
