@@ -71,6 +71,9 @@ function isOfFullMempool(refusal: unknown): boolean {
 prototype.accept = function (transaction, options) {
   // What the chain does by itself after a reorg, bitcoind does too.
   if (options?.mode !== undefined) return accept.call(this, transaction, options);
+  // A Bitcoin peer may judge an orphan that the mempool has by now. bitcoind's RPC, which replays it, does not refuse that.
+  if (this.mempool.get(transaction.txid)?.transaction.wtxid === transaction.wtxid)
+    return accept.call(this, transaction, options);
   noteBase(this);
   return tried(
     () => accept.call(this, transaction, options),
