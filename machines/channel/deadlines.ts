@@ -70,7 +70,7 @@ const isClaimed = ({ details, state, removal }: HtlcRow): boolean =>
   details.direction === 'received' && removal?.kind === 'fulfilled' && stageOf(state, 'local') === 'in';
 
 /** Tells whether this node has fulfilled the HTLC, but a quiescence holds the preimage back. */
-const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
+export const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
   details.direction === 'received' &&
   heldRemovals.some(({ id, removal }) => id === details.id && removal.kind === 'fulfilled');
 

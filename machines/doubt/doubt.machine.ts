@@ -7,12 +7,21 @@ export const WORTHWHILE_PART = 10n;
 export type DoubtEvent =
   | { readonly type: 'uncleanStop' | 'evidence' }
   | { readonly type: 'peerAgrees' | 'towerAgrees' | 'ownerConfirms' | 'ownerCloses' | 'settled' }
+  /** A tower of the owner does not know this state, and is about to learn it from this node. */
+  | { readonly type: 'towerLacks' }
   /** The peer has lost state itself or sent an error, and has shown no later commitment of ours. */
   | { readonly type: 'peerAsksToClose' }
   /** The node wants to broadcast its commitment. It loses `stakeSat` if it does not, and `balanceSat` if that is revoked. */
   | { readonly type: 'broadcast'; readonly stakeSat: Sat; readonly balanceSat: Sat };
 
 const ends = { peerAgrees: 'trusted', ownerConfirms: 'trusted', settled: 'trusted' } as const;
+const afterCrash = {
+  ...ends,
+  peerAsksToClose: 'trusted',
+  ownerCloses: 'trusted',
+  broadcast: { guard: 'isWorthTheRisk', target: 'trusted' },
+  evidence: 'suspect',
+} as const;
 
 /** This chart stands beside the channel's, whose journal must replay to the same states on any disk. */
 export const doubtMachine = setup({
@@ -34,14 +43,12 @@ export const doubtMachine = setup({
       description:
         'The node did not stop in order, and a snapshot of a running node looks the same. It broadcasts its commitment ' +
         'only for its owner, or for HTLCs that are worth a tenth of its balance.',
-      on: {
-        ...ends,
-        peerAsksToClose: 'trusted',
-        towerAgrees: 'trusted',
-        ownerCloses: 'trusted',
-        broadcast: { guard: 'isWorthTheRisk', target: 'trusted' },
-        evidence: 'suspect',
-      },
+      on: { ...afterCrash, towerAgrees: 'trusted', towerLacks: 'awaitingPeer' },
+    },
+    awaitingPeer: {
+      description:
+        'The state is still unconfirmed. A tower has learnt it from this node since the stop, so no tower can confirm it.',
+      on: afterCrash,
     },
     suspect: {
       description: 'There is evidence that commits may be missing. The node does not broadcast its commitment.',

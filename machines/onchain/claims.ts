@@ -4,6 +4,7 @@ import { once } from '../../protocols/once.ts';
 import { minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
 import type { EndingCommitment } from '../channel/data.ts';
+import { hasHeldPreimage } from '../channel/deadlines.ts';
 import { localCommitment } from '../channel/requests.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
 import { ANCHOR_SAT } from '../commitment/fees.ts';
@@ -81,6 +82,18 @@ export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamEx
   });
   if (htlcs.length === 0) return undefined;
   return { deadline: Math.min(...htlcs.map(({ deadline }) => deadline)), valueAtStakeSat: sumOf(htlcs) };
+}
+
+/**
+ * Returns the sum of the HTLCs that only a commitment can secure: those that we have offered and whose preimage is
+ * unknown, and those that we have fulfilled. Our own payments count, since one may be a swap for a hold invoice.
+ */
+export function unsecuredSat(context: ChannelHtlcs): Sat {
+  const rows = [...context.htlcs.rows()].filter((row) => {
+    const isFulfilled = row.removal?.kind === 'fulfilled' || hasHeldPreimage(context.data, row);
+    return hasOutput(context, row.details) && isFulfilled === (row.details.direction === 'received');
+  });
+  return sumOf(rows.map(({ details }) => details));
 }
 
 /** Tells whether the HTLC is large enough for an output in the commitment of either side. */

@@ -96,9 +96,7 @@ export function createNode(given: NodeOptions): Node {
     chain: options.chain,
     policy: options.channelPolicy,
   });
-  const upstreamExpiry = (channelIndex: number, id: bigint): number | undefined =>
-    payments.upstreamExpiry(channelIndex, id);
-  const doubts = new Doubts(options, { dispatcher, upstreamExpiry, ...channels, ...chain });
+  const doubts = new Doubts(options, { dispatcher, ...channels, ...chain });
   const leaseOf: Provider['reasonToKeep'] = (channel) => parts.provider.reasonToKeep(channel);
   const parts: NodeParts = {
     options,
@@ -156,7 +154,7 @@ export function createNode(given: NodeOptions): Node {
       ...network,
     }),
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
-    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => doubts.end('towerAgrees', agreed)),
+    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => doubts.compared(agreed)),
     ...streams,
     ...peerStreams,
     provider: new Provider({ options, dispatcher, lsps, payments, risk, doubts, ...channels, ...chain, ...network }),
@@ -177,7 +175,7 @@ export function createNode(given: NodeOptions): Node {
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));
-  chain.endings.start(upstreamExpiry);
+  chain.endings.start((channelIndex, id) => payments.upstreamExpiry(channelIndex, id));
   dispatcher.start(turnHandlers(parts));
   const node: Node = Object.assign(new NodeLifecycle(parts, stopping), parts);
   return node;

@@ -32,7 +32,9 @@ export class DoubtStore {
     const rows = this.#database.all<{ at: number; state: string }>(
       'SELECT channel_index AS at, state FROM doubted_channels',
     );
-    return new Map(rows.map(({ at, state }) => [at, state === 'unconfirmed' ? state : 'suspect']));
+    return new Map(
+      rows.map(({ at, state }) => [at, state === 'unconfirmed' || state === 'awaitingPeer' ? state : 'suspect']),
+    );
   }
 
   save(index: number, state: DoubtState): void {

@@ -3,7 +3,7 @@ import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/reestablish.ts';
 import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
-import { fundingStake } from '../../../machines/onchain/claims.ts';
+import { unsecuredSat } from '../../../machines/onchain/claims.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
@@ -30,8 +30,6 @@ interface Parts {
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly funding: Pick<Funding, 'broadcastEnding'>;
   readonly endings: Pick<Endings, 'update'>;
-  /** Returns the expiry of the incoming HTLC for which a channel offered the one with this id. */
-  readonly upstreamExpiry: (channelIndex: number, id: bigint) => number | undefined;
 }
 
 type Options = Pick<NodeOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
@@ -64,30 +62,31 @@ export class Doubts {
     for (const [index, doubt] of this.#doubts) {
       const channel = channels.get(index);
       if (channel === undefined || isSettled(channel)) this.#send(index, { type: 'settled' });
-      else if (doubt === 'suspect') this.#alarm(channel);
+      else if (doubt === 'suspect' && !isSpent(channel)) this.#alarm(channel);
     }
   }
 
-  /** Before `start`, the doubt about all channels counts. */
-  stateOf({ index }: Pick<LiveChannel, 'index'>): DoubtState {
+  /** Returns the state as the owner sees it. Before `start`, the doubt about all channels counts. */
+  stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer'> {
     const both = [this.#doubts.get(index), this.#doubts.get(EVERY_CHANNEL)];
-    return both.includes('suspect') ? 'suspect' : (both[0] ?? both[1] ?? 'trusted');
+    if (both.includes('suspect')) return 'suspect';
+    return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
   }
 
   /** Tells whether a transaction is our commitment of a channel in doubt, and must not be broadcast. */
   withholds(transaction: Transaction): boolean {
     const [input] = transaction.ins;
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
-    const isSpent = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
+    const isInput = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
       funding?.outputIndex === input.index && equals(funding.txid, input.hash);
     // A commitment is offered again with each block, also when a splice or a reorg has changed the channel's funding.
     const channel = this.#channels().find(({ data }) =>
-      [data, ...(data.splices ?? []), ...(data.formerFundings ?? [])].some(isSpent),
+      [data, ...(data.splices ?? []), ...(data.formerFundings ?? [])].some(isInput),
     );
     if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
     const { index, data } = channel;
     if (data.failure?.code === 'peer_error' && this.#send(index, { type: 'peerAsksToClose' })) return false;
-    const stakeSat = fundingStake(channel, (id) => this.#parts.upstreamExpiry(index, id))?.valueAtStakeSat ?? 0n;
+    const stakeSat = unsecuredSat(channel);
     if (this.#send(index, { type: 'broadcast', stakeSat, balanceSat: toSatFloor(data.toLocalMsat) })) return false;
     this.#withheld.set(index, transaction);
     this.#alarm(channel);
@@ -116,12 +115,24 @@ export class Doubts {
 
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
-    if (this.has(channel) && isSettled(channel)) this.#send(channel.index, { type: 'settled' });
+    if (!this.has(channel)) return;
+    if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
+    else if (isSpent(channel)) {
+      // The doubt stays, since a reorg may undo the spend. The commitment is then offered, and withheld, again.
+      this.#withheld.delete(channel.index);
+      this.#parts.alarms.clear('state_unconfirmed', String(channel.index));
+    }
+  }
+
+  /** Must be called with the channels on which a tower of the owner agrees, before it is told of any other. */
+  compared(agreed: LiveChannel[]): void {
+    this.end('towerAgrees', agreed);
+    for (const index of this.#doubts.keys()) this.#send(index, { type: 'towerLacks' });
   }
 
   /** Ends the doubts about these channels for which the reason suffices, and broadcasts what was withheld. Returns those channels. */
   end(
-    reason: Exclude<DoubtEvent['type'], 'uncleanStop' | 'evidence' | 'broadcast'>,
+    reason: Exclude<DoubtEvent['type'], 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
     channels = this.#channels(),
   ): LiveChannel[] {
     const ended = channels.filter(({ index }) => {
@@ -163,8 +174,13 @@ export class Doubts {
   /** Gives an event to the chart of a channel in doubt, and tells whether that has ended the doubt. */
   #send(index: number, event: DoubtEvent): boolean {
     const doubt = this.#doubts.get(index);
-    if (doubt === undefined || nextDoubt(doubt, event) !== 'trusted') return false;
-    this.#store.save(index, 'trusted');
+    if (doubt === undefined) return false;
+    const next = nextDoubt(doubt, event);
+    if (next !== doubt) this.#store.save(index, next);
+    if (next !== 'trusted') {
+      this.#doubts.set(index, next);
+      return false;
+    }
     this.#doubts.delete(index);
     this.#withheld.delete(index);
     this.#parts.alarms.clear('state_unconfirmed', String(index));
@@ -193,3 +209,5 @@ export class Doubts {
 
 /** The chart of such a channel makes no commitment any more. A reorg may still undo a spend, so that does not count. */
 const isSettled = ({ isEnded, lifecycle }: LiveChannel): boolean => isEnded || lifecycle === 'fallenBehind';
+
+const isSpent = ({ data }: LiveChannel): boolean => data.fundingSpend !== undefined;

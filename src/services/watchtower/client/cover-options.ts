@@ -37,7 +37,7 @@ export interface CoverOptions {
    */
   readonly minGainSat: Sat;
   readonly blockHeight: () => number;
-  /** Called with the channels of which a tower of the owner knows the same state as the disk. */
+  /** Called on each connection with the channels, if any, of which a tower of the owner knows the same state as the disk. */
   readonly onAgreed?: ((channels: LiveChannel[]) => void) | undefined;
 }
 
