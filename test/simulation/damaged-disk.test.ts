@@ -1,6 +1,10 @@
 /** Starts a node on damaged, mixed and earlier files while its peers are away, and looks at what it broadcasts. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
+import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { PAGE_BYTES } from '../../src/daemon/data-files.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { ownCommitment } from '../../src/node/api/closing/pending-api.ts';
@@ -90,6 +94,22 @@ async function withoutRootOf(name: string): Promise<Files> {
   };
 }
 
+/** Zeroes the page with an early or the last row of a channel's journal, or with a former form of that row. */
+function withoutJournalPage(order: 'ASC' | 'DESC'): Files {
+  const { stopped } = history.latest;
+  const file = Buffer.from(stopped['runnel.db']!);
+  const path = join(mkdtempSync(join(tmpdir(), 'runnel-journal-')), 'runnel.db');
+  onTestFinished(() => rmSync(dirname(path), { recursive: true }));
+  writeFileSync(path, file);
+  const database = openDatabase({ path, readonly: true });
+  const sql = `SELECT hash FROM journal WHERE channel_index = 0 ORDER BY sequence ${order} LIMIT 1 OFFSET ${order === 'ASC' ? 6 : 0}`;
+  const { hash } = database.get<{ hash: Uint8Array }>(sql)!;
+  database.close();
+  for (let at = file.indexOf(hash); at >= 0; at = file.indexOf(hash))
+    file.fill(0, at - (at % PAGE_BYTES), at - (at % PAGE_BYTES) + PAGE_BYTES);
+  return { ...stopped, 'runnel.db': file };
+}
+
 describe('a node whose files are not the latest', { timeout: 60_000 }, () => {
   const { killed, log } = { killed: () => history.latest.killed, log: () => history.latest.killed['runnel.db-wal']! };
 
@@ -167,6 +187,7 @@ describe('a node whose files are the latest', { timeout: 60_000 }, () => {
   it.each<[string, () => Promise<Files> | Files]>([
     ['a zeroed page of an index', () => withoutRootOf('invoices_by_time')],
     ['a zeroed page of the gossip', () => withoutRootOf('gossip_updates')],
+    ['a zeroed page early in a journal', () => withoutJournalPage('ASC')],
     ['a flipped bit in a balance', () => flippedIn(history.latest.stopped, '"toLocalMsat":{"$n":"7')],
     [
       'a flipped bit in the payment hash of an HTLC',
@@ -185,6 +206,16 @@ describe('a node whose files are the latest', { timeout: 60_000 }, () => {
     expect(await shown()).toEqual(sound);
     await start(await history.bob.stop());
     expect(history.bob.self.node.alarms.list().map(({ code }) => code)).not.toContain('storage_repaired');
+  });
+
+  it('refuses a zeroed page at the end of a journal', async () => {
+    expect(await trial(withoutJournalPage('DESC'))).toBe('refused');
+    expect(refusal).toMatch(/the journal of the channel with the index \d+ cannot be read/);
+  });
+
+  it('starts with a flipped bit in the name of a migration', async () => {
+    await start(flippedIn(history.latest.stopped, 'checksums of rows'));
+    expect(channels().map(hasBroadcast)).toEqual([true, false]);
   });
 
   it('refuses a zeroed page of the channels', async () => {

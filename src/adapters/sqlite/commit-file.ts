@@ -7,6 +7,7 @@ import { writeFileDurably } from '../files/files.ts';
 
 export interface NotedCommit {
   readonly databaseId: string;
+  /** 0 says that the database may not have got this id yet. */
   readonly number: number;
 }
 
@@ -33,15 +34,17 @@ export function readCommitFile(databasePath: string): NotedCommit | undefined {
   }
 }
 
+export const writeCommitFile = (databasePath: string, noted: NotedCommit): void =>
+  writeFileDurably(commitPathOf(databasePath), lineOf(noted));
+
 export class CommitFile {
   readonly #databaseId: string;
   readonly #file: number;
 
   constructor(databasePath: string, noted: NotedCommit) {
-    const path = commitPathOf(databasePath);
-    writeFileDurably(path, lineOf(noted));
+    writeCommitFile(databasePath, noted);
     this.#databaseId = noted.databaseId;
-    this.#file = openSync(path, 'r+');
+    this.#file = openSync(commitPathOf(databasePath), 'r+');
   }
 
   /** Must be called once the commit is on the disk, so that the file is never ahead. It may lag, and so needs no sync. */

@@ -4,7 +4,7 @@ import { StorageError, type Database } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
 import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
 import { RecordingDatabase } from '../../common/storage/recording-database.ts';
-import { CommitFile } from './commit-file.ts';
+import { CommitFile, writeCommitFile } from './commit-file.ts';
 
 /**
  * A node's database, which numbers its commits and says that it is in use until it is closed. A commit is on the disk
@@ -25,6 +25,8 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
+    // A database that had its id before the file would pass for a copy, if the start ended between the two.
+    if (databaseId !== last?.database_id) writeCommitFile(inner.path, { databaseId, number: 0 });
     const number = (this.#number = (last?.number ?? 0) + 1);
     const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
     inner.run(sql, databaseId, nodeId, number);

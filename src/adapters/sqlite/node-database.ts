@@ -66,7 +66,7 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
     if (saltOf(file) !== 0) return 'unconfirmed';
     return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
   }
-  if (last.database_id === null) return noted && 'suspect';
+  if (last.database_id === null) return noted === undefined || noted.number === 0 ? undefined : 'suspect';
   if (noted?.databaseId !== last.database_id) {
     if (last.is_running === 0 || hasLog || existsSync(commitPathOf(path))) return 'suspect';
     throw behind(path, 'it was copied alone from a node that was running');

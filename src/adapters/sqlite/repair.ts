@@ -1,4 +1,4 @@
-/** Finds the damage in a database, and makes the file anew if only indexes and caches are hit. */
+/** Finds the damage in a database, and makes the file anew if only indexes, caches and the past of journals are hit. */
 import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { StorageError, type Database } from '../../common/storage/database.ts';
@@ -8,6 +8,7 @@ import { dump } from '../../services/failover/dump.ts';
 import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openScratch } from './database-file.ts';
+import { copyJournals } from './salvage-journals.ts';
 
 /** The node learns all that is in these tables again: the graph, what payments have shown of it, and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
@@ -19,6 +20,7 @@ export interface Damage {
   /** SQLite's first finding. */
   readonly finding: string;
   readonly isCacheHit: boolean;
+  readonly isJournalHit: boolean;
 }
 
 /** Returns undefined for a sound database. Throws `StorageError` if the damage cannot be repaired. */
@@ -37,9 +39,10 @@ export function damageOf(database: Database): Damage | undefined {
     const tree = trees.find((each) => each.root === Number(root));
     return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
   });
-  const lost = tables.find((name) => !CACHE.test(name));
+  const lost = tables.find((name) => !CACHE.test(name) && name !== 'journal');
   if (lost !== undefined) throw damagedError(database.path, `its table ${lost} cannot be read`);
-  return { finding, isCacheHit: tables.length > 0 || CACHE.test(finding) };
+  const isCacheHit = [finding, ...tables].some((text) => CACHE.test(text));
+  return { finding, isCacheHit, isJournalHit: tables.includes('journal') };
 }
 
 function firstAnswer(database: Database, sql: string): string {
@@ -54,17 +57,20 @@ function firstAnswer(database: Database, sql: string): string {
 const scratchOf = (path: string): string => `${path}.repairing`;
 
 /** Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid. */
-export function copySoundParts(database: Database, { isCacheHit }: Damage): void {
+export function copySoundParts(database: Database, { isCacheHit, isJournalHit }: Damage): void {
   const path = scratchOf(database.path);
   rmSync(path, { force: true });
   const { page_size: pageBytes = 0 } = database.get<{ page_size: number }>('PRAGMA page_size') ?? {};
   const copy = new ConnectedDatabase(openScratch(path, pageBytes), path, false);
   try {
     copy.run('PRAGMA foreign_keys = OFF');
-    for (const chunk of dump(database, (table) => isCacheHit && CACHE.test(table))) {
+    const isEmptied = (table: string): boolean =>
+      table === 'journal' ? isJournalHit : isCacheHit && CACHE.test(table);
+    for (const chunk of dump(database, isEmptied)) {
       if (copy.transaction(() => runAgain(copy, decodeStatements(chunk))) !== undefined)
         throw damagedError(database.path, 'one of its tables has an invalid row');
     }
+    if (isJournalHit) copyJournals(database, copy);
   } catch (error) {
     rmSync(path, { force: true });
     throw error;

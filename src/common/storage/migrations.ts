@@ -1,5 +1,5 @@
 import type { Database } from './database.ts';
-import { StorageError } from './errors.ts';
+import { damagedError, StorageError } from './errors.ts';
 
 /**
  * Describes one step of a component's schema. Its name and statements must never change, since they have run on real
@@ -43,9 +43,10 @@ export function applyMigrations(database: Database, component: string, migration
  */
 function isUpToDate(database: Database, component: string, migrations: readonly Migration[]): boolean {
   const applied = appliedNames(database, component);
-  for (const [sequence, name] of applied.entries()) {
+  for (const [sequence, bytes] of applied.entries()) {
     const known = migrations[sequence]?.name;
-    if (known === name) continue;
+    if (known !== undefined && isNameOf(bytes, known)) continue;
+    const name = new TextDecoder().decode(bytes);
     throw new StorageError(
       'storage_newer',
       `${database.path} was written by a newer version: ${component} migration ${sequence} is '${name}', ` +
@@ -56,10 +57,19 @@ function isUpToDate(database: Database, component: string, migrations: readonly 
   return applied.length === migrations.length;
 }
 
-function appliedNames(database: Database, component: string): string[] {
+/** A name with one flipped bit still counts, since the damage is harmless and a refusal would close all channels. */
+function isNameOf(stored: Uint8Array, name: string): boolean {
+  const bytes = new TextEncoder().encode(name);
+  const [flips = 0, ...more] = bytes.map((byte, at) => byte ^ (stored[at] ?? 0)).filter((each) => each !== 0);
+  return stored.length === bytes.length && more.length === 0 && (flips & (flips - 1)) === 0;
+}
+
+function appliedNames(database: Database, component: string): Uint8Array[] {
   const table = database.get("SELECT name FROM sqlite_schema WHERE type = 'table' AND name = 'migrations'");
   if (table === undefined) return [];
-  return database
-    .all<{ name: string }>('SELECT name FROM migrations WHERE component = ? ORDER BY sequence', component)
-    .map((row) => row.name);
+  const sql = 'SELECT sequence, CAST(name AS BLOB) AS bytes FROM migrations WHERE component = ? ORDER BY sequence';
+  const rows = database.all<{ sequence: number; bytes: Uint8Array }>(sql, component);
+  const missing = rows.findIndex(({ sequence }, at) => sequence !== at);
+  if (missing >= 0) throw damagedError(database.path, `its table migrations lacks number ${missing} of ${component}`);
+  return rows.map((row) => row.bytes);
 }

@@ -1,11 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readCommitFile } from '../../../../src/adapters/sqlite/commit-file.ts';
+import { commitPathOf, readCommitFile } from '../../../../src/adapters/sqlite/commit-file.ts';
 import { openNodeDatabase, takeDatabase } from '../../../../src/adapters/sqlite/node-database.ts';
 import { rehearse, type Database } from '../../../../src/common/storage/database.ts';
 import { lastCommitOf } from '../../../../src/common/storage/last-commit.ts';
+import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
 import { codeOf, count, databaseCompliance, schema } from '../../../compliance/database.ts';
 
 let path: string;
@@ -56,4 +57,24 @@ it('closes the gate when the disk fails, writes nothing more, and notes no clean
   const again = openNodeDatabase(path, 1_024).database;
   opened.push(again);
   expect(lastCommitOf(again)?.is_running).toBe(1);
+});
+
+it('neither refuses nor doubts a database whose first start could not write `last-commit`', () => {
+  const { database } = openNodeDatabase(path, 1_024);
+  database.execute('CREATE TABLE channels (id INTEGER) STRICT');
+  // A folder in the place of the temporary file fails the write, as a full disk does.
+  const obstacle = `${commitPathOf(path)}.new`;
+  mkdirSync(obstacle);
+  expect(() => takeDatabase(database, 'id', () => {})).toThrow(/last-commit/);
+  database.close();
+  rmSync(obstacle, { recursive: true });
+  expect(new DoubtStore(open()).all().size).toBe(0);
+});
+
+it('takes a gap among the migrations for damage, and not for a newer version', () => {
+  const database = open();
+  const migrations = ['first', 'second'].map((name) => ({ name, sql: 'SELECT 1' }));
+  database.migrate('items', migrations);
+  database.run("UPDATE migrations SET sequence = 2 WHERE name = 'first'");
+  expect(codeOf(() => database.migrate('items', migrations))).toBe('storage_damaged');
 });
