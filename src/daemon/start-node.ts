@@ -1,5 +1,6 @@
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
+import { JsonError } from '../../protocols/json.ts';
 import { loadScriptVerifier } from '../adapters/bitcore/load-verifier.ts';
 import { LightningNetwork } from '../adapters/bolt8/lightning-network.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
@@ -23,6 +24,7 @@ import { systemClock } from '../common/runtime/clock.ts';
 import type { Gate } from '../common/runtime/gate.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Database } from '../common/storage/database.ts';
+import { damagedError } from '../common/storage/errors.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
 import { FIXED } from '../lightning/rates/rate.ts';
 import { nodeApi } from '../node/api/node-api.ts';
@@ -32,7 +34,7 @@ import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { logCrypto } from './crypto-notice.ts';
-import { towerFlagOf } from './data-files.ts';
+import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
 import { loadSigner } from './load-signer.ts';
@@ -221,6 +223,8 @@ async function startWith(
     };
   } catch (error) {
     releaseAll();
+    if (error instanceof JsonError && error.code === 'json_malformed')
+      throw damagedError(DATABASE_FILE, `one of its rows cannot be read: ${error.message}`);
     throw error;
   }
 }

@@ -31,6 +31,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'keep the node running and connected to the peer, which must close the channel; never start the node on an old copy of its data folder',
   state_unconfirmed:
     'the alarm ends when the peer connects; if it stays away, run `runnel confirmstate`, but only if you know that no copy of the data was put back and that no commit was lost',
+  payment_damaged:
+    'ask the payee whether the payment arrived before you pay another invoice for it; check the disk, and move the whole data folder of the stopped node to a sound one',
   storage_repaired:
     'check the disk, and move the whole data folder of the stopped node to a sound one; a file runnel.db.damaged may be deleted, and must never be put back',
   funding_lost:

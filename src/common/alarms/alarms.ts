@@ -17,6 +17,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `log_unusable`: PostgreSQL is away or unsafe, or its log lacks records, so this daemon cannot run the node;
  * - `state_lost`: this node has lost the latest state of a channel, and the peer must close it;
  * - `state_unconfirmed`: a channel's latest state may be missing, so the node does not force close it;
+ * - `payment_damaged`: the record of a payment in flight cannot be read;
  * - `storage_repaired`: the database was damaged, and has been repaired at the start;
  * - `backup_outdated`: the channel backup could not be written, and lacks the latest channels;
  * - `restore_failed`: a peer returned a backup with lost channels, and they could not be restored;
@@ -59,6 +60,7 @@ export type AlarmCode =
   | 'log_unusable'
   | 'state_lost'
   | 'state_unconfirmed'
+  | 'payment_damaged'
   | 'storage_repaired'
   | 'funding_lost'
   | 'funding_missing'

@@ -1,7 +1,9 @@
 import { concat } from 'uint8arrays';
 import type { PaymentState } from '../../../machines/payment/payment.machine.ts';
 import type { PaymentData, PaymentPart, PaymentPurpose } from '../../../machines/payment/payment.ts';
-import { encodeJson } from '../../../protocols/json.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { encodeJson, JsonError } from '../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import { u64, type Database, type SqlParameter } from '../../common/storage/database.ts';
 import type { PayeeDetails } from '../routing/hop-payloads.ts';
@@ -107,15 +109,36 @@ export class PaymentStore {
     this.charges = new TokenCharges(database);
   }
 
+  /** Throws `storage_damaged` for a payment that cannot be read, so that nobody takes it for one that was never made. */
   get(paymentHash: Uint8Array): StoredPayment | undefined {
-    const row = this.#database.get<PaymentRow>('SELECT * FROM payments WHERE payment_hash = ?', paymentHash);
+    const row = this.#rowOf(paymentHash);
+    const payment = row && this.#fromRow(row);
+    if (row === undefined || payment !== undefined) return payment;
+    // A `StorageError` would end the node.
+    throw new RunnelError(
+      'storage_damaged',
+      `the record of the payment ${hexOf(paymentHash)} is damaged (check the disk, and ask the payee whether it arrived)`,
+    );
+  }
+
+  /** Returns undefined also for a payment that cannot be read. */
+  getIfSound(paymentHash: Uint8Array): StoredPayment | undefined {
+    const row = this.#rowOf(paymentHash);
     return row && this.#fromRow(row);
   }
 
+  stateOf(paymentHash: Uint8Array): PaymentState | undefined {
+    return this.#rowOf(paymentHash)?.state;
+  }
+
+  /** Leaves out the payments that cannot be read. */
   inFlight(): StoredPayment[] {
-    return this.#database
-      .all<PaymentRow>('SELECT * FROM payments WHERE finished_ms IS NULL ORDER BY +rowid')
-      .map((row) => this.#fromRow(row));
+    return this.#rowsInFlight().flatMap((row) => this.#fromRow(row) ?? []);
+  }
+
+  /** Returns the payment hashes that `inFlight` leaves out. */
+  damagedInFlight(): Uint8Array[] {
+    return this.#rowsInFlight().flatMap((row) => (this.#fromRow(row) === undefined ? [row.payment_hash] : []));
   }
 
   /** Deletes a failed payment that is tried again, or an old probe. */
@@ -179,7 +202,7 @@ export class PaymentStore {
     if (page.channelIndex !== undefined) conditions.push([USES_CHANNEL, page.channelIndex]);
     const totals = areFew || page.channelIndex !== undefined ? undefined : 'payment_totals';
     const { total, rows, next } = readPage<PaymentRow>(this.#database, 'payments', conditions, page, totals);
-    return { total, stored: rows.map((row) => this.#fromRow(row)), next };
+    return { total, stored: rows.flatMap((row) => this.#fromRow(row) ?? []), next };
   }
 
   #forgetOldProbes(): void {
@@ -246,13 +269,27 @@ export class PaymentStore {
     );
   }
 
-  #fromRow(row: PaymentRow): StoredPayment {
+  #rowOf(paymentHash: Uint8Array): PaymentRow | undefined {
+    return this.#database.get<PaymentRow>('SELECT * FROM payments WHERE payment_hash = ?', paymentHash);
+  }
+
+  #rowsInFlight(): PaymentRow[] {
+    return this.#database.all<PaymentRow>('SELECT * FROM payments WHERE finished_ms IS NULL ORDER BY +rowid');
+  }
+
+  /** Returns undefined if the payment's rows are damaged. */
+  #fromRow(row: PaymentRow): StoredPayment | undefined {
     const parts = this.#database.all<PartRow>(
       'SELECT * FROM payment_parts WHERE created_ms = ? AND payment_hash = ? ORDER BY number',
       row.created_ms,
       row.payment_hash,
     );
-    return paymentFromRows(row, parts);
+    try {
+      return paymentFromRows(row, parts);
+    } catch (error) {
+      if (error instanceof JsonError) return undefined;
+      throw error;
+    }
   }
 }
 

@@ -51,6 +51,11 @@ export class PaymentsReader {
     this.labels = new Labels(database);
   }
 
+  /** Returns the hashes of the payments in flight whose rows cannot be read. */
+  damagedPayments(): Uint8Array[] {
+    return this.stores.payments.damagedInFlight();
+  }
+
   /** Throws `PaymentError` `payment_unknown`. */
   getPayment(paymentHash: Uint8Array): PaymentRecord {
     const payment = this.findPayment(paymentHash);

@@ -99,7 +99,7 @@ export class Payments {
 
   /** Returns the state of a payment as it is in the present turn, or undefined if none has the payment hash. */
   stateOf(paymentHash: Uint8Array): StoredPayment['state'] | undefined {
-    return this.#live.get(hashKey(paymentHash))?.actor.state ?? this.#options.store.get(paymentHash)?.state;
+    return this.#live.get(hashKey(paymentHash))?.actor.state ?? this.#options.store.stateOf(paymentHash);
   }
 
   /**
@@ -244,7 +244,7 @@ export class Payments {
 
   /** Finds the part of a failed payment whose HTLC the chain seemed to have given back for good. */
   #failedBefore(htlc: HtlcLocation, paymentHash: Uint8Array): LivePart | undefined {
-    const row = this.#options.store.get(paymentHash);
+    const row = this.#options.store.getIfSound(paymentHash);
     if (row?.state !== 'failed') return undefined;
     const part = row.data.parts.find((candidate) => candidate.htlc && htlcKey(candidate.htlc) === htlcKey(htlc));
     if (part === undefined) return undefined;

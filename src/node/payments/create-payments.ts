@@ -1,4 +1,5 @@
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { TokenStore } from '../../api/tokens/token-store.ts';
@@ -139,5 +140,9 @@ export function createPayments(
     onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
   });
   database.migrate('books', booksMigrations);
+  for (const hash of payments.damagedPayments().map((each) => hexOf(each))) {
+    const message = `the record of the payment ${hash} is damaged, so the node cannot say how that payment ends`;
+    alarms.raise('payment_damaged', hash, { message });
+  }
   return payments;
 }

@@ -154,10 +154,16 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
       'The database, or the log in PostgreSQL, may lack the latest state of a channel. So the node does not force close it.',
     see: '[channels in doubt](../operating/backup.md#channels-in-doubt)',
   },
+  payment_damaged: {
+    topic: 'Backups',
+    meaning:
+      'The record of a payment in flight cannot be read. Its channel still settles or takes back the HTLC, but the lists and the accounting lack the payment.',
+    see: '[after an accident](../operating/backup.md#after-an-accident)',
+  },
   storage_repaired: {
     topic: 'Backups',
     meaning:
-      "An index, a cache or a channel's row was damaged, and the node has repaired it at its start; or a machine with failover has restored its tables from the log. No channel was lost, but the disk may be failing.",
+      "An index, a cache, a journal or a channel's row was damaged, and the node has repaired it at its start; or a machine with failover has restored its tables from the log. No channel was lost, but the disk may be failing.",
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
   state_lost: {
