@@ -48,8 +48,8 @@ function estimateFor({ name, input }: VerbCall): Input<'estimatefee'> | undefine
 
 /**
  * Asks the person at the terminal whether to pay a fee of more than a tenth of the amount, and whether to go on
- * without the fee reserve. Throws `NotDoneError` if the
- * answer is not yes. If nobody can answer, it returns a warning, which is to be printed once the fee is paid.
+ * without the fee reserve or with a state in doubt. Throws `NotDoneError` if the answer is not yes. If nobody can
+ * answer, it returns a warning, which is to be printed once the fee is paid.
  */
 export async function checkFee(call: VerbCall, client: Client, ask: Surroundings['ask']): Promise<string | undefined> {
   const question = call.isConfirmed ? undefined : estimateFor(call);
@@ -64,6 +64,10 @@ export async function checkFee(call: VerbCall, client: Client, ask: Surroundings
   );
   if (ask !== undefined && warnings.length > 0) {
     if (!isYes(await ask(`${warnings.join('')}Go on? [y/N] `))) {
+      if (estimate?.doubtWarning !== undefined) {
+        const hint = 'keep the node running: the doubt ends when the peer connects';
+        throw new NotDoneError(exitStatus.failed, 'state_unconfirmed', 'nothing was sent', hint);
+      }
       const hint = 'send coins to an address of `runnel newaddress`, and wait for a block';
       throw new NotDoneError(exitStatus.failed, 'fee_reserve', 'nothing was sent', hint);
     }

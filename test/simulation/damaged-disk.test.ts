@@ -162,6 +162,11 @@ describe('a node whose files are not the latest', { timeout: 60_000 }, () => {
     expect(history.bob.self.node.alarms.list()).toContainEqual(
       expect.objectContaining({ code: 'state_unconfirmed', channelIndex: 0 }),
     );
+    const [withheld] = (await history.mesh.outcome(api().pending({}))).channels;
+    expect(withheld?.text).toContain('is not broadcast');
+    await expect(history.mesh.outcome(api().close({ channel: withheld!.channelId }))).rejects.toMatchObject({
+      hint: expect.stringContaining('confirmstate'),
+    });
   });
 });
 

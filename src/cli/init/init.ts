@@ -79,7 +79,7 @@ function settingFlags({ options }: Call): Given {
   ) as Given;
 }
 
-function refuseToOverwrite({ dataDir }: Call, wordsFile: string | undefined, changesSettings: boolean): void {
+function refuseToOverwrite({ dataDir, options }: Call, wordsFile: string | undefined, changesSettings: boolean): void {
   const refusal = (code: string, path: string, hint: string): NotDoneError =>
     new NotDoneError(exitStatus.failed, code, `${path} exists, and is never overwritten`, hint);
   const used = fileOfNode(dataDir);
@@ -87,7 +87,9 @@ function refuseToOverwrite({ dataDir }: Call, wordsFile: string | undefined, cha
     throw refusal(
       'node_exists',
       used,
-      'this folder has a node, which `runnel doctor` checks; for another one, name an empty folder with --datadir',
+      options['restore'] === true
+        ? 'a folder with its seed needs no `init`: start with `runneld --restore-backup <file>`, or name an empty folder with --datadir'
+        : 'this folder has a node, which `runnel doctor` checks; for another one, name an empty folder with --datadir',
     );
   if (changesSettings)
     throw refusal(

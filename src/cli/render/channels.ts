@@ -1,10 +1,11 @@
 /** Renders channels and their journals for people. */
 import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import { entryTitle } from '../../common/entry-title.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
 import { renderChanges, renderState } from '../../common/state-text.ts';
-import { list, section, table, time, type Cell } from '../../common/text.ts';
+import { list, paragraph, section, table, time, type Cell } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
@@ -59,7 +60,8 @@ function stateOf(channel: Output<'channels'>['channels'][number]): string {
 }
 
 /** Says what a call of `close` did, and what happens next. */
-export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced, splice }: Output<'close'>): string {
+export function renderClose(close: Output<'close'>): string {
+  const { channelId, state, closingTxid, raisedBy, ifForced, splice, doubt } = close;
   const isForced = closingTxid !== undefined && raisedBy === undefined;
   const facts = list({
     channel: channelId,
@@ -81,7 +83,8 @@ export function renderClose({ channelId, state, closingTxid, raisedBy, ifForced,
   return (
     `${waiting}\n\nThe peer is offline, or a fault keeps this channel offline. The channel closes when it is online again.\n` +
     `To close without the peer, run \`runnel close --force ${channelId.slice(0, 16)}\`. Our money is then locked for ` +
-    `${delayBlocks} blocks,\nand the closing transaction costs ${feeSat} sat, plus a fee to collect our money.`
+    `${delayBlocks} blocks,\nand the closing transaction costs ${feeSat} sat, plus a fee to collect our money.` +
+    (doubt === undefined ? '' : `\n\n${paragraph(`Warning: ${DOUBT_WARNINGS[doubt]}.`)}`)
   );
 }
 

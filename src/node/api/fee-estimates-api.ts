@@ -9,6 +9,7 @@ import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Splicer } from '../channels/splicer.ts';
 import { closingFeerate } from '../fees/feerates.ts';
@@ -47,9 +48,6 @@ export interface FeeEstimatesParts extends CloseParts {
 type Estimate = Output<'estimatefee'>;
 
 const REFERENCE = 'estimate';
-const DOUBT_WARNING =
-  'the node did not stop in order, and the peer has not confirmed the state of this channel since. If the data folder is ' +
-  'an earlier copy or a snapshot, the peer can take the whole channel';
 
 /** The API's method that says what a transaction would cost. Nothing of what it tries is kept. */
 export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimatefee'> {
@@ -150,7 +148,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
     if (own !== undefined) {
-      const doubt = node.doubts.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNING };
+      const doubt = node.doubts.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNINGS.unconfirmed };
       return { feeSat: forcedCost(channel, own).feeSat, amountSat, ...doubt, ...forceCloseWarning(node, channel) };
     }
     const feerate = feeratePerKw ?? (await closingFeerate(chain, data));

@@ -256,10 +256,10 @@ export class Funding {
         else if (isRefusal) this.#doubt(error.txid);
         // A refusal is the chain's answer and not a fault of ours: if both peers broadcast their commitment, one of
         // them loses.
-        const why = isRefusal ? { reason: error.message } : { err: error };
+        const why = isRefusal || error instanceof ChainUnavailableError ? { reason: error.message } : { err: error };
         logger[level](
           { txid: txids.at(-1), ...why },
-          'the chain refused a waiting transaction: it is offered again with each block',
+          `${isRefusal ? 'the chain refused a waiting transaction' : 'a waiting transaction was not broadcast'}: it is offered again with each block`,
         );
       },
     );

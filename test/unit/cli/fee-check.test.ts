@@ -130,6 +130,15 @@ describe('open --many', () => {
   });
 });
 
+it('tells an owner who declines to force close a channel in doubt to wait for the peer', async () => {
+  await start({ estimatefee: async () => ({ feeSat: 1n, amountSat: 50_000n, doubtWarning: 'it may be old' }) });
+  const refusing = person('');
+  const { status, stderr } = await run(['close', '103x1x0', '--force'], refusing);
+  expect(refusing.questions).toEqual(['Warning: it may be old.\nGo on? [y/N] ']);
+  expect([status, names()]).toEqual([1, ['estimatefee']]);
+  expect(stderr).toContain('the doubt ends when the peer connects');
+});
+
 describe('a command that leaves HTLCs without coins', () => {
   const reserveWarning = 'the peer can take 200000 sat from block 500 on';
   const sent = { txid: 'ab'.repeat(32), amountSat: 50_000n, feeSat: 141n, rawTransaction: '02', reserveWarning };

@@ -189,11 +189,14 @@ async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Outpu
   };
 }
 
-/** Says how to get a closing transaction into a block whose fee is too low. */
-const moreFor = (node: CloseParts, channel: LiveChannel, txid: DisplayTxid): string =>
-  canReplaceClose(node, channel)
+/** Says how to get a closing transaction into a block, if it is withheld or its fee is too low. */
+function moreFor(node: CloseParts, channel: LiveChannel, txid: DisplayTxid): string {
+  if (channel.lifecycle === 'failed' && node.doubts.stateOf(channel) !== 'trusted')
+    return alarmAdvice.state_unconfirmed;
+  return canReplaceClose(node, channel)
     ? '`--force` puts our commitment transaction in its place, whose fee can be raised'
     : `\`runnel bumpfee ${txid}\` pays more for it`;
+}
 
 /** Says why a channel in its present state cannot be closed like this, and what to do. */
 function refusal(node: CloseParts, channel: LiveChannel, isForced: boolean): ApiError {

@@ -27,6 +27,8 @@ export interface PendingSubject {
   readonly htlcs: HtlcTable;
   /** Our latest commitment, if the channel is live and the peer has ever signed one. */
   readonly own: BuiltCommitment | undefined;
+  /** The node does not broadcast that commitment, since the channel's state is in doubt. */
+  readonly isInDoubt?: boolean;
   /** Unix time in milliseconds of the channel's last change of state. It is looked up only if a view shows it. */
   readonly sinceMs: () => number | undefined;
   readonly alias: string | undefined;

@@ -15,7 +15,7 @@ import { lifecycleOf, type LiveChannel } from '../../../lightning/channels/live-
 import { ownSplicesOf } from '../../../lightning/channels/own-splices.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
-import type { EndingParts, NodeNames, OwnChannels, RaisedAlarms } from '../reads.ts';
+import type { EndingParts, OwnChannels, RaisedAlarms } from '../reads.ts';
 import { streamTransactions, type StreamTransactionParts } from '../trade/stream-transactions.ts';
 import { streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
@@ -154,14 +154,12 @@ const allOutputs = (node: OwnChannels): OutputRow[] => [
   ...shownEnded(node).flatMap(({ snapshot }) => snapshot.data.outputs ?? []),
 ];
 
-export function subjectOf(
-  node: OwnChannels & NodeNames,
-  { snapshot, htlcs, live, error }: ShownChannel,
-): PendingSubject {
+export function subjectOf(node: EndingParts, { snapshot, htlcs, live, error }: ShownChannel): PendingSubject {
   return {
     snapshot,
     htlcs,
     own: live && ownCommitment(live),
+    isInDoubt: live !== undefined && node.doubts.stateOf(live) !== 'trusted',
     sinceMs: () => lastMove(node, snapshot.data.channelIndex),
     alias: aliasOf(node, hexOf(snapshot.data.remoteNodeId)),
     error,

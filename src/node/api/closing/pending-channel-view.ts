@@ -51,7 +51,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
     nodeId: hexOf(data.remoteNodeId),
     ...(alias !== undefined && { alias }),
     state: lifecycle,
-    text: subject.error ?? textOf(snapshot, numHtlcs, closing, outputs, from),
+    text: subject.error ?? textOf(subject, numHtlcs, closing, outputs, from),
     ...(opening && {
       confirmations: confirmation === undefined ? 0 : Math.max(0, from.height - confirmation.blockHeight + 1),
       confirmationsNeeded: depthNeeded(data),
@@ -82,7 +82,7 @@ export function totalsOf(channels: readonly PendingChannel[], feesSat: Sat): Tot
 const withSweepFees = (sweepFeesSat: Sat): Pick<Totals, 'sweepFeesSat'> => (sweepFeesSat > 0n ? { sweepFeesSat } : {});
 
 function textOf(
-  { data, value }: PendingSubject['snapshot'],
+  { snapshot: { data, value }, isInDoubt }: PendingSubject,
   numHtlcs: number,
   closing: Closing | undefined,
   outputs: readonly PendingOutput[],
@@ -107,8 +107,9 @@ function textOf(
     case 'signingClose':
       return `waiting for the peer to ${data.simpleClose?.proposal ? 'sign' : 'propose'} the closing transaction${away}`;
     case 'failed':
-      return closing === undefined
-        ? 'failed: the peer never signed a commitment'
+      if (closing === undefined) return 'failed: the peer never signed a commitment';
+      return isInDoubt === true
+        ? 'our commitment transaction is not broadcast, since the state of the channel is in doubt'
         : 'our commitment transaction waits for a block';
     case 'fallenBehind':
       return 'we lost state: our money comes when the peer broadcasts its commitment transaction';

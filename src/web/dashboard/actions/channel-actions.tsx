@@ -1,6 +1,7 @@
 /** Opens, connects and closes channels. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { DOUBT_WARNINGS } from '../../../common/doubt-warnings.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { isForeign } from '../api/server.ts';
 import { clusterMesh, isPlayground } from '../api/server.ts';
@@ -184,8 +185,13 @@ function CloseForm(
       const estimate = isForeign(client)
         ? undefined
         : await client.call('estimatefee', { action: 'close', channel, force }, abort).catch(() => undefined);
-      const { localMsat, splice } = channels.find(({ channelId }) => channelId === channel) ?? {};
-      return { localMsat, waitsForSplice: splice !== undefined && !force, ...estimate };
+      const { localMsat, splice, doubt } = channels.find(({ channelId }) => channelId === channel) ?? {};
+      return {
+        localMsat,
+        waitsForSplice: splice !== undefined && !force,
+        doubt: force ? doubt : undefined,
+        ...estimate,
+      };
     },
     () => false,
   );
@@ -195,10 +201,10 @@ function CloseForm(
   };
   return (
     <Loaded from={loader}>
-      {({ localMsat, waitsForSplice, feeSat, doubtWarning, reserveWarning, leaseWarning }) => (
+      {({ localMsat, waitsForSplice, feeSat, doubt, reserveWarning, leaseWarning }) => (
         <Step>
           <Form
-            submit={leaseWarning === undefined || breaksLease.value ? submit : undefined}
+            submit={doubt !== 'suspect' && (leaseWarning === undefined || breaksLease.value) ? submit : undefined}
             isDangerous={force === true}
             act={act}
           >
@@ -212,7 +218,12 @@ function CloseForm(
               />
             </div>
             <Warnings
-              texts={[doubtWarning, reserveWarning, leaseWarning, waitsForSplice ? WAITS_FOR_SPLICE : undefined]}
+              texts={[
+                doubt && DOUBT_WARNINGS[doubt],
+                reserveWarning,
+                leaseWarning,
+                waitsForSplice ? WAITS_FOR_SPLICE : undefined,
+              ]}
             />
             {leaseWarning !== undefined && (
               <Check name="breakLease" state={breaksLease}>

@@ -5,7 +5,7 @@ import { hrefOf } from '../api/location.ts';
 import { currentClient, isViewed } from '../api/server.ts';
 import { harmless, nameOr } from '../lib/text.ts';
 import { BalanceBar, Sat } from '../ui/amount.tsx';
-import { ChannelState } from '../ui/badge.tsx';
+import { Badge, ChannelState } from '../ui/badge.tsx';
 import { Table } from '../ui/panel.tsx';
 import { Loaded } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
@@ -69,6 +69,11 @@ export function Channels() {
                       <td class="mono">{channel.shortChannelId ?? '–'}</td>
                       <td>
                         <ChannelState state={channel.state} connection={channel.connection} paused={channel.paused} />
+                        {channel.doubt !== undefined && (
+                          <div>
+                            <Badge tone="warn">state {channel.doubt}</Badge>
+                          </div>
+                        )}
                       </td>
                       <td class="number">
                         <Sat msat={satToMsat(channel.capacitySat)} unit={false} />

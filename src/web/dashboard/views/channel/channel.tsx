@@ -1,4 +1,5 @@
 import { useEffect, useMemo } from 'preact/hooks';
+import { DOUBT_WARNINGS } from '../../../../common/doubt-warnings.ts';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { RaiseSpliceFee, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
@@ -8,7 +9,7 @@ import type { NodeClient } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
 import { Badge, ChannelState } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
-import { Loaded } from '../../ui/states.tsx';
+import { Loaded, Warnings } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
 import type { Ends } from './both-ends.tsx';
@@ -84,6 +85,7 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   return (
     <div class={`stack channel-page ${isPast ? 'past' : ''}`}>
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
+      {!isPast && detail.doubt !== undefined && <Warnings texts={[DOUBT_WARNINGS[detail.doubt]]} />}
       <History
         key={`${client.name} ${channelId}`}
         ends={endsOf(client, detail)}
