@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
 
 export interface TlsSettings {
   /** The URL without the parameters that are read here. */
@@ -14,6 +15,8 @@ export interface TlsSettings {
   readonly negotiation: string | undefined;
   /** The login must be bound to the TLS session, by SCRAM-SHA-256-PLUS. */
   readonly requiresBinding: boolean;
+  /** Says what somebody on the way to another machine could do. Earlier versions checked more with most such URLs. */
+  readonly weakness: string | undefined;
   /** Reads the files anew, since certificates are renewed while a process runs. */
   options(): ConnectionOptions;
 }
@@ -23,6 +26,9 @@ const PARAMETER = /^(?:ssl(?:mode|rootcert|cert|key|password|crl|negotiation)?|c
 const SSL: Readonly<Record<string, string>> = { true: 'require', false: 'disable', 0: 'disable', 1: 'verify-full' };
 /** These modes check no certificate without `sslrootcert`. A mode that is not known checks everything. */
 const UNCHECKED: readonly string[] = ['allow', 'prefer', 'require'];
+
+export const TLS_ADVICE =
+  'set sslmode=verify-full in the URL, and sslrootcert=<file> unless a public authority has signed the certificate';
 
 export function tlsSettingsOf(url: string, environment: NodeJS.ProcessEnv = process.env): TlsSettings {
   const [, base = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
@@ -42,18 +48,25 @@ export function tlsSettingsOf(url: string, environment: NodeJS.ProcessEnv = proc
     const path = given(name);
     return path === undefined || path === 'system' ? undefined : readFileSync(path, 'utf8');
   };
+  const ways = isSocket ? (['plain'] as const) : waysOf(mode, isOptional);
+  const isUnchecked = mode === 'no-verify' || (UNCHECKED.includes(mode) && root === undefined);
+  // Anybody gets a certificate from a public authority, so only one of the owner's own vouches without the name.
+  const skipsName = root !== undefined && root !== 'system' && (UNCHECKED.includes(mode) || mode === 'verify-ca');
+  const lack = ways.includes('plain')
+    ? `${ways.length === 1 ? 'is' : 'may be'} plain text, which anybody on the way can read and change`
+    : (isUnchecked || skipsName) &&
+      `does not check ${isUnchecked ? "the server's certificate" : "the name in the server's certificate"}, so an impostor can pose as the server`;
+  // A login that is bound to the TLS session proves the server too.
+  const isExposed = lack !== false && !requiresBinding && !isSocket && !isLocal(host);
   return {
     url: others.length === 0 ? base : `${base}?${others.join('&')}`,
-    ways: isSocket ? ['plain'] : waysOf(mode, isOptional),
+    ways,
+    weakness: isExposed ? `with sslmode=${mode}, the connection to PostgreSQL ${lack}` : undefined,
     negotiation,
     requiresBinding,
     options() {
-      const ca = read('sslrootcert');
-      const isUnchecked = mode === 'no-verify' || (UNCHECKED.includes(mode) && root === undefined);
-      // Anybody gets a certificate from a public authority, so only one of the owner's own vouches without the name.
-      const skipsName = ca !== undefined && (UNCHECKED.includes(mode) || mode === 'verify-ca');
       return {
-        ca,
+        ca: read('sslrootcert'),
         cert: read('sslcert'),
         key: read('sslkey'),
         crl: read('sslcrl'),
@@ -63,6 +76,12 @@ export function tlsSettingsOf(url: string, environment: NodeJS.ProcessEnv = proc
       };
     },
   };
+}
+
+/** The host may have a port after it. Without a host, the driver dials `localhost`. */
+function isLocal(host = ''): boolean {
+  const name = host === '::1' ? host : host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
+  return name === '' || name.toLowerCase() === 'localhost' || isThisMachine(name);
 }
 
 function waysOf(mode: string, isOptional: boolean): TlsSettings['ways'] {

@@ -50,7 +50,7 @@ export async function examine(daemon: Examined): Promise<Check[]> {
     : warning(`${subject} is not up yet`, 'it goes on by itself once it has its chain');
   const all = {
     node,
-    failover: failover && checkFailover(failover),
+    failover: failover && checkFailover(failover, daemon.premises?.config.postgres.url),
     ...machine,
     ...findings,
     ...alarmFindings(alarms),
@@ -68,7 +68,8 @@ async function examineNotLeading(daemon: Examined, failover: FailoverInfo): Prom
   const [{ alarms }, machine] = await Promise.all([daemon.api.getinfo({}), checkStandbyMachine(daemon)]);
   // That alarm only repeats the problem which the check of the role shows.
   const others = alarmFindings(alarms.filter(({ code }) => code !== 'log_unusable'));
-  return checksOf({ failover: checkFailover(failover), ...machine, ...others }, 'this daemon does not lead');
+  const role = checkFailover(failover, daemon.premises?.config.postgres.url);
+  return checksOf({ failover: role, ...machine, ...others }, 'this daemon does not lead');
 }
 
 /** A standby needs its chain's backend as soon as it takes over. */

@@ -1,4 +1,5 @@
-/** Judges the role and the lag of a daemon whose log is in PostgreSQL. */
+/** Judges the role, the lag and the connection of a daemon whose log is in PostgreSQL. */
+import { TLS_ADVICE, tlsSettingsOf } from '../../adapters/postgres/tls-settings.ts';
 import type { FailoverInfo } from '../../api/contract/failover.ts';
 import { counted, failed, ok, warning, type Finding } from './finding.ts';
 
@@ -9,7 +10,14 @@ const MAX_STANDBY_LAG_RECORDS = 10_000;
 
 const CATCH_UP = "a takeover waits until it has caught up; check that machine's disk and its connection to PostgreSQL";
 
-export function checkFailover(info: FailoverInfo): Finding {
+export function checkFailover(info: FailoverInfo, url?: string): Finding {
+  const found = checkRole(info);
+  const weakness = url === undefined ? undefined : tlsSettingsOf(url).weakness;
+  if (weakness === undefined || found.status === 'failed') return found;
+  return warning(`${found.message}; ${weakness}`, found.advice ? `${found.advice}; ${TLS_ADVICE}` : TLS_ADVICE);
+}
+
+function checkRole(info: FailoverInfo): Finding {
   const { role, name, problem = 'its log has the reason' } = info;
   switch (role) {
     case 'leader':

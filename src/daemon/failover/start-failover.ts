@@ -1,5 +1,6 @@
 /** Starts a daemon that follows a node's log in PostgreSQL, and runs the node whenever it leads. */
 import { lockDataFolder } from '../../adapters/files/lock.ts';
+import { TLS_ADVICE, tlsSettingsOf } from '../../adapters/postgres/tls-settings.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
@@ -38,6 +39,8 @@ export async function startFailover(
         'otherwise stop all daemons of this node, do that on SQLite alone, and run `runnel move-to-postgres` afterwards',
     ]);
   }
+  const { weakness } = tlsSettingsOf(config.postgres.url ?? '');
+  if (weakness !== undefined) logger.warn(`${weakness}: ${TLS_ADVICE}`);
   // A standby must learn of a missing login now, and not when it has to take over.
   const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => undefined);
   const lock = lockDataFolder(config.dataDir);

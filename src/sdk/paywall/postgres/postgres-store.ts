@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Msat } from '../../../../protocols/units.ts';
+import { TLS_ADVICE, tlsSettingsOf } from '../../../adapters/postgres/tls-settings.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { PaywallError } from '../errors.ts';
 import { MAX_REPORT_ROWS, type QuoteStore, type SalesStore, type Store } from '../store.ts';
@@ -18,7 +19,7 @@ export interface PostgresStoreOptions {
   /** The name of the shop. */
   readonly name: string;
   readonly clock: Clock;
-  /** Hears why old rows could not be deleted. */
+  /** Hears why old rows could not be deleted, and of a URL that does not protect the connection. */
   readonly onProblem: (error: PaywallError) => void;
 }
 
@@ -33,6 +34,8 @@ export async function openPostgresStore({ url, name, clock, onProblem }: Postgre
     await connection.close();
     throw error;
   }
+  const { weakness } = tlsSettingsOf(url);
+  if (weakness !== undefined) onProblem(new PaywallError('paywall_option', `${weakness}: ${TLS_ADVICE}`));
   const batches = new Batches(connection, clock);
   const answers = new PostgresAnswers(connection, batches);
   const ledger = new PostgresLedger(connection, batches, answers);

@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PostgresConnection } from '../../../../src/adapters/postgres/connection.ts';
 import { tlsSettingsOf } from '../../../../src/adapters/postgres/tls-settings.ts';
+import { systemClock } from '../../../../src/common/runtime/clock.ts';
+import { checkFailover } from '../../../../src/daemon/doctor/failover-check.ts';
 import { Connection } from '../../../../src/sdk/paywall/postgres/connection.ts';
+import { openPostgresStore } from '../../../../src/sdk/paywall/postgres/postgres-store.ts';
 import { hasPostgres, PostgresServer } from '../../../harness/postgres/postgres.ts';
 
 const TLS = 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()';
@@ -21,6 +24,27 @@ it.each([
   ['postgres://u@/d?host=/run/postgresql&sslmode=require', {}, ['plain']],
 ])('dials %s with %j by %j', (url, environment, ways) => {
   expect(tlsSettingsOf(url, environment).ways).toEqual(ways);
+});
+
+it.each([
+  ['db.example/d', /may be plain text/],
+  ['db.example/d?sslmode=disable', /is plain text/],
+  ['db.example/d?sslmode=prefer&sslrootcert=ca', /may be plain text/],
+  ['db.example:5432/d?sslmode=require', /does not check the server's certificate/],
+  ['db.example/d?ssl=true', /does not check the server's certificate/],
+  ['db.example/d?sslcert=own', /does not check the server's certificate/],
+  ['db.example/d?sslmode=require&sslrootcert=ca', /does not check the name/],
+  ['localhost/d?host=db.example', /may be plain text/],
+  ['db.example/d?sslmode=verify-full&sslrootcert=ca', /behind$/],
+  ['db.example/d?sslmode=require&channel_binding=require', /behind$/],
+  ['localhost:5432/d?sslmode=require', /behind$/],
+  ['127.0.0.1:5432/d', /behind$/],
+  ['[::1]:5432/d', /behind$/],
+  ['%2Frun%2Fpostgresql/d', /behind$/],
+])('lets the doctor say of %s: %s', (place, said) => {
+  const lag = { epoch: 1, position: 1, acknowledged: 1, lagRecords: 0, lagMs: 0, standbys: [] };
+  const found = checkFailover({ role: 'standby', name: 'two', leader: 'one', ...lag }, `postgres://u:p@${place}`);
+  expect([found.message, found.status]).toEqual([expect.stringMatching(said), said.test('behind') ? 'ok' : 'warning']);
 });
 
 describe.skipIf(!hasPostgres)('a URL of PostgreSQL', { timeout: 60_000 }, () => {
@@ -56,6 +80,16 @@ describe.skipIf(!hasPostgres)('a URL of PostgreSQL', { timeout: 60_000 }, () => 
     ['sslmode=require', /does not support SSL/],
     ['channel_binding=require', /does not support SSL/],
   ])('with "%s" gives %s on a server without TLS', (query, outcome) => expectOutcome('runnel', query, outcome));
+
+  it('makes the paywall warn if it does not protect the way to another machine', async () => {
+    const told: string[] = [];
+    // The resolver takes 127.1 for 127.0.0.1, and Runnel takes it for the name of another machine.
+    for (const url of [server.url(), server.url().replace('127.0.0.1', '127.1')]) {
+      const onProblem = ({ message }: Error): void => void told.push(message);
+      await (await openPostgresStore({ url, name: 'shop', clock: systemClock, onProblem })).close();
+    }
+    expect(told).toEqual([expect.stringMatching(/may be plain text.*verify-full/)]);
+  });
 
   describe('on a server with its own certificate, which names another host', () => {
     beforeAll(async () => {
