@@ -3,7 +3,8 @@ import type { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
 /** Node.js tells of each new TCP socket on these, also of those that libp2p makes. */
-const CHANNELS = ['net.client.socket', 'net.server.socket'];
+const DIALLED = 'net.client.socket';
+const CHANNELS = [DIALLED, 'net.server.socket'];
 
 const machineAddresses = (): string[] =>
   Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
@@ -12,12 +13,13 @@ const machineAddresses = (): string[] =>
 const plain = (address: string): string => address.replace(/^::ffff:(?=\d+\.)|%.*$/g, '');
 
 /**
- * Notices a change of network: the machine has lost an address that an open connection uses. The interfaces of
- * containers and VPNs may come and go, and that alone breaks no connection.
+ * Ends the connections whose address the machine has lost, and notices a change of network. A server loses addresses
+ * too, as those of a VPN or the temporary ones of IPv6, and its other connections must stay then.
  */
 export class AddressWatch {
   readonly #addresses: () => readonly string[];
-  readonly #sockets = new Set<Socket>();
+  /** Says of each open socket whether this process has dialled it. */
+  readonly #sockets = new Map<Socket, boolean>();
   #known: readonly string[] = [];
 
   constructor(addresses: () => readonly string[] = machineAddresses) {
@@ -25,7 +27,10 @@ export class AddressWatch {
     for (const name of CHANNELS) subscribe(name, this.#note);
   }
 
-  /** Returns an address that a connection uses, and that the machine has lost since the last call. */
+  /**
+   * Returns an address that the machine has lost since the last call, if this process had dialled from it, and has no
+   * connection left that it has dialled to another machine.
+   */
   lostAddress(): string | undefined {
     const before = this.#known;
     try {
@@ -35,16 +40,27 @@ export class AddressWatch {
       return undefined;
     }
     const lost = before.filter((address) => !this.#known.includes(address));
-    return lost.find((address) => [...this.#sockets].some(({ localAddress = '' }) => plain(localAddress) === address));
+    if (lost.length === 0) return undefined;
+    let dialledFrom: string | undefined;
+    let hasWayOut = false;
+    for (const [socket, isDialled] of this.#sockets) {
+      if (socket.destroyed) continue;
+      const { localAddress = '', remoteAddress } = socket;
+      const isDead = lost.includes(plain(localAddress));
+      if (isDead) socket.destroy();
+      if (isDialled && isDead) dialledFrom = plain(localAddress);
+      else if (isDialled && remoteAddress !== undefined && remoteAddress !== localAddress) hasWayOut = true;
+    }
+    return hasWayOut ? undefined : dialledFrom;
   }
 
   stop(): void {
     for (const name of CHANNELS) unsubscribe(name, this.#note);
   }
 
-  readonly #note = (message: unknown): void => {
+  readonly #note = (message: unknown, channel: string | symbol): void => {
     const { socket } = message as { readonly socket: Socket };
-    this.#sockets.add(socket);
+    this.#sockets.set(socket, channel === DIALLED);
     socket.once('close', () => this.#sockets.delete(socket));
   };
 }

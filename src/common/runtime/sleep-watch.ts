@@ -9,7 +9,7 @@ const JUMP_MS = 60_000;
 
 export interface SleepWatchOptions {
   readonly clock: Clock;
-  /** Returns an address that connections use, and that the machine has lost since the last call. */
+  /** Returns the address that the machine has lost, if its network has changed since the last call. */
   readonly lostAddress?: (() => string | undefined) | undefined;
   readonly onWake: (reason: string) => void;
 }
