@@ -53,6 +53,13 @@ const CHANNELS_FULL: PaymentFailure = {
   cause: FULL,
 };
 
+const AWAY = 'the peer of the channel that leads to the payee is not connected';
+const PEER_AWAY: PaymentFailure = {
+  code: 'no_route',
+  message: `No route: ${AWAY}. Try again when \`runnel channels\` shows it online.`,
+  cause: AWAY,
+};
+
 const OLD = 'this node lacks the latest blocks';
 const CHAIN_OLD: PaymentFailure = {
   code: 'chain_old',
@@ -105,6 +112,7 @@ export const paymentMachine = setup({
     isAnythingMissing: ({ context: { data } }) =>
       outstanding(data).reduce((sum, { route }) => sum + route.amountMsat, 0n) < data.amountMsat,
     isChainOld: ({ event }) => event.type === 'giveUp' && event.isChainOld === true,
+    isPeerAway: ({ event }) => event.type === 'giveUp' && event.isPeerAway === true,
     isNothingOut: ({ context: { data } }) => outstanding(data).length === 0,
     isProbeAnswered: ({ context: { data }, event }) =>
       data.purpose === 'probe' && event.type === 'partFailed' && event.isUnknownToPayee,
@@ -141,6 +149,7 @@ export const paymentMachine = setup({
       effects: [{ type: 'awaitChannel', shortChannelId }],
     })),
     noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
+    notePeerAway: always((data) => ({ data: { failure: afterAttempts(data, PEER_AWAY) } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
     reportUnexpected,
   },
@@ -181,6 +190,7 @@ export const paymentMachine = setup({
         search: { target: 'routing', actions: 'findRoutes' },
         giveUp: [
           { guard: 'isChainOld', target: 'failed', actions: 'noteChainOld' },
+          { guard: 'isPeerAway', target: 'failed', actions: 'notePeerAway' },
           { target: 'failed', actions: 'noteFull' },
         ],
       },

@@ -67,7 +67,7 @@ export type PaymentEvent =
   /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
   /** The payment cannot wait for the channel: its time is up, or too many others wait. */
-  | { readonly type: 'giveUp'; readonly isChainOld?: boolean }
+  | { readonly type: 'giveUp'; readonly isChainOld?: boolean; readonly isPeerAway?: boolean }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }
   | { readonly type: 'htlcFulfilled'; readonly part: number; readonly paymentPreimage: Uint8Array }
   /**

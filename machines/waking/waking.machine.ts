@@ -1,16 +1,18 @@
-import { and, not, setup, stateIn } from 'xstate';
+import { and, not, or, setup, stateIn } from 'xstate';
 
 /**
  * Peers have this long to give back HTLCs that expired while the node was away, or to show that our state of a channel
  * is outdated.
  */
 export const MEETING_MS = 30_000;
+/** A node that has woken keeps its peers away for at most this long, since their HTLCs have deadlines too. */
+export const READING_MS = 30_000;
 /** A deadline that has passed waits no longer than this while the node runs, whatever its clock and its network do. */
 export const LONGEST_POSTPONEMENT_MS = 120_000;
 /** The network may come back at any moment after a sleep, so peers are dialled this often, without a growing wait. */
 const LOOK_MS = 2_000;
 
-export type WakingTimer = 'look' | 'meetingOver' | 'postponementOver';
+export type WakingTimer = 'look' | 'readingOver' | 'meetingOver' | 'postponementOver';
 
 export type WakingEffect =
   /** The links to peers and to the chain's backend are to end. No peer is let in until `dialPeers`. */
@@ -26,9 +28,11 @@ export type WakingEvent =
   | { readonly type: 'start' }
   /** The machine has slept, its clock has jumped, or its network has changed. */
   | { readonly type: 'woke'; readonly reason: string }
-  /** The node has read all blocks of its backend. `isOverdue` says that an HTLC is past its deadline at that height. */
-  | { readonly type: 'caughtUp'; readonly isChainOld: boolean; readonly isOverdue: boolean }
-  | { readonly type: WakingTimer; readonly isChainOld: boolean };
+  /**
+   * With `caughtUp`, the node has read all blocks of its backend. `isOverdue` says that an HTLC is past its deadline at
+   * the last block that was read.
+   */
+  | { readonly type: 'caughtUp' | WakingTimer; readonly isChainOld: boolean; readonly isOverdue: boolean };
 
 interface WakingContext {
   readonly emit: (effect: WakingEffect) => void;
@@ -39,12 +43,19 @@ const emitting =
   ({ context }: { readonly context: WakingContext }): void =>
     context.emit(effect);
 
+const caughtUp = [
+  { guard: 'isChainOld', target: 'behind', actions: 'dialPeers' },
+  { target: 'meeting', actions: 'dialPeers' },
+] as const;
+
 export const wakingMachine = setup({
   types: { context: {} as WakingContext, events: {} as WakingEvent, input: {} as WakingContext },
   guards: {
     isChainOld: ({ event }) => 'isChainOld' in event && event.isChainOld,
-    isOverdue: ({ event }) => event.type === 'caughtUp' && event.isOverdue,
+    isOverdue: ({ event }) => 'isOverdue' in event && event.isOverdue,
     hasWoken: stateIn({ cause: 'waking' }),
+    isStalled: stateIn({ phase: 'stalled' }),
+    isBehind: stateIn({ phase: 'behind' }),
     isMeeting: stateIn({ phase: 'meeting' }),
     isAwake: stateIn({ phase: 'awake' }),
   },
@@ -58,6 +69,8 @@ export const wakingMachine = setup({
     judgeDeadlines: emitting({ type: 'judgeDeadlines' }),
     scheduleLook: emitting({ type: 'setTimer', timer: 'look', delayMs: LOOK_MS }),
     cancelLook: emitting({ type: 'cancelTimer', timer: 'look' }),
+    beginReading: emitting({ type: 'setTimer', timer: 'readingOver', delayMs: READING_MS }),
+    endReading: emitting({ type: 'cancelTimer', timer: 'readingOver' }),
     beginMeeting: emitting({ type: 'setTimer', timer: 'meetingOver', delayMs: MEETING_MS }),
     endMeeting: emitting({ type: 'cancelTimer', timer: 'meetingOver' }),
     beginPostponement: emitting({ type: 'setTimer', timer: 'postponementOver', delayMs: LONGEST_POSTPONEMENT_MS }),
@@ -80,24 +93,33 @@ export const wakingMachine = setup({
     phase: {
       description: 'How far has the node come back?',
       initial: 'loading',
-      on: { woke: { target: '.reading', actions: ['holdPayments', 'endLinks'] } },
+      on: { woke: { target: '.woken', actions: ['holdPayments', 'endLinks'] } },
       states: {
         loading: { description: 'The node loads its channels.', on: { start: 'reading' } },
         reading: {
           description:
-            'The node reads the blocks that it has missed. It has no link to a peer, sends and accepts no HTLC, and ' +
-            'judges no deadline.',
-          on: {
-            caughtUp: [
-              { guard: 'isChainOld', target: 'behind', actions: 'dialPeers' },
-              { target: 'meeting', actions: 'dialPeers' },
-            ],
-          },
+            'The node starts, and reads the blocks that it has missed. It has no link to a peer, sends and accepts no ' +
+            'HTLC, and judges no deadline.',
+          on: { caughtUp, woke: { actions: ['holdPayments', 'endLinks'] } },
+        },
+        woken: {
+          description: 'The node has ended its links, and reads the blocks as at a start, for at most 30 seconds.',
+          entry: 'beginReading',
+          exit: 'endReading',
+          on: { caughtUp, readingOver: { target: 'stalled', actions: 'dialPeers' } },
+        },
+        stalled: {
+          description:
+            'The backend is away or slow. Peers may connect and remove HTLCs, but the node sends and accepts none, ' +
+            'and judges no deadline.',
+          entry: 'scheduleLook',
+          exit: 'cancelLook',
+          on: { caughtUp, look: { actions: 'scheduleLook' } },
         },
         behind: {
           description:
-            'The backend itself lacks blocks, as a bitcoind does that slept too. Peers may connect and remove HTLCs, ' +
-            'but the node sends and accepts none, and judges no deadline.',
+            'The backend itself lacks blocks, as a bitcoind does that slept too. Until the node has read them, peers ' +
+            'may connect and remove HTLCs, but it sends and accepts none, and judges no deadline.',
           entry: 'scheduleLook',
           exit: 'cancelLook',
           on: {
@@ -130,16 +152,20 @@ export const wakingMachine = setup({
       states: {
         inTime: {
           description: 'No deadline is being postponed.',
-          on: { caughtUp: { guard: and(['isOverdue', not('isAwake')]), target: 'postponed' } },
+          on: {
+            caughtUp: { guard: and(['isOverdue', not('isAwake')]), target: 'postponed' },
+            look: { guard: and(['isOverdue', or(['isStalled', 'isBehind'])]), target: 'postponed' },
+          },
         },
         postponed: {
           description:
             'An HTLC is past its deadline. The node judges it after two minutes at the latest, however often it ' +
             'wakes again, and however old its chain looks.',
-          entry: 'beginPostponement',
+          entry: ['beginPostponement', 'dialPeers'],
           exit: 'endPostponement',
           on: {
             caughtUp: { guard: not('isOverdue'), target: 'inTime' },
+            look: { guard: not('isOverdue'), target: 'inTime' },
             meetingOver: { guard: 'isMeeting', target: 'inTime' },
             postponementOver: { target: 'inTime', actions: 'judgeDeadlines' },
           },

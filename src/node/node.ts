@@ -83,7 +83,7 @@ export function createNode(given: NodeOptions): Node {
     ...network,
   });
   const sales = new Sales(options.database);
-  const streams = createStreams(options, { dispatcher, payments, ...rows, ...channels, ...chain });
+  const streams = createStreams(options, { dispatcher, payments, ...rows, ...channels, ...chain, ...network });
   const peerStreams = createPeerStreams(options, { dispatcher, ...streams, ...channels, ...chain, ...network });
   const rates = new Rates(options, chain.alarms, stopping.signal);
   const splicer = new Splicer({

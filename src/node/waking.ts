@@ -1,12 +1,14 @@
 import { createActor, type Actor } from 'xstate';
 import { deadlineFailure, FORCEABLE } from '../../machines/channel/deadlines.ts';
-import { wakingMachine } from '../../machines/waking/waking.machine.ts';
+import { READING_MS, wakingMachine } from '../../machines/waking/waking.machine.ts';
 import type { WakingEffect, WakingEvent, WakingTimer } from '../../machines/waking/waking.machine.ts';
+import { RunnelError } from '../../protocols/errors.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { SleepWatch } from '../common/runtime/sleep-watch.ts';
 import type { ChannelManager } from '../lightning/channels/channel-manager.ts';
 import type { PeerManager } from '../lightning/peers/peer-manager.ts';
 import type { ChainFeed } from './chain/chain-feed.ts';
+import type { ChainFollower } from './chain/chain-follower.ts';
 import type { NodeOptions } from './node-options.ts';
 
 type Options = Pick<NodeOptions, 'clock' | 'chain' | 'logger' | 'isChainOld' | 'lostAddress'>;
@@ -15,8 +17,14 @@ interface Parts {
   readonly channels: ChannelManager;
   readonly dispatcher: Dispatcher;
   readonly feed: ChainFeed;
+  readonly follower: Pick<ChainFollower, 'isCurrent'>;
   readonly peers: PeerManager;
 }
+
+/** On some systems timers run on during a sleep. The chart's timers run in such steps, so a sleep takes at most one. */
+const STEP_MS = 5_000;
+/** A call that waits for the chain looks this often. */
+const CALL_LOOK_MS = 250;
 
 /**
  * Runs the chart that brings a node back after a start or a sleep. Each question to it first looks at the clock, so
@@ -52,7 +60,28 @@ export class Waking {
   /** Whether the chain may have later blocks than the node has read, so that no HTLC may be sent or accepted. */
   get isChainOld(): boolean {
     const { cause, phase } = this.#state();
-    return (cause === 'waking' && phase === 'reading') || this.#isBackendOld;
+    const isReading = phase === 'reading' ? cause === 'waking' : ['woken', 'stalled', 'behind'].includes(phase);
+    return isReading || this.#isBackendOld;
+  }
+
+  /**
+   * Returns the height from which something new counts its blocks, such as a blinded path or a stream channel. Throws
+   * `chain_old` if there may be later blocks, so it must be called before anything is made.
+   */
+  currentHeight(): number {
+    if (!this.isChainOld) return this.#parts.feed.height;
+    throw new RunnelError('chain_old', 'this node lacks the latest blocks, so it cannot tell when this would expire');
+  }
+
+  /** Resolves with true once a node that has woken knows the height. Resolves with false if that takes too long. */
+  async awaitChain(): Promise<boolean> {
+    for (let waitedMs = 0; this.isChainOld; waitedMs += CALL_LOOK_MS) {
+      const { status, value } = this.#actor.getSnapshot();
+      if (status !== 'active' || value.cause === 'start' || value.phase === 'awake' || waitedMs >= READING_MS)
+        return false;
+      await new Promise<void>((resolve) => void this.#options.clock.setTimer(CALL_LOOK_MS, resolve));
+    }
+    return true;
   }
 
   /** Whether the node has woken, and is still waiting for the first peer of its channels. */
@@ -61,7 +90,7 @@ export class Waking {
     if (cause === 'start' || phase === 'awake') return false;
     const { channels, peers } = this.#parts;
     const all = [...channels.all()];
-    return phase === 'reading' || (all.length > 0 && !all.some(({ nodeId }) => peers.isUp(nodeId)));
+    return phase === 'woken' || (all.length > 0 && !all.some(({ nodeId }) => peers.isUp(nodeId)));
   }
 
   /**
@@ -75,19 +104,21 @@ export class Waking {
 
   /** Must be called each time that the node has read all blocks of its backend. */
   caughtUp(): void {
-    const { channels, feed } = this.#parts;
-    if (this.#actor.getSnapshot().value.phase !== 'awake') {
-      const isOverdue = [...channels.all()].some(
-        (channel) => FORCEABLE.has(channel.lifecycle) && deadlineFailure(channel, feed.height) !== undefined,
-      );
-      this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue });
-    }
+    if (this.#actor.getSnapshot().value.phase !== 'awake')
+      this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue: this.#isOverdue });
     // If the backend's answer is from before a sleep, this takes the chart back before anybody can act on it.
     this.#watch.check();
   }
 
   get #isBackendOld(): boolean {
     return this.#options.isChainOld?.() === true;
+  }
+
+  get #isOverdue(): boolean {
+    const { channels, feed } = this.#parts;
+    return [...channels.all()].some(
+      (channel) => FORCEABLE.has(channel.lifecycle) && deadlineFailure(channel, feed.height) !== undefined,
+    );
   }
 
   #state() {
@@ -102,7 +133,7 @@ export class Waking {
   }
 
   #perform(effect: WakingEffect): void {
-    const { chain, clock, logger } = this.#options;
+    const { chain, logger } = this.#options;
     const { channels, dispatcher, feed, peers } = this.#parts;
     switch (effect.type) {
       case 'endLinks':
@@ -116,24 +147,31 @@ export class Waking {
         if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
         return;
       case 'awaitChannels':
-        // `ResumptionWatch` decides for a channel that is paused.
-        for (const channel of channels.all()) {
-          if (!channel.isPaused) channel.isAwaited = effect.isAwaited && peers.isSought(channel.nodeId);
-        }
+        for (const channel of channels.all())
+          channel.isAwaitedAfterSleep = effect.isAwaited && peers.isSought(channel.nodeId);
         return;
       case 'judgeDeadlines':
         dispatcher.run((turn) => feed.checkDeadlines(turn));
         return;
       case 'cancelTimer':
         this.#timers.get(effect.timer)?.();
+        this.#timers.delete(effect.timer);
         return;
-      case 'setTimer': {
-        const fire = (): void => {
-          this.#watch.check();
-          this.#send({ type: effect.timer, isChainOld: this.#isBackendOld });
-        };
-        this.#timers.set(effect.timer, clock.setTimer(effect.delayMs, fire));
-      }
+      case 'setTimer':
+        this.#setTimer(effect.timer, effect.delayMs);
     }
+  }
+
+  #setTimer(timer: WakingTimer, leftMs: number): void {
+    const cancel = this.#options.clock.setTimer(Math.min(leftMs, STEP_MS), () => {
+      this.#watch.check();
+      // A sleep that has only now been noticed may have ended the state that set the timer.
+      if (this.#timers.get(timer) !== cancel) return;
+      if (leftMs > STEP_MS) return this.#setTimer(timer, leftMs - STEP_MS);
+      // The backend may have caught up with many blocks that the node has not read yet.
+      const isChainOld = this.#isBackendOld || !this.#parts.follower.isCurrent;
+      this.#send({ type: timer, isChainOld, isOverdue: this.#isOverdue });
+    });
+    this.#timers.set(timer, cancel);
   }
 }

@@ -41,7 +41,9 @@ describeInBrowser('the pictures of the charts', () => {
     await open('payment.svg');
     await page.getByText('give up', { exact: true }).hover();
     expect(await styleOf('.edge:hover .wire', 'strokeWidth')).toBe('2.6px');
-    expect(await page.locator('.edge:hover title').textContent()).toMatch(/^giveUp \[\w+\] \/ \w+\ngiveUp \/ \w/);
+    expect(await page.locator('.edge:hover title').textContent()).toMatch(
+      /^(?:giveUp \[\w+\] \/ \w+\n){2}giveUp \/ \w/,
+    );
   });
 
   it('are dark on a dark screen, and light in print', async () => {

@@ -88,6 +88,8 @@ export class LiveChannel {
   readonly keys: ChannelKeys;
   /** If the connection ends now, payments wait for the next one. `ResumptionWatch` sets this around a splice. */
   isAwaited = false;
+  /** Payments wait for the peer, since the node has just woken. `Waking` sets this. */
+  isAwaitedAfterSleep = false;
   readonly #policy: ChannelPolicy;
   readonly #actor: ChannelActor;
   #fault: unknown;
@@ -180,7 +182,8 @@ export class LiveChannel {
   get isPausedBriefly(): boolean {
     const { value } = this;
     const pause = quiescenceOf(value);
-    if (value.connection !== 'online') return this.isAwaited && this.lifecycle === 'normal';
+    if (value.connection !== 'online')
+      return (this.isAwaited || this.isAwaitedAfterSleep) && this.lifecycle === 'normal';
     if (pause === undefined || this.lifecycle !== 'normal') return false;
     const isByPeer = pause === 'replying' || pause === 'responder';
     return (isByPeer || isSplicing(value)) && knowsSplicing(this.data);

@@ -18,6 +18,8 @@ export interface OwnChannel {
   readonly isDisabled: boolean;
   /** The peer is connected, and the channel takes HTLCs now or after the pause for a splice. */
   readonly isUsable: boolean;
+  /** The channel is offline. It still counts as usable while its peer is expected back in a moment. */
+  readonly isOffline?: boolean;
   /** Other nodes know the channel from gossip. */
   readonly isAnnounced: boolean;
   /** The amount that we could receive over the channel. */
@@ -50,6 +52,8 @@ export interface ChannelDirectory {
    * expired then.
    */
   isChainOld(): boolean;
+  /** Returns the height from which something new counts its blocks. Throws `chain_old` while the chain is old. */
+  currentHeight(): number;
   /** Finds a channel by its real short channel id or by an alias that we gave away. */
   byShortChannelId(shortChannelId: bigint): OwnChannel | undefined;
   /** Finds the channel to a peer that can send most now, and the short channel id by which this node knows it. */

@@ -146,7 +146,7 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
   return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
 }
 
-/** Throws `PaymentError` if this node must be hidden and cannot be. */
+/** Throws `PaymentError` if this node must be hidden and cannot be, and `chain_old` if it does not know the height. */
 function blindedPaths(
   { signer, directory, randomBytes }: InvoiceMakerOptions,
   { amountMsat, hiding = 'wanted' }: InvoiceRequest,
@@ -159,7 +159,11 @@ function blindedPaths(
     throw new PaymentError('no_blinded_path', message);
   }
   return {
-    paths: paymentPaths(approaches, { self, amountMsat, blockHeight: directory.blockHeight(), ...terms }, randomBytes),
+    paths: paymentPaths(
+      approaches,
+      { self, amountMsat, blockHeight: directory.currentHeight(), ...terms },
+      randomBytes,
+    ),
     isHidden: approaches.every(({ channels }) => channels.length > 0),
   };
 }

@@ -7,11 +7,11 @@ export const MAX_QUEUED = 5_000;
 /** Holds the payments that wait for a full channel, in the order of their arrival. */
 export class PaymentQueue {
   readonly #timers: Timers;
-  readonly #onTimeUp: (payment: LivePayment) => void;
+  readonly #onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void;
   /** The keys are short channel ids. A channel for which no payment waits has no entry. */
   readonly #byChannel = new Map<bigint, Set<LivePayment>>();
 
-  constructor(timers: Timers, onTimeUp: (payment: LivePayment) => void) {
+  constructor(timers: Timers, onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void) {
     this.#timers = timers;
     this.#onTimeUp = onTimeUp;
   }
@@ -28,7 +28,7 @@ export class PaymentQueue {
   add(shortChannelId: bigint, payment: LivePayment): void {
     this.#byChannel.set(shortChannelId, (this.#byChannel.get(shortChannelId) ?? new Set()).add(payment));
     this.#timers.set(payment.key, payment.actor.data.deadlineMs, () => {
-      if (this.#remove(shortChannelId, payment)) this.#onTimeUp(payment);
+      if (this.#remove(shortChannelId, payment)) this.#onTimeUp(payment, shortChannelId);
     });
   }
 

@@ -41,7 +41,7 @@ import type { PaymentPlan } from './payment-request.ts';
 import type { PartSecrets, PaymentStore, StoredPayment } from './payment-store.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
-import { searchRoutes, type PaymentRouter } from './search-routes.ts';
+import { giveUp, searchRoutes, type PaymentRouter } from './search-routes.ts';
 import { Timers } from './timers.ts';
 
 export interface PaymentsOptions {
@@ -76,8 +76,8 @@ export class Payments {
   constructor(options: PaymentsOptions) {
     this.#options = options;
     const timers = new Timers(options.clock, options.later);
-    this.#queue = new PaymentQueue(timers, (payment) =>
-      this.#send(payment, { type: 'giveUp', isChainOld: options.directory.isChainOld() }),
+    this.#queue = new PaymentQueue(timers, (payment, channel) =>
+      this.#send(payment, giveUp(options.directory, channel)),
     );
     this.budgets = new Budgets({ ...options, live: () => this.live() });
     this.#load();
@@ -288,7 +288,7 @@ export class Payments {
         return;
       case 'awaitChannel':
         if (this.#queue.hasRoom) this.#queue.add(effect.shortChannelId, payment);
-        else this.#send(payment, { type: 'giveUp' });
+        else this.#send(payment, giveUp(this.#options.directory, effect.shortChannelId));
         return;
       case 'sendPart':
         this.#sendPart(payment, effect.part);

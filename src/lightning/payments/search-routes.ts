@@ -45,6 +45,13 @@ export function searchRoutes(
   }
 }
 
+/** Returns the event for a payment that cannot wait for this channel any longer, with the reason for the wait. */
+export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): PaymentEvent => ({
+  type: 'giveUp',
+  isChainOld: directory.isChainOld(),
+  isPeerAway: directory.byShortChannelId(shortChannelId)?.isOffline === true,
+});
+
 const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   type: 'routesFound',
   routes: parts.map(({ route }) => route),

@@ -1,6 +1,7 @@
 import type { NodeApi } from '../../api/contract.ts';
 import { gatedApi } from '../gate/gated-options.ts';
 import type { Node } from '../node.ts';
+import { awaitingChain } from './awaiting-chain.ts';
 import { backupApi } from './backup-api.ts';
 import { booksApi } from './books-api.ts';
 import { auditApi } from './channels/audit-api.ts';
@@ -112,5 +113,5 @@ export function nodeApi(node: Node): NodeApi {
     ...keepHtlcsApi(node),
     ...tokensApi(node),
   });
-  return gatedApi(api, node.gate);
+  return gatedApi(awaitingChain(node.waking, api), node.gate);
 }

@@ -31,6 +31,8 @@ export interface DirectoryOptions {
   readonly announceUnusable: (channel: LiveChannel) => void;
   /** Whether the chain must have later blocks than the one at `blockHeight`. */
   readonly isChainOld: () => boolean;
+  /** See `Waking.currentHeight`. */
+  readonly currentHeight: () => number;
 }
 
 const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
@@ -61,6 +63,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         // and not as unknown.
         isDisabled: lifecycle !== 'normal',
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
+        isOffline: channel.value.connection !== 'online',
         isAnnounced: channel.value.announcement === 'announced',
         receivableMsat:
           lifecycle === 'normal' && channel.isFunded ? receivableMsat(negotiated(data), htlcs, channelPolicy) : 0n,
@@ -85,6 +88,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   return {
     blockHeight,
     isChainOld,
+    currentHeight: options.currentHeight,
     byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => answersTo(data, scid)).flatMap(view)[0],
     byPeer(peer) {
       const [best] = usableTo(peer);

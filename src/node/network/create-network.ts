@@ -57,7 +57,10 @@ export interface NetworkParts {
 type Earlier = { readonly nodeId: NodeId; readonly dispatcher: Dispatcher } & StreamRows &
   Pick<ChannelAccepterOptions, 'isJit' | 'risk'> &
   Pick<ChannelParts, 'channels' | 'policies'> &
-  Pick<ChainParts, 'startChain' | 'wallet' | 'closingScript' | 'feed' | 'alarms' | 'funding' | 'feeEstimate'>;
+  Pick<
+    ChainParts,
+    'startChain' | 'wallet' | 'closingScript' | 'feed' | 'follower' | 'alarms' | 'funding' | 'feeEstimate'
+  >;
 
 export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
   const { database, clock, chainHash, network, logger, randomBytes, peerTiming, feeUpdateRate, weights } = options;
@@ -83,7 +86,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     ...(peerTiming && { timing: peerTiming }),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
   });
-  const waking = new Waking(options, { channels, dispatcher, feed, peers });
+  const waking = new Waking(options, { channels, dispatcher, feed, follower: earlier.follower, peers });
   feed.isMissed = () => waking.postponesDeadlines;
   const graph = new ChannelGraph();
   const liquidity = new Liquidity(clock);

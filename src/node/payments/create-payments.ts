@@ -119,6 +119,7 @@ export function createPayments(
       blockHeight: () => feed.height,
       announceUnusable: (channel) => announcements.disable(channel),
       isChainOld: () => waking.isChainOld,
+      currentHeight: () => waking.currentHeight(),
     }),
     inTurn: (work, urgency) => dispatcher.inTurn(work, urgency),
     publish(notice) {

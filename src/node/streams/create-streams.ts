@@ -12,6 +12,7 @@ import { Streams } from '../../services/stream-channels/streams.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
+import type { Waking } from '../waking.ts';
 
 /** The stream channels of a node, as they are on disk. */
 export interface StreamRows {
@@ -51,16 +52,18 @@ export function loadStreams(
 type Earlier = StreamRows & {
   readonly dispatcher: Dispatcher;
   readonly payments: Pick<PaymentHub, 'checkLock'>;
+  readonly waking: Pick<Waking, 'currentHeight'>;
 } & Pick<ChannelParts, 'channels'> &
   Pick<ChainParts, 'wallet' | 'funding' | 'feed' | 'alarms'>;
 
 export function createStreams(
   options: Pick<NodeOptions, 'signer' | 'chain' | 'clock' | 'logger' | 'schedule'>,
-  { streamStore, streams, dispatcher, payments, channels, wallet, funding, feed, alarms }: Earlier,
+  { streamStore, streams, dispatcher, payments, channels, wallet, funding, feed, alarms, waking }: Earlier,
 ): StreamParts {
   const { chain, clock, logger, schedule } = options;
   const signer = options.signer.streams;
   const blockHeight = (): number => feed.height;
+  const currentHeight = (): number => waking.currentHeight();
   return {
     streamStore,
     streams,
@@ -74,6 +77,7 @@ export function createStreams(
       clock,
       logger,
       blockHeight,
+      currentHeight,
       broadcast: (transaction) => funding.broadcast(transaction),
       checkLock: (tokenId, neededMsat) => payments.checkLock(tokenId, neededMsat),
     }),
@@ -85,6 +89,7 @@ export function createStreams(
       dispatcher,
       clock,
       tip: () => feed.tip,
+      currentHeight,
     }),
     streamAlarms: new StreamAlarms(alarms, streams),
     streamReports: new StreamReports({ streams, dispatcher, blockHeight, schedule }),

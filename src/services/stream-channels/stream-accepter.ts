@@ -38,6 +38,8 @@ export interface StreamAccepterOptions {
   readonly clock: Clock;
   /** The last block that the node has processed. */
   readonly tip: () => BlockRef | undefined;
+  /** Returns the height from which a new channel counts its blocks. Throws `chain_old` if there may be later blocks. */
+  readonly currentHeight: () => number;
 }
 
 /**
@@ -120,13 +122,15 @@ export class StreamAccepter {
   }
 
   #check(terms: StreamTerms, voucher: Voucher, isServed: boolean): void {
-    const { streams, tip } = this.#options;
+    const { streams, currentHeight } = this.#options;
     const { minCapacitySat, leastBlocks, mostBlocks } = streams.steps.margins;
     const { capacitySat, expiryHeight, payerKey, refundKey } = terms;
     if (capacitySat < minCapacitySat) refuse(`of at least ${minCapacitySat} sat`, capacitySat);
-    const blocks = expiryHeight - (tip()?.height ?? 0);
-    if (!isServed && (blocks < leastBlocks || blocks > mostBlocks))
-      refuse(`that lasts ${leastBlocks} to ${mostBlocks} blocks more`, blocks);
+    if (!isServed) {
+      const blocks = expiryHeight - currentHeight();
+      if (blocks < leastBlocks || blocks > mostBlocks)
+        refuse(`that lasts ${leastBlocks} to ${mostBlocks} blocks more`, blocks);
+    }
     if (![payerKey, refundKey].every((key) => secp256k1.isPublicKey(key))) refuse('with public keys', 'something else');
     if (!isSigned(terms, voucher))
       throw new StreamError('stream_signature', 'the payer has not signed for this total of this stream channel');

@@ -42,6 +42,8 @@ export interface StreamFunderOptions {
   readonly clock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
+  /** Returns the height from which a new channel counts its blocks. Throws `chain_old` if there may be later blocks. */
+  readonly currentHeight: () => number;
   /** Broadcasts a transaction of the wallet. Rejects with the chain's error. */
   readonly broadcast: (transaction: Transaction) => Promise<void>;
   /** Throws if a token may not lock so much now. */
@@ -113,7 +115,7 @@ export class StreamFunder {
 
   /** Must be called within a turn. */
   #build({ payee, payeeKey, blocks, capacitySat, tokenId, onFee }: StreamRequest, feeratePerKw: number): Funded {
-    const { streams, channels, signer, wallet, blockHeight, checkLock } = this.#options;
+    const { streams, channels, signer, wallet, currentHeight, checkLock } = this.#options;
     const { minCapacitySat, mostBlocks } = streams.steps.margins;
     if (capacitySat < minCapacitySat)
       throw new StreamError('stream_terms', `expected at least ${minCapacitySat} sat to lock, got ${capacitySat}`);
@@ -126,7 +128,7 @@ export class StreamFunder {
         'stream_terms',
         `expected the address of a server, such as https://radio.example, got ${payee}`,
       );
-    const expiryHeight = blockHeight() + blocks;
+    const expiryHeight = currentHeight() + blocks;
     const keys = { payeeKey, expiryHeight, ...signer.payerKeys(channels.nextIndex) };
     const funded = wallet.fundTransaction({
       outputs: [{ script: scriptHashOutput(streamScript(keys)), amountSat: capacitySat }],

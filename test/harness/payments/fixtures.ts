@@ -221,6 +221,7 @@ export class FakeNode {
     return {
       blockHeight: () => this.net.height - this.blocksBehind,
       isChainOld: () => this.isChainOld,
+      currentHeight: () => this.net.height - this.blocksBehind,
       lossOf: () => undefined,
       byShortChannelId: (scid) => {
         const end = [...this.channels.ends.values()].find((candidate) => candidate.scid === scid);

@@ -18,6 +18,7 @@ import type { StreamReports } from '../../../services/stream-channels/stream-rep
 import type { PayerStream, Stream } from '../../../services/stream-channels/stream.ts';
 import type { Streams } from '../../../services/stream-channels/streams.ts';
 import type { NodeOptions } from '../../node-options.ts';
+import type { Waking } from '../../waking.ts';
 import { defined } from '../payments/payment-views.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
 import { paywallView, refundView, streamView, type StreamViewParts } from './stream-views.ts';
@@ -36,6 +37,7 @@ type StreamMethods =
 /** The parts of a node that these methods use. */
 export interface StreamsApiParts extends StreamViewParts, StreamRows {
   readonly streams: Pick<Streams, 'steps'>;
+  readonly waking: Pick<Waking, 'currentHeight'>;
   readonly peerPayer: Pick<PeerPayer, 'close'>;
   readonly payments: Pick<PaymentHub, 'allow'>;
   readonly streamFunder: Pick<StreamFunder, 'fund'>;
@@ -75,7 +77,7 @@ export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> 
       const { minCapacitySat, leastBlocks, mostBlocks, serviceEndsBlocks, confirmations } = node.streams.steps.margins;
       return {
         network: options.chainName,
-        blockHeight: node.height,
+        blockHeight: node.waking.currentHeight(),
         payeePoint: hexOf(options.signer.streams.payeePoint),
         minCapacitySat,
         leastBlocks,

@@ -105,6 +105,7 @@ function directoryOf({ node }: Trio['bob']): ChannelDirectory {
     blockHeight: () => node.height,
     announceUnusable: () => {},
     isChainOld: () => false,
+    currentHeight: () => node.height,
     risk: node.risk,
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),

@@ -28,6 +28,7 @@ function unwelcome(
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
+    currentHeight: () => 0,
     announceUnusable: () => {},
     isChainOld: () => isChainOld,
   });

@@ -35,7 +35,7 @@ it('returns a known channel only for its own keys, whoever names it', async () =
     signer: { payeePoint },
     chain: {},
     clock: new VirtualClock(),
-    tip: () => ({ height: 1_000 }),
+    currentHeight: () => 1_000,
   } as unknown as StreamAccepterOptions);
   const offer = { terms: offered, payeeSalt, voucher, shop: 'radio' };
   expect(await accepter.accept(offer)).toBe(known);
@@ -64,6 +64,7 @@ it('refuses a channel that a coinbase funds until a transaction can spend that',
       dispatcher: { inTurn: async (work: () => unknown) => work() },
       clock,
       tip: () => ({ height: 1_000, hash: answer.bestblock }),
+      currentHeight: () => 1_000,
     } as unknown as StreamAccepterOptions).accept({
       terms: offered,
       payeeSalt,

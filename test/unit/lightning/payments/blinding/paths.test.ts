@@ -24,7 +24,7 @@ interface World {
 function make({ own, graph = {}, withoutBlinding = [] }: World, request: InvoiceRequest = {}) {
   const { htlcMinimumMsat, htlcMaximumMsat, ...fees } = DEFAULT_POLICY;
   const directory: Partial<ChannelDirectory> = {
-    blockHeight: () => 500,
+    currentHeight: () => 500,
     hasRouteBlinding: (nodeId) => !withoutBlinding.map(idOf).includes(nodeId),
     channels: () =>
       Object.entries(own).map(([peer, channel], channelIndex) => ({
