@@ -11,7 +11,7 @@ import { ConnectedDatabase } from './connected-database.ts';
 import { CountedDatabase } from './counted-database.ts';
 import { inspectFile, openCheckedFile } from './database-file.ts';
 import { recover, redoPathOf, saltOf } from './redo-log.ts';
-import { adoptCopy, copySoundParts, damageOf } from './repair.ts';
+import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.ts';
 
 export interface OpenedDatabase {
   readonly database: Database;
@@ -24,6 +24,7 @@ export interface OpenedDatabase {
  * `StorageError`, and changes nothing, if the file lacks commits or cannot be repaired.
  */
 export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabase {
+  undoHalfAdoption(path);
   const hasLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
   const { doubt, damage } =
     inspectFile(path, false, (connection) => {

@@ -55,6 +55,7 @@ function firstAnswer(database: Database, sql: string): string {
 }
 
 const scratchOf = (path: string): string => `${path}.repairing`;
+const asideOf = (path: string): string => `${path}.damaged`;
 
 /** Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid. */
 export function copySoundParts(database: Database, { isCacheHit, isJournalHit }: Damage): void {
@@ -81,7 +82,7 @@ export function copySoundParts(database: Database, { isCacheHit, isJournalHit }:
 
 /** Puts the copy in the place of the database, which must be closed. Returns the new name of the damaged file. */
 export function adoptCopy(path: string): string {
-  const aside = `${path}.damaged`;
+  const aside = asideOf(path);
   try {
     const file = openSync(scratchOf(path), 'r+');
     fsyncSync(file);
@@ -96,4 +97,17 @@ export function adoptCopy(path: string): string {
     throw toStorageError(error, path, 'repairing');
   }
   return aside;
+}
+
+/** Gives a database its write-ahead log back, if a crash has ended `adoptCopy` before the copy was in place. */
+export function undoHalfAdoption(path: string): void {
+  const aside = asideOf(path);
+  if (![path, aside, `${aside}-wal`].every((name) => existsSync(name))) return;
+  try {
+    const isSameFile = statSync(path, { bigint: true }).ino === statSync(aside, { bigint: true }).ino;
+    if (isSameFile && !statSync(`${path}-wal`, { throwIfNoEntry: false })?.size)
+      renameSync(`${aside}-wal`, `${path}-wal`);
+  } catch (error) {
+    throw toStorageError(error, path, 'repairing');
+  }
 }

@@ -196,7 +196,7 @@ function notRestored(lost: readonly KnownInBackup[]): BackupError {
   return new BackupError(
     'backup_not_restored',
     `channel.backup in the data folder has channels that are missing in the database (${few}): the database was lost or ` +
-      'replaced by an older one. The node did not start, and changed nothing',
+      'replaced by an older one. The node did not start, and has left channel.backup as it is',
     { channelIds },
   );
 }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, linkSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -77,4 +77,20 @@ it('takes a gap among the migrations for damage, and not for a newer version', (
   database.migrate('items', migrations);
   database.run("UPDATE migrations SET sequence = 2 WHERE name = 'first'");
   expect(codeOf(() => database.migrate('items', migrations))).toBe('storage_damaged');
+});
+
+it('goes on from a repair that was interrupted after it had moved the write-ahead log away', () => {
+  const database = open();
+  database.migrate('items', schema);
+  database.execute('CREATE TABLE channels (id INTEGER) STRICT');
+  database.get('PRAGMA wal_checkpoint(PASSIVE)');
+  add(database, 1);
+  const other = join(mkdtempSync(join(path, '..', 'other-')), 'node.db');
+  copyFileSync(path, other);
+  copyFileSync(commitPathOf(path), commitPathOf(other));
+  linkSync(other, `${other}.damaged`);
+  copyFileSync(`${path}-wal`, `${other}.damaged-wal`);
+  const again = openNodeDatabase(other, 1_024).database;
+  opened.push(again);
+  expect(count(again)).toBe(1);
 });
