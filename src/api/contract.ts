@@ -43,6 +43,7 @@ import { probesMethods } from './contract/probes.ts';
 import { purchasesMethods } from './contract/purchases.ts';
 import { quiescenceMethods } from './contract/quiescence.ts';
 import { ratesMethods } from './contract/rates.ts';
+import { receivableMethods } from './contract/receivable.ts';
 import { receiveMethods } from './contract/receive.ts';
 import { refundsMethods } from './contract/refunds.ts';
 import { routesMethods } from './contract/routes.ts';
@@ -93,6 +94,7 @@ export const contract = {
   ...payerProofMethods,
   ...holdInvoicesMethods,
   ...ordersMethods,
+  ...receivableMethods,
   ...ratesMethods,
   ...offersMethods,
   ...receiveMethods,

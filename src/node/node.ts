@@ -22,6 +22,7 @@ import { createWebhooks } from './feed/create-webhooks.ts';
 import { gatedOptions } from './gate/gated-options.ts';
 import { channelWorld, peerHandlers, releasePeer, streamListener, turnHandlers } from './handlers.ts';
 import { Buyer } from './liquidity/buying/buyer.ts';
+import type { Inbound } from './liquidity/buying/inbound.ts';
 import { defaultBuying } from './liquidity/buying/settings.ts';
 import type { Trust } from './liquidity/buying/trust.ts';
 import { Provider } from './liquidity/selling/provider.ts';
@@ -72,6 +73,7 @@ export function createNode(given: NodeOptions): Node {
   const tokens = new TokenStore(options);
   const payments = createPayments(options, {
     jit: (): Trust => parts.buyer.trust,
+    inbound: (): Inbound => parts.buyer.inbound,
     risk,
     nodeId,
     dispatcher,

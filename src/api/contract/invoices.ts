@@ -71,15 +71,23 @@ export const invoice = z
   })
   .meta({ id: 'Invoice' });
 
+export const payability = {
+  unpayable: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Present and true if the node cannot receive its payment now' }),
+  inboundWarning: z.string().optional().meta({
+    description: 'Why its payment would fail now, or may fail. It names amounts only if the token may read',
+  }),
+};
+
 /** An invoice that this node has just made always has its text. */
 export const newInvoice = invoice
   .extend({
     invoice: z.string().meta({ description: 'Invoice of BOLT 11' }),
     jit: jitPurchase.optional().meta({ description: 'Present if the payment of this invoice buys a channel' }),
     reserveWarning,
-    inboundWarning: z.string().optional().meta({
-      description: 'Present if the node has too little inbound liquidity for this invoice now, and the token may read',
-    }),
+    ...payability,
   })
   .meta({ id: 'NewInvoice' });
 

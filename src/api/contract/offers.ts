@@ -4,7 +4,7 @@ import { code, codeRef, count, integer, msat, nodeId, paymentHash, u64, unixSeco
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, HASH, PREIMAGE } from './examples.ts';
-import { exampleInvoice, invoice } from './invoices.ts';
+import { exampleInvoice, invoice, payability } from './invoices.ts';
 import { label } from './labels.ts';
 import { history, pageEnd } from './lists.ts';
 import { offerId, payerFlags, payerTerms, payoutId, requestFacts, shownText } from './offer-fields.ts';
@@ -132,7 +132,7 @@ export const offersMethods = {
       singleUse: z.boolean().optional().meta({ description: 'Take only one payment' }),
       ...codeTerms,
     }),
-    output: offer,
+    output: offer.extend(payability),
     cli: { args: ['amountMsat', 'description'], flags: codeFlags, qr: 'offer', example: 'runnel offer 1000 coffee' },
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: exampleOffer },
   }),

@@ -42,7 +42,8 @@ export const ordersMethods = {
     summary: 'Make an order: an invoice with a page on which a person pays',
     description:
       'With a label the call is safe to repeat: it returns the order of that label while that is open or paid, and ' +
-      'makes a new one once it has expired or was canceled. The commands for invoices list, cancel and refund orders.',
+      'makes a new one once it has expired or was canceled. An open order that cannot be paid as it is gets other route ' +
+      'hints. The commands for invoices list, cancel and refund orders.',
     http: { method: 'POST', path: '/v1/orders' },
     needs: ['invoice'],
     input: z.strictObject({
@@ -71,6 +72,7 @@ export const ordersMethods = {
   }),
   showorder: methodForPrograms({
     summary: 'Show an order',
+    description: 'If it cannot be paid as it is, and the token may make invoices, it first gets other route hints.',
     http: { method: 'GET', path: '/v1/orders/{orderId}' },
     needs: ['read', 'invoice'],
     input: z.strictObject({ orderId }),

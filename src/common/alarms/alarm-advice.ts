@@ -71,7 +71,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   provider_cheated:
     '`runnel liquidity list` shows the purchase; ask the provider for the channel or a refund, and buy from another one meanwhile: the node avoids this one by itself',
   inbound_low:
-    '`runnel liquidity quotes <sat>` shows the prices; raise liquidity.max_price_sat or liquidity.monthly_budget_sat, or order with `runnel liquidity buy <sat>`, which another wallet can pay',
+    'order a channel with `runnel liquidity buy <sat>`, which another wallet can pay; `runnel liquidity quotes <sat>` shows the prices, and for the node to buy by itself, liquidity.max_price_sat and liquidity.monthly_budget_sat must cover them',
   cold_waiting:
     'see in `runnel cold` what the rule waits for; raise cold.max_feerate or cold.keep_hot_sat, or close a channel that cannot be spliced',
   rate_refused:

@@ -36,7 +36,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `sale_refused`: this provider turns buyers away, for lack of coins, or because of unpaid channels or losses;
  * - `channel_jammed`: forwards from one peer stay in a channel and take that peer's share of it;
  * - `provider_cheated`: a provider has not delivered a channel that was paid for, or closed it within the lease;
- * - `inbound_low`: the node can receive less than its owner wants, and cannot buy a channel;
+ * - `inbound_low`: the node has turned a payer away, or can receive less than its owner wants and cannot buy a channel;
  * - `cold_waiting`: more than the owner wants has been hot for days;
  * - `rate_refused`: sales in a currency are refused, since its exchange rate is missing or implausible;
  * - `webhook_failing`: the receiver of a webhook has not acknowledged an event for ten minutes;
@@ -92,6 +92,8 @@ export interface AlarmDetails {
   /** Replaces the advice for the code, where that does not fit the cause. */
   readonly advice?: string | undefined;
   readonly channelIndex?: number;
+  /** True if no money is at risk. */
+  readonly isMild?: boolean;
 }
 
 export interface Alarm extends AlarmDetails {
@@ -139,7 +141,7 @@ export class Alarms {
     this.#standing.set(id, alarm);
     if (known !== undefined) return;
     this.#counts.set(code, count + 1);
-    this.#options.logger.error({ alarm: code, channelIndex: details.channelIndex }, details.message);
+    this.#options.logger[details.isMild === true ? 'warn' : 'error']({ alarm: code, channelIndex: details.channelIndex }, details.message);
     this.#options.onChange?.(alarm, true);
   }
 

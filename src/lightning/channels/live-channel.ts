@@ -90,6 +90,8 @@ export class LiveChannel {
   isAwaited = false;
   /** Payments wait for the peer, since the node has just woken. `Waking` sets this. */
   isAwaitedAfterSleep = false;
+  /** The channel has accepted no HTLCs since this time, or since this process has loaded it then. */
+  unusableSinceMs: number | undefined;
   readonly #policy: ChannelPolicy;
   readonly #actor: ChannelActor;
   #fault: unknown;
@@ -302,6 +304,7 @@ export class LiveChannel {
       return { effect, bytes: message && encodeMessage(message) };
     });
     const transitions = changedRegions(before.value as ChannelStateValue, this.value);
+    this.unusableSinceMs = this.isUsable ? undefined : (this.unusableSinceMs ?? time);
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
     this.#note(time, this.#journalEvent(event), {

@@ -12,7 +12,7 @@ import { PaymentError, stillInFlight } from './errors.ts';
 import type { KeepTerms, KeptHtlcs } from './htlc-keeper.ts';
 import type { AllowanceRecord } from './http-records/allowances.ts';
 import { Purchases } from './http-records/purchases.ts';
-import type { InvoiceRequest } from './invoice-maker.ts';
+import type { InvoiceRequest, JitHint } from './invoice-maker.ts';
 import type { LaneCounts } from './lanes.ts';
 import { expiryMs, paymentHashOf } from './payable.ts';
 import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
@@ -129,6 +129,18 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       onMade?.(made);
       return this.completeInvoice(made);
     });
+  }
+
+  /** Gives an invoice without blinded paths the route hints of now, if it is open. `onDone` runs in that turn then. */
+  async rewriteInvoice(
+    paymentHash: Uint8Array,
+    jit: JitHint | undefined,
+    onDone: (invoice: InvoiceRecord) => void,
+  ): Promise<InvoiceRecord> {
+    await this.#actors.begin(() => {
+      if (this.#actors.invoices.rewrite(paymentHash, jit)) onDone(this.getInvoice(paymentHash));
+    });
+    return this.getInvoice(paymentHash);
   }
 
   /** Cancels an invoice and fails the parts that are held for it. Rejects with `PaymentError`. */

@@ -1,7 +1,7 @@
 import { MIN_BLOCKS_TO_TAKE } from '../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import { BLINDED_INVOICE_FEATURES } from '../../../protocols/invoice/blinded-paths.ts';
 import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
@@ -15,9 +15,11 @@ import type { RandomBytes } from '../../common/runtime/clock.ts';
 import type { Conversion } from '../rates/rate.ts';
 import { chooseApproaches, type Hiding } from './blinding/path-choice.ts';
 import { paymentPaths, type PathTerms } from './blinding/payment-paths.ts';
-import type { ChannelDirectory, OwnChannel } from './directory.ts';
+import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
+import type { StoredInvoice } from './invoice-store.ts';
 import { secretOfPath } from './onion-reader.ts';
+import { routeHints } from './route-hints.ts';
 
 export interface InvoiceRequest {
   /** If left out, the payer chooses the amount. */
@@ -39,10 +41,17 @@ export interface InvoiceRequest {
   readonly blind?: boolean;
   /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
   readonly hiding?: Hiding;
-  /** The invoice's only route hint, which names a channel that a provider opens when the payment comes (bLIP 52). */
-  readonly jitHint?: RouteHint;
+  readonly jit?: JitHint;
   /** Writes the text of an invoice with blinded paths that is not one of BOLT 11. It may throw, and nothing is made. */
   readonly write?: (terms: BlindedTerms) => string;
+}
+
+/** An invoice's only route hint, which names a channel that a provider opens when the payment comes (bLIP 52). */
+export interface JitHint {
+  readonly hop: RouteHint;
+  readonly isOnePart: boolean;
+  /** The provider's offer ends then, and the invoice's text with it. */
+  readonly expiresAtMs: number;
 }
 
 /** The text of an invoice with blinded paths must say this. */
@@ -81,8 +90,6 @@ export interface MadeInvoice {
   readonly isHidden: boolean | undefined;
 }
 
-/** The most route hints in an invoice: enough that one of them works, and few enough for a QR code. */
-const MAX_ROUTE_HINTS = 4;
 export const DEFAULT_EXPIRY_SECONDS = 3_600;
 /**
  * BOLT 2, "`cltv_expiry_delta` Selection": the number of blocks that the last hop must leave us. It is more than BOLT
@@ -102,33 +109,26 @@ const JIT_OPENING_BLOCKS = 2;
 
 /** Makes an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or `InvoiceError` if the request is not valid. */
 export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceRequest, nowMs: number): MadeInvoice {
-  const { currency, signer, randomBytes, directory } = options;
-  const { amountMsat, description, descriptionHash, expirySeconds = DEFAULT_EXPIRY_SECONDS, hold } = request;
+  const { currency, randomBytes } = options;
+  const { amountMsat, description, descriptionHash, hold, jit } = request;
   if (amountMsat !== undefined) checkAmount(amountMsat);
   const { preimage, paymentHash } = lockOf(hold, randomBytes);
   const secret = randomBytes(32);
   const holdBlocks = hold === undefined ? 0 : (hold.blocks ?? DEFAULT_HOLD_BLOCKS);
   const minFinalCltvExpiryDelta = MIN_FINAL_CLTV_EXPIRY_DELTA + holdBlocks;
   const timestamp = Math.floor(nowMs / 1_000);
+  const expirySeconds = secondsWithin(jit, timestamp, request.expirySeconds ?? DEFAULT_EXPIRY_SECONDS);
   const made = { preimage, paymentHash, minFinalCltvExpiryDelta, expiresAtMs: (timestamp + expirySeconds) * 1_000 };
-  const fields = {
-    currency,
+  const fields = fieldsOf(currency, {
     timestamp,
     paymentHash,
     expirySeconds,
-    ...(amountMsat === undefined ? {} : { amountMsat }),
-    // BOLT 11 allows exactly one of the fields `d` and `h`.
-    ...(descriptionHash === undefined ? { description: description ?? '' } : { descriptionHash }),
-  };
+    amountMsat,
+    description,
+    descriptionHash,
+  });
   if (request.blind !== true && request.write === undefined) {
-    const { jitHint } = request;
-    const hints = jitHint === undefined ? routeHints(directory).map((hint) => [hint]) : [[jitHint]];
-    const features = jitHint !== undefined && amountMsat === undefined ? ONE_PART_FEATURES : FEATURES;
-    const askedDelta = minFinalCltvExpiryDelta + (jitHint === undefined ? 0 : JIT_OPENING_BLOCKS);
-    const text = encodeInvoice(
-      { paymentSecret: secret, minFinalCltvExpiryDelta: askedDelta, routeHints: hints, features, ...fields },
-      (hash) => signer.signInvoice(hash),
-    );
+    const text = textWithHints(options, fields, secret, minFinalCltvExpiryDelta, jit);
     return { text, paymentSecret: secret, isHidden: undefined, ...made };
   }
   const { paths, isHidden } = blindedPaths(options, request, {
@@ -144,6 +144,49 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     );
   // No payer learns this secret, so nobody can pay the invoice outside its paths to try whether it is this node's.
   return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
+}
+
+/** Returns the text of an invoice without blinded paths once more, with the route hints of now. */
+export function rewriteInvoice(options: InvoiceMakerOptions, stored: StoredInvoice, jit: JitHint | undefined): string {
+  const { paymentSecret = new Uint8Array(), expiresAtMs = 0, minFinalCltvExpiryDelta } = stored.data;
+  const timestamp = Math.floor(stored.createdAtMs / 1_000);
+  const expirySeconds = secondsWithin(jit, timestamp, expiresAtMs / 1_000 - timestamp);
+  const fields = fieldsOf(options.currency, { ...stored, ...stored.data, timestamp, expirySeconds });
+  return textWithHints(options, fields, paymentSecret, minFinalCltvExpiryDelta, jit);
+}
+
+const secondsWithin = (jit: JitHint | undefined, timestamp: number, wantedSeconds: number): number =>
+  jit === undefined ? wantedSeconds : Math.min(wantedSeconds, Math.floor(jit.expiresAtMs / 1_000) - timestamp);
+
+type Facts = Pick<BlindedTerms, 'timestamp' | 'paymentHash' | 'expirySeconds'> &
+  Pick<StoredInvoice, 'description' | 'descriptionHash'> & { readonly amountMsat: Msat | undefined };
+
+const fieldsOf = (
+  currency: Currency,
+  { timestamp, paymentHash, expirySeconds, amountMsat, description = '', descriptionHash }: Facts,
+) => ({
+  currency,
+  timestamp,
+  paymentHash,
+  expirySeconds,
+  ...(amountMsat === undefined ? {} : { amountMsat }),
+  // BOLT 11 allows exactly one of the fields `d` and `h`.
+  ...(descriptionHash === undefined ? { description } : { descriptionHash }),
+});
+
+function textWithHints(
+  { signer, directory }: InvoiceMakerOptions,
+  fields: ReturnType<typeof fieldsOf>,
+  paymentSecret: Uint8Array,
+  finalDelta: number,
+  jit: JitHint | undefined,
+): string {
+  const hints = jit === undefined ? routeHints(directory).map((hint) => [hint]) : [[jit.hop]];
+  const features = jit?.isOnePart === true ? ONE_PART_FEATURES : FEATURES;
+  const minFinalCltvExpiryDelta = finalDelta + (jit === undefined ? 0 : JIT_OPENING_BLOCKS);
+  return encodeInvoice({ paymentSecret, minFinalCltvExpiryDelta, routeHints: hints, features, ...fields }, (hash) =>
+    signer.signInvoice(hash),
+  );
 }
 
 /** Throws `PaymentError` if this node must be hidden and cannot be, and `chain_old` if it does not know the height. */
@@ -183,23 +226,3 @@ export function checkAmount(amountMsat: Msat): void {
     amountMsat,
   });
 }
-
-/**
- * BOLT 11, tagged field `r`: returns the channels that gossip does not announce, those that can receive most first.
- *
- * Channels whose peer is offline and empty channels are included. An invoice is paid later than it is made: by then the
- * peer may be back, or the channel may have been paid out of. The best channel whose peer is online comes first, since
- * the other peers may stay away.
- */
-function routeHints(directory: ChannelDirectory): RouteHint[] {
-  const channels = [...directory.channels()]
-    .filter(({ isAnnounced, isDisabled, inbound }) => !isAnnounced && !isDisabled && inbound !== undefined)
-    .sort((a, b) => compare(b.receivableMsat, a.receivableMsat));
-  const here = channels.filter(({ isUsable }) => isUsable).slice(0, 1);
-  return [...new Set([...here, ...channels])].slice(0, MAX_ROUTE_HINTS).flatMap(hintOf);
-}
-
-const hintOf = ({ peer, inbound }: OwnChannel): RouteHint[] =>
-  inbound === undefined ? [] : [{ nodeId: bytesOf(peer), ...inbound }];
-
-const compare = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0);

@@ -1,7 +1,7 @@
 import type { InvoiceState } from '../../../machines/invoice/invoice.machine.ts';
 import type { InvoiceData, InvoicePart } from '../../../machines/invoice/invoice.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';
 import { rawTlvStream, type RawRecord } from '../../../protocols/wire/tlv.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
@@ -97,6 +97,8 @@ const WHERE: Readonly<Record<InvoiceStatus, string>> = {
  * or all expired invoices to find the next one.
  */
 const OPEN = "invoices INDEXED BY invoices_open WHERE state = 'open'";
+/** Strangers can cause any number of open invoices, so a sum has only so many. */
+const MAX_SUMMED = 200;
 /** Nobody can pay these any more, and no HTLC is left. An invoice whose payment was lost stays for the accounts. */
 const TO_DELETE = "invoices INDEXED BY invoices_to_delete WHERE is_temporary AND state IN ('expired', 'cancelled')";
 /** A payer who looks at a temporary invoice too late can still be told that it expired. */
@@ -164,6 +166,19 @@ export class InvoiceStore {
       limit,
     );
     return rows.map((row) => row.payment_hash);
+  }
+
+  /** Returns what the open invoices of at most `largestMsat` ask for, without `except`. Only the newest are read. */
+  openMsat(largestMsat: Msat, except: Uint8Array = NOT_KNOWN): Msat {
+    const rows = this.#database.all<{ amount_msat: Msat | null }>(
+      `SELECT amount_msat FROM ${OPEN} AND payment_hash != ? ORDER BY expires_ms DESC LIMIT ${MAX_SUMMED}`,
+      except,
+    );
+    return sumOf(rows.map((row) => row.amount_msat ?? 0n).filter((amountMsat) => amountMsat <= largestMsat));
+  }
+
+  saveText(paymentHash: Uint8Array, text: string | undefined): void {
+    this.#database.run('UPDATE invoices SET invoice = ? WHERE payment_hash = ?', text, paymentHash);
   }
 
   delete(paymentHash: Uint8Array): void {

@@ -11,13 +11,19 @@ import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
 import { htlcKey } from './htlc-key.ts';
 import { InvoiceExpiry } from './invoice-expiry.ts';
-import { makeInvoice, type InvoiceMakerOptions, type InvoiceRequest } from './invoice-maker.ts';
+import {
+  makeInvoice,
+  rewriteInvoice,
+  type InvoiceMakerOptions,
+  type InvoiceRequest,
+  type JitHint,
+} from './invoice-maker.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { hashKey, type InvoiceStore } from './invoice-store.ts';
 import type { JitGate } from './jit-gate.ts';
 import {
   liveInvoice,
-  newInvoice,
+  requestedInvoice,
   spontaneousInvoice,
   standInHash,
   storedInvoice,
@@ -67,6 +73,7 @@ export class Invoices {
   readonly #recent = new BoundedMap<string, LiveInvoice>(RECENT_INVOICES);
   readonly #byPart = new Map<string, LiveInvoice>();
   readonly #touched = new Set<LiveInvoice>();
+  readonly #rewritten = new Set<LiveInvoice>();
   /** The turn deletes these when it is written. */
   readonly #outdated: Uint8Array[] = [];
   readonly #timers: Timers;
@@ -91,29 +98,23 @@ export class Invoices {
   /** Makes an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */
   create(request: InvoiceRequest): InvoiceRecord {
     const nowMs = this.#options.clock.now();
-    const { text, preimage, isHidden, ...terms } = makeInvoice(this.#options, request, nowMs);
-    if (preimage === undefined && this.#find(terms.paymentHash) !== undefined) {
+    const made = makeInvoice(this.#options, request, nowMs);
+    if (made.preimage === undefined && this.#find(made.paymentHash) !== undefined) {
       const message = 'another invoice has this payment hash: each invoice needs a hash of its own';
-      throw new PaymentError('payment_hash_taken', message, { paymentHash: hashKey(terms.paymentHash) });
+      throw new PaymentError('payment_hash_taken', message, { paymentHash: hashKey(made.paymentHash) });
     }
-    const made = newInvoice(
-      { amountMsat: request.amountMsat, isHold: request.hold !== undefined, ...terms },
-      {
-        preimage,
-        invoice: text,
-        description: request.description,
-        descriptionHash: request.descriptionHash,
-        price: request.price,
-        createdAtMs: nowMs,
-        tokenId: request.tokenId,
-        isTemporary: request.isTemporary === true,
-        isHidden,
-        customRecords: [],
-      },
-    );
-    const invoice = this.#add(made);
+    const invoice = this.#add(requestedInvoice(request, made, nowMs));
     this.#touch(invoice);
     return invoiceRecord(storedInvoice(invoice));
+  }
+
+  /** Gives an invoice the route hints of now. Returns false if it is not open, and then it stays as it is. */
+  rewrite(paymentHash: Uint8Array, jit: JitHint | undefined): boolean {
+    const invoice = this.#known(paymentHash);
+    if (invoice.actor.state !== 'open') return false;
+    invoice.invoice = rewriteInvoice(this.#options, storedInvoice(invoice), jit);
+    this.#rewritten.add(invoice);
+    return true;
   }
 
   /**
@@ -238,6 +239,7 @@ export class Invoices {
         if (change !== undefined) this.#options.onMoney?.(change);
         invoice.savedParts = actor.markSaved().data.parts;
       }
+      if (this.#rewritten.delete(invoice)) store.saveText(actor.data.paymentHash, invoice.invoice);
       if (actor.state === 'open' || actor.isFinished) this.#live.delete(key);
       if (actor.state === 'open') this.#recent.set(key, invoice);
     }
@@ -251,6 +253,7 @@ export class Invoices {
     this.#recent.clear();
     this.#byPart.clear();
     this.#touched.clear();
+    this.#rewritten.clear();
     this.#outdated.length = 0;
     this.#load();
   }

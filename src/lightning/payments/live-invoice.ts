@@ -12,11 +12,14 @@ import { knowsSecret, MIN_BLOCKS_TO_TAKE } from '../../../machines/invoice/rules
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { FinalPayload } from '../../../protocols/onion/payload.ts';
 import { LiveActor } from '../../common/runtime/live-actor.ts';
+import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
 import { hashKey, type StoredInvoice } from './invoice-store.ts';
 
 /** An invoice in memory: its actor, and the data that the chart does not need. */
-export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage'> {
+export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage' | 'invoice'> {
   readonly key: string;
+  /** An open invoice may get other route hints. */
+  invoice: string | undefined;
   readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
   /** The owner of a hold invoice may give it later. */
   preimage: Uint8Array | undefined;
@@ -26,7 +29,7 @@ export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'pre
 }
 
 /** Makes an open invoice. */
-export function newInvoice(
+function newInvoice(
   asked: Pick<
     InvoiceData,
     'paymentHash' | 'paymentSecret' | 'amountMsat' | 'minFinalCltvExpiryDelta' | 'isHold' | 'expiresAtMs'
@@ -43,6 +46,16 @@ export function newInvoice(
   };
   const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
   return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: undefined, ...rest };
+}
+
+export function requestedInvoice(request: InvoiceRequest, made: MadeInvoice, createdAtMs: number): LiveInvoice {
+  const { amountMsat, hold, description, descriptionHash, price, tokenId, isTemporary = false } = request;
+  const { text: invoice, preimage, isHidden, ...terms } = made;
+  const texts = { invoice, description, descriptionHash };
+  return newInvoice(
+    { amountMsat, isHold: hold !== undefined, ...terms },
+    { preimage, price, createdAtMs, tokenId, isTemporary, isHidden, customRecords: [], ...texts },
+  );
 }
 
 /**

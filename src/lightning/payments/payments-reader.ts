@@ -72,6 +72,15 @@ export class PaymentsReader {
       : [];
   }
 
+  /** See `InvoiceStore.openMsat`. */
+  openInvoicesMsat(largestMsat: Msat, except?: Uint8Array): Msat {
+    return this.stores.invoices.openMsat(largestMsat, except);
+  }
+
+  isTemporary(paymentHash: Uint8Array): boolean {
+    return this.stores.invoices.get(paymentHash)?.isTemporary === true;
+  }
+
   /** Throws `PaymentError` `probe_unknown`. */
   getProbe(paymentHash: Uint8Array): ProbeRecord {
     const probe = this.stores.payments.get(paymentHash);

@@ -5,7 +5,7 @@ import { ApiError } from '../../api/api-error.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { isAllowed, requireRight } from '../../api/rights.ts';
 import type { Buyer } from '../liquidity/buying/buyer.ts';
-import { smallestSat } from '../liquidity/buying/jit-invoices.ts';
+import { smallestSat } from '../liquidity/buying/menus.ts';
 import type { Quote } from '../liquidity/buying/quotes.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import { defined, seconds } from './payments/payment-views.ts';

@@ -36,6 +36,7 @@ import { paymentEstimatesApi } from './payments/payment-estimates-api.ts';
 import { paymentsApi } from './payments/payments-api.ts';
 import { probesApi } from './payments/probes-api.ts';
 import { ratesApi } from './payments/rates-api.ts';
+import { receivableApi } from './payments/receivable-api.ts';
 import { receiveApi } from './payments/receive-api.ts';
 import { refundsApi } from './payments/refunds-api.ts';
 import { routesApi } from './payments/routes-api.ts';
@@ -94,6 +95,7 @@ export function nodeApi(node: Node): NodeApi {
     ...paymentEstimatesApi(node),
     ...offersApi(node),
     ...receiveApi(node, () => api),
+    ...receivableApi(node),
     ...holdInvoicesApi(node),
     ...ordersApi(node),
     ...ratesApi(node),

@@ -1,6 +1,6 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
-import type { NodeApi } from '../../api/contract.ts';
+import type { NodeApi, Output } from '../../api/contract.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -10,7 +10,7 @@ import { inboundNotes, type InboundParts } from './inbound-warning.ts';
 
 export interface ReserveParts {
   readonly wallet: Pick<Wallet, 'feeReserve'>;
-  readonly reserve: Pick<FeeReserve, 'inFlightSat' | 'forceClose' | 'mayReceive' | 'maxUnbackedSat'>;
+  readonly reserve: Pick<FeeReserve, 'inFlightSat' | 'forceClose' | 'receivableMsat' | 'maxUnbackedSat'>;
 }
 
 export interface Warned {
@@ -51,19 +51,16 @@ export function withReserveWarnings(node: ReserveParts & InboundParts, api: Node
       return { ...result, ...spendingWarning(node, before) };
     };
   const receiving =
-    <
-      Args extends [unknown, (Token | undefined)?, ...unknown[]],
-      Result extends { paymentHash: string; amountMsat?: bigint | undefined },
-    >(
+    <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends Output<'invoice'>>(
       method: (...args: Args) => Promise<Result>,
     ) =>
     async (...args: Args): Promise<Result & Warned> => {
       const [, caller] = args;
       const made = await method(...args);
-      const { amountMsat } = made;
-      const notes = inboundNotes(node, made, caller);
-      const result = notes === undefined ? made : { ...notes, ...made };
-      if (node.reserve.mayReceive(amountMsat ?? 0n)) return result;
+      const { amountMsat = 0n } = made;
+      const isJudged = made.status !== 'open' || made.unpayable === true;
+      const result = isJudged ? made : { ...inboundNotes(node, made, caller), ...made };
+      if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
       const reserveWarning = `the node will refuse this payment: without confirmed coins for the fees of a claim, it takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send coins to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
       return { ...result, reserveWarning };
     };
@@ -79,6 +76,7 @@ export function withReserveWarnings(node: ReserveParts & InboundParts, api: Node
       (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),
     close: spending(api.close),
     order: receiving(api.order),
+    renewinvoice: receiving(api.renewinvoice),
     invoice: receiving(api.invoice),
     holdinvoice: receiving(api.holdinvoice),
   };

@@ -31,6 +31,9 @@ const weightOf = (numHtlcs: number): number =>
   COIN_AND_CHANGE_WEIGHT +
   numHtlcs * htlcTransactionWeight(FORMAT, 'received');
 
+/** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no coins. */
+const LEAST_OUTPUT_MSAT: Msat = 354_000n;
+
 const CHANNEL_WEIGHT = weightOf(0);
 /** A received HTLC counts twice, since it may be forwarded. The owner's own payments lose nothing by waiting. */
 const RECEIVED_WEIGHT = 2 * (weightOf(1) - weightOf(0));
@@ -103,10 +106,15 @@ export class FeeReserve {
     return { feeSat: feeOf(weightOf(htlcs.length), this.#feeratePerKw), htlcs };
   }
 
-  /** Tells whether the coins could enforce one more payment of this amount, or the node would take it without them. */
-  mayReceive(amountMsat: Msat): boolean {
-    if (amountMsat <= toMsat(this.maxUnbackedSat)) return true;
-    return this.#covers(plus(this.#inFlight(), { amountMsat, weight: CHANNEL_WEIGHT + RECEIVED_WEIGHT }));
+  /** Returns the largest further payment up to `wantedMsat` that the coins could enforce, or the node takes without them. */
+  receivableMsat(wantedMsat: Msat): Msat {
+    const inFlight = this.#inFlight();
+    const toleratedMsat = toMsat(this.maxUnbackedSat) - inFlight.amountMsat;
+    if (wantedMsat <= toleratedMsat || wantedMsat < LEAST_OUTPUT_MSAT) return wantedMsat;
+    const isCovered = this.#covers(
+      plus(inFlight, { amountMsat: wantedMsat, weight: CHANNEL_WEIGHT + RECEIVED_WEIGHT }),
+    );
+    return isCovered ? wantedMsat : maxOf(toleratedMsat, 0n);
   }
 
   /** Tells whether the coins could not pay for the claims of all HTLCs in flight. */

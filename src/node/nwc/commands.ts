@@ -12,7 +12,7 @@ import { NwcError } from './errors.ts';
 import * as schemas from './params.ts';
 import { invoiceOrder, keysendOrder, type PayOrder } from './paying.ts';
 import type { TransactionQuery } from './store.ts';
-import type { Transaction, Wallet } from './wallet.ts';
+import type { Changed, Transaction, Wallet } from './wallet.ts';
 
 export interface Call {
   readonly wallet: Wallet;
@@ -150,10 +150,11 @@ function termsOf(asked: z.output<typeof schemas.makeInvoice>): Input<'invoice'> 
   };
 }
 
-function made({ wallet, token }: Call, paymentHash: string, metadata: string | undefined): object {
+/** NIP-47 has no field for a warning. An app that does not know this one ignores it. */
+function made({ wallet, token }: Call, { paymentHash, inboundWarning }: Changed, metadata: string | undefined): object {
   const key = { type: 'incoming', paymentHash } as const;
   wallet.store.addTransaction(token.id, key, metadata);
-  return { ...wallet.transaction(token, key) };
+  return { ...wallet.transaction(token, key), warning: inboundWarning };
 }
 
 async function makeInvoice(call: Call): Promise<object> {
@@ -165,8 +166,8 @@ async function makeHoldInvoice(call: Call): Promise<object> {
   const asked = schemas.makeHoldInvoice.parse(call.params);
   const { payment_hash: paymentHash, min_cltv_expiry_delta: delta } = asked;
   const holdBlocks = delta && Math.max(1, delta - MIN_FINAL_CLTV_EXPIRY_DELTA);
-  await call.wallet.change(call.token, 'holdinvoice', { ...termsOf(asked), paymentHash, holdBlocks });
-  return made(call, paymentHash, asked.metadata);
+  const terms = { ...termsOf(asked), paymentHash, holdBlocks };
+  return made(call, await call.wallet.change(call.token, 'holdinvoice', terms), asked.metadata);
 }
 
 /** A token of the API may cancel any invoice, but a connection ends only its own. */

@@ -3,7 +3,7 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { Answerer } from '../../api/answerer.ts';
-import { contract, type Api, type Input } from '../../api/contract.ts';
+import { contract, type Api, type Input, type Output } from '../../api/contract.ts';
 import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { Hangup } from '../../common/hangup.ts';
@@ -17,6 +17,8 @@ import { secondsOf } from './envelope.ts';
 import type { NwcStore, TransactionKey } from './store.ts';
 
 type Change = 'pay' | 'keysend' | 'invoice' | 'holdinvoice' | 'settleinvoice' | 'cancelinvoice';
+
+export type Changed = Pick<Output<'invoice'>, 'paymentHash' | 'inboundWarning'>;
 
 /** NIP-47, "lookup_invoice". Amounts are JSON numbers in msat, which are exact up to 90,000 bitcoin. */
 export interface Transaction {
@@ -44,11 +46,10 @@ export class Wallet {
     this.#hangup.announce();
   }
 
-  /** Calls the API as an HTTP request with this token would, with the same checks. Returns the payment hash. */
-  async change<Name extends Change>(caller: Token, name: Name, input: Input<Name>): Promise<string> {
+  /** Calls the API as an HTTP request with this token would, with the same checks. */
+  async change<Name extends Change>(caller: Token, name: Name, input: Input<Name>): Promise<Changed> {
     const json = z.encode(contract[name].input as z.ZodType, input);
-    const output = await this.#answerer.answer({ name, json, caller, hangup: this.#hangup });
-    return (output as { paymentHash: string }).paymentHash;
+    return (await this.#answerer.answer({ name, json, caller, hangup: this.#hangup })) as Changed;
   }
 
   /** Channels count also while their peer is away, so that a balance does not flicker. */

@@ -8,6 +8,7 @@ import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { JitGate } from '../../lightning/payments/jit-gate.ts';
+import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
 import { nodeName } from '../api/channels/shown-channel.ts';
@@ -15,6 +16,7 @@ import type { ChainParts } from '../chain/create-chain.ts';
 import { channelDirectory } from '../channels/channel-directory.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
 import { paymentEntry } from '../feed/feed-events.ts';
+import type { Inbound } from '../liquidity/buying/inbound.ts';
 import type { NetworkParts } from '../network/create-network.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { RiskAccount } from '../risk/risk-account.ts';
@@ -27,6 +29,7 @@ type Earlier = {
   readonly streams: Streams;
   readonly moneyFeed: MoneyFeed;
   readonly jit: () => JitGate;
+  readonly inbound: () => Pick<Inbound, 'handedOut'>;
   readonly risk: RiskAccount;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'feed' | 'alarms' | 'wallet'> &
@@ -55,6 +58,10 @@ export const booksMigrations: readonly Migration[] = [
 const currencyOf = (chainName: string): Currency =>
   chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
 
+/** Tells whether an open invoice was made for an app or a stranger, so that the owner does not see its warning. */
+const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
+  status === 'open' && (isTemporary || tokenId !== undefined);
+
 /** Makes the part that pays, gets paid and forwards. */
 export function createPayments(
   options: Pick<
@@ -77,6 +84,7 @@ export function createPayments(
     streams,
     moneyFeed,
     jit,
+    inbound,
     channels,
     policies,
     feed,
@@ -131,6 +139,7 @@ export function createPayments(
         alarms.raise('channel_jammed', notice.key, { message, channelIndex: notice.channelIndex });
       }
       if (notice.type === 'jamOver') alarms.clear('channel_jammed', notice.key);
+      if (notice.type === 'invoice' && isForOthers(notice.invoice)) inbound().handedOut(notice.invoice);
       const event = paymentsEvent(notice, clock.now(), (id) => nodeName({ gossip }, id));
       if (event !== undefined) events.publish(event);
       if (notice.type !== 'payment' || notice.payment.finishedAtMs === undefined) return;

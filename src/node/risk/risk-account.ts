@@ -2,7 +2,17 @@ import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Purchase } from '../../../machines/liquidity/purchase.ts';
-import { maxOf, sumOf, toMsat, toSatCeil, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import {
+  MAX_MSAT,
+  maxOf,
+  minOf,
+  sumOf,
+  toMsat,
+  toSatCeil,
+  type Msat,
+  type NodeId,
+  type Sat,
+} from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { AcceptedHtlc } from '../../lightning/payments/accepted-htlcs.ts';
 import {
@@ -16,7 +26,14 @@ import type { FeeReserve } from '../fees/fee-reserve.ts';
 import type { Capital } from '../liquidity/selling/capital.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
-import { countedMsat, nodeCeilingMsat, riskLimits, type LimitOptions, type RiskLimits } from './limits.ts';
+import {
+  countedMsat,
+  nodeCeilingMsat,
+  riskLimits,
+  type LimitOptions,
+  type RiskLimit,
+  type RiskLimits,
+} from './limits.ts';
 import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
 import { channelStakes, htlcStake, purchaseStakes, type Channels, type Stake, type Threat } from './stakes.ts';
 import { isChosenFunding, limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
@@ -99,6 +116,19 @@ export class RiskAccount {
       { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat },
       0n,
     );
+  }
+
+  /** Returns the largest HTLC above dust that the limits on the sum let the node accept over a channel now. */
+  receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
+    // A node without coins has a limit of its own on such HTLCs, which is lower by default.
+    if (partOfHtlc(data, MAX_MSAT, this.#conditions(false)) === 'htlcs') return MAX_MSAT;
+    const conditions = this.#conditions();
+    const stakes = this.#stakes(conditions);
+    const leftOf = (limit: RiskLimit, of?: NodeId): Msat =>
+      limit.isDefault && isChosenFunding(data, conditions)
+        ? MAX_MSAT
+        : toMsat(limit.maxSat) - countedMsat(stakes, limit, of);
+    return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
   }
 
   /** Tells whether a forward may leave over this channel. `asked` lists the others that are on their way to a channel. */

@@ -1,6 +1,6 @@
 /** Answers LNURL-pay for `name@domain` (LUD-06, 12, 16 and 21). It stores nothing: the node's invoices say all. */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { Msat } from '../../../protocols/units.ts';
+import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import type { Methods } from '../client/client-methods.ts';
@@ -42,9 +42,14 @@ interface Payee {
   readonly metadata: string;
 }
 
+interface Limits {
+  readonly minMsat: Msat;
+  readonly maxMsat: Msat;
+}
+
 /** `terms` must have been checked. `onProblem` hears why the node does not answer, once for each new reason. */
 export function addressRouter(
-  node: Pick<Methods, 'invoice' | 'invoices'>,
+  node: Pick<Methods, 'invoice' | 'invoices' | 'receivable'>,
   terms: AddressTerms,
   onProblem: (error: Error) => void,
   clock: Clock = systemClock,
@@ -59,34 +64,60 @@ export function addressRouter(
   });
   let lastProblem: string | undefined;
 
-  const payRequest = ({ url, metadata }: Payee): Answer =>
-    jsonAnswer(200, {
+  const configured: Limits = { minMsat, maxMsat };
+  let limits = configured;
+
+  /**
+   * Narrows the owner's limits to what the node can receive now. LUD-06 cannot state an empty range, so a payer hears from
+   * the callback that nothing can be paid.
+   */
+  async function currentLimits(): Promise<Limits> {
+    const told = await node.receivable({}, AbortSignal.timeout(NODE_TIMEOUT_MS)).catch(() => undefined);
+    const narrowed = { minMsat: maxOf(minMsat, told?.minMsat ?? 0n), maxMsat: minOf(maxMsat, told?.maxMsat ?? 0n) };
+    return (limits = narrowed.minMsat <= narrowed.maxMsat ? narrowed : configured);
+  }
+
+  async function payRequest({ url, metadata }: Payee, client: string | undefined): Promise<Answer> {
+    const stated = checkRate.admits(client, undefined) ? await currentLimits() : limits;
+    return jsonAnswer(200, {
       tag: 'payRequest',
       callback: `${url}/callback`,
-      minSendable: Number(minMsat),
-      maxSendable: Number(maxMsat),
+      minSendable: Number(stated.minMsat),
+      maxSendable: Number(stated.maxMsat),
       metadata,
       commentAllowed: COMMENT_CHARACTERS,
     });
+  }
+
+  function report(error: Error): void {
+    if (error.message !== lastProblem) onProblem(error);
+    lastProblem = error.message;
+  }
 
   async function callback(payee: Payee, { query, address: client }: PublicRequest): Promise<Answer> {
     const amount = query.getAll('amount').join();
     if (!/^\d{1,19}$/.test(amount)) return refusal(400, 'Expected one amount, as a whole number of millisatoshi.');
     const amountMsat = BigInt(amount);
-    if (amountMsat < minMsat || amountMsat > maxMsat)
-      return refusal(400, `This address takes ${formatMsat(minMsat)} to ${formatMsat(maxMsat)} sat.`);
+    if (!isWithin(configured, amountMsat)) return outside(configured);
     // LUD-12. The address comes first, so a comment cannot pass for the description of another invoice.
     const comment = (query.get('comment') ?? '').replace(/\p{Cc}+/gu, ' ').trim();
     const description = comment === '' ? payee.address : `${payee.address}: ${comment}`;
     if (Array.from(comment).length > COMMENT_CHARACTERS || description.length > DESCRIPTION_LENGTH)
       return refusal(400, `The comment is too long: it may have at most ${COMMENT_CHARACTERS} characters.`);
     if (!invoiceRate.admits(client, undefined)) return TOO_OFTEN;
+    const stated = await currentLimits();
+    // A stranger who asks for more than is stated must not cause the owner's alarm.
+    if (amountMsat > stated.maxMsat) return outside(stated);
     // Wallets of LUD-06's first version check this hash.
     const descriptionHash = hashOf(payee.metadata);
-    const { invoice, paymentHash } = await node.invoice(
+    const { invoice, paymentHash, unpayable, inboundWarning } = await node.invoice(
       { amountMsat, description, descriptionHash, expirySeconds: INVOICE_SECONDS, temporary: true },
       AbortSignal.timeout(NODE_TIMEOUT_MS),
     );
+    if (unpayable === true) {
+      report(new Error(inboundWarning));
+      return isWithin(stated, amountMsat) ? CANNOT_RECEIVE : outside(stated);
+    }
     lastProblem = undefined;
     return jsonAnswer(200, {
       pr: invoice,
@@ -114,8 +145,7 @@ export function addressRouter(
 
   function failed(error: Error & { readonly code?: unknown }): Answer {
     if (error.code === 'invoice_unknown') return NOT_FOUND;
-    if (error.message !== lastProblem) onProblem(error);
-    lastProblem = error.message;
+    report(error);
     return refusal(503, "The payee's node does not answer now. Try again later.");
   }
 
@@ -126,7 +156,7 @@ export function addressRouter(
     const payee = payees.get(name.toLowerCase());
     if (payee === undefined) return refusal(404, 'This domain has no Lightning address with that name.');
     const route = rest.join('/');
-    if (route === '') return payRequest(payee);
+    if (route === '') return payRequest(payee, request.address);
     return (route === 'callback' ? callback(payee, request) : verify(payee, route, request.address)).catch(failed);
   };
 }
@@ -157,5 +187,11 @@ const jsonAnswer = (status: number, body: object, headers: Answer['headers'] = {
 const refusal = (status: number, reason: string, headers?: Answer['headers']): Answer =>
   jsonAnswer(status, { status: 'ERROR', reason }, headers);
 
+const isWithin = ({ minMsat, maxMsat }: Limits, amountMsat: Msat): boolean =>
+  amountMsat >= minMsat && amountMsat <= maxMsat;
+const outside = ({ minMsat, maxMsat }: Limits): Answer =>
+  refusal(400, `This address takes ${formatMsat(minMsat)} to ${formatMsat(maxMsat)} sat.`);
+
+const CANNOT_RECEIVE = refusal(503, 'The payee cannot receive this amount at the moment. Try again later.');
 const NOT_FOUND = refusal(404, 'Not found');
 const TOO_OFTEN = refusal(429, 'There were too many requests. Try again in a minute.', { 'retry-after': '60' });

@@ -73,7 +73,8 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
   const router = orderRouter({
     path: prefix,
     name,
-    show: (orderId) => seller.call((client, signal) => client.showorder({ orderId }, signal)),
+    show: async (orderId) =>
+      seller.noteUnpayable(await seller.call((client, signal) => client.showorder({ orderId }, signal))),
     onProblem: (error) => seller.report('shows no order', error),
   });
   function addressOf(buyer: Buyer | undefined): string | undefined {
@@ -93,7 +94,7 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
     async order(terms, buyer) {
       if (!rate.admits(addressOf(buyer), undefined)) throw new TooManyOrdersError();
       const order = await patiently(() => seller.call((client, signal) => client.order(terms, signal)));
-      return { ...order, url: `${prefix}/${order.orderId}` };
+      return { ...seller.noteUnpayable(order), url: `${prefix}/${order.orderId}` };
     },
   };
 }

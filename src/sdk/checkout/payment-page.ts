@@ -31,10 +31,11 @@ export function checkoutScript(): NonNullable<typeof built> {
 /** The page has its script inside, since a paywall answers at no address but that of the paid route. */
 export function pageAnswer(status: number, start: PageStart, headers: Answer['headers'] = {}): Answer {
   const { text, hash } = checkoutScript();
-  const { shop, invoice, returnUrl, status: state } = start.view ?? {};
+  const { shop, invoice, unpayable, returnUrl, status: state } = start.view ?? {};
   const link = (url: string, name: string): string => `<a href="${escapeMarkup(url)}">${escapeMarkup(name)}</a>`;
   let plain = `This payment is ${state ?? 'unavailable'}.`;
   if (invoice !== undefined) plain = `Pay this invoice, then reload the page: ${link(`lightning:${invoice}`, invoice)}`;
+  if (unpayable) plain = 'The shop cannot receive this payment at the moment. Reload the page in a minute.';
   if (returnUrl !== undefined) plain += ` ${link(returnUrl, 'Back to the shop')}`;
   if (state === 'confirm') plain = link('', 'Continue with your credit');
   return {
@@ -67,11 +68,14 @@ export const viewAnswer = (view: PaymentView): Answer => ({
   body: JSON.stringify(view),
 });
 
-export type InvoiceState = Pick<Output<'settleinvoice'>, 'status' | 'invoice' | 'amountMsat' | 'expiresAt'>;
+export type InvoiceState = Pick<Output<'settleinvoice'>, 'status' | 'invoice' | 'amountMsat' | 'expiresAt'> &
+  Pick<Output<'invoice'>, 'unpayable'>;
 
 /** Returns what the buyer may know of an invoice. One that has only some parts of its payment is still open. */
-export function invoiceFacts({ status, invoice, amountMsat, expiresAt = 0 }: InvoiceState, nowMs: number): PaymentView {
+export function invoiceFacts(state: InvoiceState, nowMs: number): PaymentView {
+  const { status, invoice, unpayable, amountMsat, expiresAt = 0 } = state;
   const amount = { amountMsat: amountMsat?.toString() };
   if (status !== 'open' && status !== 'accepted') return { status, ...amount };
-  return { status: 'open', invoice, secondsLeft: Math.max(0, expiresAt - Math.ceil(nowMs / 1_000)), ...amount };
+  const secondsLeft = Math.max(0, expiresAt - Math.ceil(nowMs / 1_000));
+  return { status: 'open', ...(unpayable === true ? { unpayable } : { invoice }), secondsLeft, ...amount };
 }

@@ -15,16 +15,20 @@ const STATUS: Readonly<Record<PaymentView['status'], string>> = {
   unavailable: 'Payments are not possible at the moment. Please try again in a minute.',
 };
 
+const UNPAYABLE =
+  'The shop cannot receive this payment at the moment, and has been told. This page shows the code as soon as it can.';
+
 interface CardProps extends Shown {
   readonly heading: 'h1' | 'h2';
   readonly children?: ComponentChildren;
 }
 
 export function Card({ view, isLost, heading: Heading, children }: CardProps): JSX.Element {
-  const { status, shop, description, amountMsat, price, note, invoice, secondsLeft = 0 } = view ?? {};
+  const { status, shop, description, amountMsat, price, note, invoice, unpayable, secondsLeft = 0 } = view ?? {};
+  const state = unpayable ? UNPAYABLE : status ? STATUS[status] : 'Loading …';
   const sat = amountMsat && `${formatGroupedMsat(BigInt(amountMsat))} sat`;
   return (
-    <section class={`card ${status ?? ''}`} part="card">
+    <section class={`card ${unpayable ? 'unavailable' : (status ?? '')}`} part="card">
       <div>
         {shop && <p class="shop">{shop}</p>}
         <Heading>{description || 'Payment'}</Heading>
@@ -36,16 +40,14 @@ export function Card({ view, isLost, heading: Heading, children }: CardProps): J
         </div>
       )}
       {note && status !== 'paid' && <p class="muted">{note}</p>}
-      {status === 'open' && invoice && <WaysToPay invoice={invoice} secondsLeft={secondsLeft} />}
+      {status === 'open' && invoice && !unpayable && <WaysToPay invoice={invoice} secondsLeft={secondsLeft} />}
       {status === 'paid' && (
         <svg class="tick" viewBox="0 0 24 24" aria-hidden="true">
           <circle cx="12" cy="12" r="11" />
           <path d="m7 12.5 3.5 3.5 6.5-7.5" />
         </svg>
       )}
-      <p role="status">
-        {isLost ? 'The shop does not answer. This page keeps trying.' : status ? STATUS[status] : 'Loading …'}
-      </p>
+      <p role="status">{isLost ? 'The shop does not answer. This page keeps trying.' : state}</p>
       {children}
     </section>
   );

@@ -29,7 +29,7 @@ export function useView(source: Source, first: PaymentView | undefined, onEnd: (
       while (view === undefined || view.status === 'open') {
         const answer = await ask(source);
         if (leaving.signal.aborted) return;
-        view = answer === undefined ? view : { ...view, ...answer };
+        view = answer === undefined ? view : { ...view, unpayable: undefined, ...answer };
         show({ view, isLost: answer === undefined });
         if (answer === undefined) await pause(RETRY_MS);
         else if (answer.status === 'open') await pause(INTERVAL_MS);

@@ -2,34 +2,44 @@ import { readOffer } from '../../../../protocols/offer/offer.ts';
 import type { Input, NodeApi } from '../../../api/contract.ts';
 import type { offersMethods } from '../../../api/contract/offers.ts';
 import { isAllowed } from '../../../api/rights.ts';
+import { invoicedMsat } from '../../../common/currencies.ts';
 import type { Code, CodeList, CodeStore } from '../../../lightning/offers/code-store.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import { obstacleNotes, type InboundParts } from '../inbound-warning.ts';
 import { findCode } from '../refs/find-code.ts';
-import { priceIn } from './invoice-terms.ts';
+import { priceIn, type PricingParts } from './invoice-terms.ts';
 import { fetchedView, offerView, payoutView } from './offer-views.ts';
 import { defined, invoiceView } from './payment-views.ts';
 
 /** The parts of a node that these methods use. */
-export interface OffersApiParts {
+export interface OffersApiParts extends PricingParts, Pick<InboundParts, 'buyer'> {
   readonly offers: OfferHub;
   readonly payments: Pick<PaymentHub, 'getInvoice'>;
 }
 
 /** The API's methods for offers and payouts. */
-export function offersApi({ offers: hub, payments }: OffersApiParts): Pick<NodeApi, keyof typeof offersMethods> {
+export function offersApi({
+  offers: hub,
+  payments,
+  rates,
+  buyer,
+}: OffersApiParts): Pick<NodeApi, keyof typeof offersMethods> {
   return {
-    offer: async ({ singleUse: isSingleUse, ...terms }, caller) =>
-      offerView(
-        await hub.offers.create({
-          ...terms,
-          price: priceIn(terms),
-          isSingleUse,
-          isBlinded: isBlinded(terms),
-          tokenId: caller?.id,
-        }),
-      ),
+    offer: async ({ singleUse: isSingleUse, ...terms }, caller) => {
+      const price = priceIn(terms);
+      const made = await hub.offers.create({
+        ...terms,
+        price,
+        isSingleUse,
+        isBlinded: isBlinded(terms),
+        tokenId: caller?.id,
+      });
+      const amountMsat =
+        price === undefined ? terms.amountMsat : invoicedMsat(price, (await rates.get(price.currency)).rate);
+      return { ...offerView(made), ...obstacleNotes(buyer.inbound.obstacleTo(amountMsat), caller, 'offer') };
+    },
     offers: async ({ offerId, ...query }) => {
       const { codes, ...page } = listed(hub.offers.store, 'offer', offerId, query);
       return defined({ ...page, offers: codes.map(offerView) });

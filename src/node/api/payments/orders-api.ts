@@ -1,23 +1,23 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Input, NodeApi, Output } from '../../../api/contract.ts';
 import { ApiError, invalidRequest } from '../../../api/errors.ts';
+import type { Token } from '../../../api/tokens/token.ts';
 import { readFiatPrice } from '../../../common/input/prices.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { Order, Orders } from '../../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
-import type { Buyer } from '../../liquidity/buying/buyer.ts';
 import type { NodeOptions } from '../../node-options.ts';
+import { renewedView, type InboundParts } from '../inbound-warning.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
-import { defined, newInvoiceView } from './payment-views.ts';
+import { defined } from './payment-views.ts';
 
 /** People need some minutes with a wallet on their phone, and a price in another currency should not stand for long. */
 const ORDER_SECONDS = 900;
 
 /** The parts of a node that these methods use. */
-export interface OrdersApiParts extends PricingParts {
+export interface OrdersApiParts extends PricingParts, InboundParts {
   readonly options: Pick<NodeOptions, 'randomBytes'>;
-  readonly buyer: Pick<Buyer, 'createInvoice'>;
   readonly orders: Orders;
   readonly payments: Pick<PaymentHub, 'getInvoice' | 'invoiceLabelled' | 'setLabel'>;
 }
@@ -27,10 +27,13 @@ type Terms = Omit<Input<'order'>, 'returnUrl' | 'cancelUrl'>;
 /** The API's methods for orders. */
 export function ordersApi(node: OrdersApiParts): Pick<NodeApi, 'order' | 'showorder'> {
   const { payments, orders } = node;
-  const view = ({ paymentHash, orderId, ...links }: Order): Output<'order'> => ({
+  const view = async (
+    { paymentHash, orderId, ...links }: Order,
+    caller: Token | undefined,
+  ): Promise<Output<'order'>> => ({
     orderId,
     ...defined(links),
-    ...newInvoiceView(payments.getInvoice(paymentHash)),
+    ...(await renewedView(node, payments.getInvoice(paymentHash), caller)),
   });
 
   /** Only one invoice has a label, and it gives that up only when nobody can pay it. So no label is paid twice. */
@@ -47,7 +50,7 @@ export function ordersApi(node: OrdersApiParts): Pick<NodeApi, 'order' | 'showor
     }
     const request = await invoiceTermsOf(node, { ...terms, expirySeconds });
     // Any visitor of a shop can cause orders, so unpaid ones must not pile up.
-    return node.buyer.createInvoice(defined({ isTemporary: true, tokenId, ...request }));
+    return node.buyer.inbound.createInvoice(defined({ isTemporary: true, tokenId, ...request }));
   }
 
   return {
@@ -60,11 +63,12 @@ export function ordersApi(node: OrdersApiParts): Pick<NodeApi, 'order' | 'showor
         throw error;
       });
       // After a crash before this line no buyer has seen the invoice, and a repeated call completes the order.
-      return view(orders.add({ orderId: hexOf(node.options.randomBytes(16)), paymentHash, returnUrl, cancelUrl }));
+      const orderId = hexOf(node.options.randomBytes(16));
+      return view(orders.add({ orderId, paymentHash, returnUrl, cancelUrl }), caller);
     },
-    showorder: async ({ orderId }) => {
+    showorder: async ({ orderId }, caller) => {
       const order = orders.get(orderId);
-      if (order !== undefined) return view(order);
+      if (order !== undefined) return view(order, caller);
       const hint = 'an unpaid order is deleted an hour after it expired';
       throw new ApiError('notFound', 'order_unknown', 'no order has this id', { hint });
     },

@@ -30,7 +30,7 @@ const notOwn = (paymentHash: string): ApiError =>
 /** The parts of a node that these methods use. */
 export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts {
   readonly channels: OwnChannels['channels'];
-  readonly buyer: Pick<Buyer, 'createInvoice'>;
+  readonly buyer: Pick<Buyer, 'inbound'>;
   readonly offers: Pick<OfferHub, 'offers'>;
   readonly payments: Pick<
     PaymentHub,
@@ -60,7 +60,9 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
     invoice: async (input, caller) => {
       const terms = await invoiceTermsOf(node, input);
       const isTemporary = input.temporary === true;
-      return newInvoiceView(await node.buyer.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })));
+      return newInvoiceView(
+        await node.buyer.inbound.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })),
+      );
     },
     invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
       if (label !== undefined) {

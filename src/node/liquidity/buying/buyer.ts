@@ -2,14 +2,16 @@ import { isPending, type Purchase } from '../../../../machines/liquidity/purchas
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
 import { followDelivery } from './delivery.ts';
+import { Inbound } from './inbound.ts';
 import { JitInvoices } from './jit-invoices.ts';
+import { Menus } from './menus.ts';
 import { Orders } from './orders.ts';
 import type { BuyerParts } from './parts.ts';
 import { isBreach, Providers } from './providers.ts';
 import { DAY_MS, MONTH_MS, Purchases } from './purchases.ts';
 import { Quotes } from './quotes.ts';
+import { Rooms } from './room.ts';
 import type { BuyingSettings } from './settings.ts';
 import { TopUp } from './top-up.ts';
 import { Trust } from './trust.ts';
@@ -26,7 +28,7 @@ export class Buyer {
   readonly trust: Trust;
   readonly quotes: Quotes;
   readonly orders: Orders;
-  readonly invoices: JitInvoices;
+  readonly inbound: Inbound;
   readonly #parts: BuyerParts;
   readonly #providers: Providers;
   readonly #topUp: TopUp;
@@ -43,8 +45,11 @@ export class Buyer {
     this.#providers = new Providers(parts, this.purchases);
     this.quotes = new Quotes(parts, this.#providers, this.purchases);
     this.orders = new Orders(parts, this.purchases, this.#providers, this.quotes);
-    this.invoices = new JitInvoices(parts, this.purchases, this.#providers, this.trust);
-    this.#topUp = new TopUp(parts, this.purchases, this.trust, this.orders);
+    const rooms = new Rooms(parts, this.purchases, this.#providers, this.trust);
+    const menus = new Menus(parts, this.purchases, this.#providers, this.trust);
+    const jit = new JitInvoices(parts, this.purchases, this.#providers, menus);
+    this.inbound = new Inbound(parts, rooms, menus, jit, this.trust);
+    this.#topUp = new TopUp(parts, this.purchases, rooms, this.orders);
   }
 
   /** Must be called once the node has joined its networks. */
@@ -55,11 +60,8 @@ export class Buyer {
 
   stop(): void {
     this.#isRunning = false;
+    this.inbound.stop();
     for (const cancel of this.#timers.values()) cancel();
-  }
-
-  createInvoice(request: Parameters<JitInvoices['create']>[0]): Promise<InvoiceRecord> {
-    return this.invoices.create(request);
   }
 
   /** Tells whether the node must stay connected to a provider, which could not open its channel otherwise. */

@@ -14,14 +14,14 @@ export interface BuyerParts
   extends
     Pick<ChannelParts, 'channels'>,
     Pick<ChainParts, 'feed' | 'alarms' | 'reserve'>,
-    Pick<NetworkParts, 'peers' | 'chosenPeers' | 'gossip' | 'graph'>,
+    Pick<NetworkParts, 'peers' | 'chosenPeers' | 'gossip' | 'graph' | 'updates' | 'waking'>,
     Pick<NodeOptions, 'database' | 'clock' | 'chain' | 'channelPolicy' | 'logger'> {
   readonly nodeId: NodeId;
   readonly settings: BuyingSettings;
   readonly dispatcher: Dispatcher;
   readonly payments: PaymentHub;
   readonly lsps: LspsLink;
-  readonly risk: Pick<RiskAccount, 'purchaseFault'>;
+  readonly risk: Pick<RiskAccount, 'purchaseFault' | 'receivableMsat'>;
   /** Ends the attempts to stay connected to a peer, unless another part needs it. */
   readonly release: (nodeId: NodeId) => void;
 }

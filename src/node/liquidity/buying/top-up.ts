@@ -1,11 +1,11 @@
+import { DELIVERY_BLOCKS } from '../../../../machines/liquidity/purchase.machine.ts';
 import { isPending } from '../../../../machines/liquidity/purchase.ts';
 import { maxOf, minOf, toMsat, toSatCeil } from '../../../../protocols/units.ts';
 import { reasonOf } from './errors.ts';
-import { comingMsat, lackingMsat } from './inbound.ts';
 import type { Orders } from './orders.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Purchases } from './purchases.ts';
-import type { Trust } from './trust.ts';
+import { WAITING_BLOCKS, type Rooms } from './room.ts';
 
 /** The rule waits so long after an order that brought no channel. If none could be placed, it waits a minute, and then twice as long each time up to this. */
 const PAUSE_MS = 3_600_000;
@@ -17,15 +17,15 @@ const LEAST_CHANNEL_SAT = 100_000n;
 export class TopUp {
   readonly #parts: BuyerParts;
   readonly #purchases: Purchases;
-  readonly #trust: Trust;
+  readonly #rooms: Rooms;
   readonly #orders: Orders;
   #failures = 0;
   #nextMs = 0;
 
-  constructor(parts: BuyerParts, purchases: Purchases, trust: Trust, orders: Orders) {
+  constructor(parts: BuyerParts, purchases: Purchases, rooms: Rooms, orders: Orders) {
     this.#parts = parts;
     this.#purchases = purchases;
-    this.#trust = trust;
+    this.#rooms = rooms;
     this.#orders = orders;
   }
 
@@ -35,19 +35,29 @@ export class TopUp {
       settings: { keepInboundSat },
       alarms,
       clock,
+      feed,
       channelPolicy,
     } = this.#parts;
-    const lackMsat = lackingMsat(this.#parts, this.#trust, toMsat(keepInboundSat));
-    if (lackMsat === 0n || (await comingMsat(this.#parts, this.#purchases)) >= lackMsat) {
+    const lackMsat = toMsat(keepInboundSat) - this.#rooms.find(toMsat(keepInboundSat)).soonMsat;
+    if (lackMsat <= 0n || (await this.#rooms.strangersMsat()) >= lackMsat) {
       this.#failures = 0;
       return alarms.clear('inbound_low', 'rule');
     }
     const orders = this.#purchases.all().filter(({ kind }) => kind === 'order');
-    if (clock.now() < this.#nextMs || orders.some((order) => isPending(order) && order.state !== 'overdue')) return;
+    if (clock.now() < this.#nextMs) return;
     const raise = (reason: string): void =>
       alarms.raise('inbound_low', 'rule', {
         message: `the node can receive less than ${keepInboundSat} sat, and could not buy a channel: ${reason}`,
       });
+    // An order for another wallet costs nothing until that pays, so it must not hold the rule up.
+    const awaited = orders.find(
+      (order) => isPending(order) && order.state !== 'overdue' && (order.isAutomatic || order.state !== 'ordered'),
+    );
+    if (awaited !== undefined) {
+      const waitedBlocks = feed.height + DELIVERY_BLOCKS - (awaited.dueHeight ?? Infinity);
+      if (waitedBlocks >= 2 * WAITING_BLOCKS) raise(`the one that it ordered ${waitedBlocks} blocks ago is not ready`);
+      return;
+    }
     const last = orders.findLast(({ isAutomatic }) => isAutomatic);
     if ((last?.state === 'unpaid' || last?.state === 'refunded') && clock.now() < last.changedMs + PAUSE_MS)
       return raise(last.problem ?? 'the provider gave the payment back');

@@ -10,7 +10,7 @@ import { Descriptions } from './descriptions.ts';
 import { writeChallenges } from './offers.ts';
 import type { Quotes } from './quotes.ts';
 import type { Refusal } from './refusal.ts';
-import type { ConvertedAt, Seller } from './seller.ts';
+import type { ConvertedAt, Seller, SellerInvoice } from './seller.ts';
 
 export interface ChallengerOptions {
   readonly rootKey: Uint8Array;
@@ -54,13 +54,15 @@ export class Challenger {
     const due = await this.due(request, asked, account, customer);
     if ('status' in due) return due;
     const { tariff, amountMsat, convertedAt } = due;
-    const challenges = await this.#write(request, tariff, amountMsat, account, convertedAt);
-    if (challenges === undefined) return unavailable;
+    const written = await this.#write(request, tariff, amountMsat, account, convertedAt);
+    if (written === undefined) return unavailable;
+    const { challenges, unpayable } = written;
     return problemAnswer(
       402,
       {
         ...problemOf(problem),
-        detail,
+        detail: unpayable ? `${detail} ${UNPAYABLE}` : detail,
+        unpayable,
         description: tariff.description,
         priceMsat: String(tariff.rateMsat),
         price: tariff.price,
@@ -104,7 +106,7 @@ export class Challenger {
     amountMsat: Msat,
     account: CreditAccount | undefined,
     convertedAt: ConvertedAt,
-  ): Promise<string[] | undefined> {
+  ): Promise<({ readonly challenges: string[] } & Pick<SellerInvoice, 'unpayable'>) | undefined> {
     const { rootKey, seller, name } = this.#options;
     // A stream channel has no invoice that could record a rate, and its payer relies on a price that stays.
     const streamTerms = convertedAt === undefined ? this.#options.streamTerms : undefined;
@@ -120,7 +122,7 @@ export class Challenger {
         { ...invoice, creditId, amountMsat },
         request.header('accept-payment'),
       );
-      if (!this.#descriptions.shorten(description, excess)) return headers;
+      if (!this.#descriptions.shorten(description, excess)) return { ...invoice, challenges: headers };
     }
   }
 
@@ -142,6 +144,8 @@ function preferredCreditMsat(prefer: string | undefined): Msat | undefined {
   const digits = /(?:^|[,;\s])credit-msat\s*=\s*"?(\d{1,15})"?\s*(?:$|[,;])/i.exec(prefer ?? '')?.[1];
   return digits === undefined ? undefined : BigInt(digits);
 }
+
+const UNPAYABLE = "The server's node cannot receive the payment of this invoice at the moment.";
 
 const tooMany = problemAnswer(
   429,

@@ -1,7 +1,8 @@
 import type { Refund } from '../../../../machines/credit/credit.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/errors.ts';
-import type { Client, Input } from '../../client/client.ts';
+import { systemClock } from '../../../common/runtime/clock.ts';
+import type { Client, Input, Output } from '../../client/client.ts';
 import { PaywallError } from '../errors.ts';
 
 /** An unpaid invoice lasts this long. People with a wallet on their phone need some minutes. */
@@ -10,6 +11,9 @@ export const INVOICE_SECONDS = 900;
 const NODE_TIMEOUT_MS = 10_000;
 /** The node answers after this time, even if the refund is still in flight. */
 const REFUND_SECONDS = 30;
+
+/** The developer hears of payments that the node cannot receive at most once in this time. */
+const WARNING_MS = 60_000;
 
 /** The exchange rate by which an amount was found. The node records it with the invoice. */
 export type ConvertedAt = Input<'invoice'>['convertedAt'];
@@ -20,6 +24,8 @@ export interface SellerInvoice {
   readonly paymentHash: string;
   /** Unix time in seconds. */
   readonly expiresAt: number;
+  /** The node cannot receive its payment now. */
+  readonly unpayable?: true;
 }
 
 export interface SellerOptions {
@@ -39,6 +45,7 @@ export type PaidBack =
 export class Seller {
   readonly #options: SellerOptions;
   #lastProblem: string | undefined;
+  #warnedAtMs = -Infinity;
 
   constructor(options: SellerOptions) {
     this.#options = options;
@@ -59,8 +66,31 @@ export class Seller {
       client.invoice({ amountMsat, description, expirySeconds: INVOICE_SECONDS, temporary: true, convertedAt }, signal),
     );
     if (made?.invoice === undefined) return undefined;
-    const { invoice, paymentHash, createdAt, expiresAt = createdAt + INVOICE_SECONDS } = made;
-    return { invoice, paymentHash, expiresAt };
+    const {
+      invoice,
+      paymentHash,
+      createdAt,
+      expiresAt = createdAt + INVOICE_SECONDS,
+      unpayable,
+    } = this.noteUnpayable(made);
+    return { invoice, paymentHash, expiresAt, ...(unpayable && { unpayable }) };
+  }
+
+  /** Returns an open invoice with the route hints of now, or undefined if the node gives no such answer. */
+  renew(paymentHash: string): Promise<Output<'renewinvoice'> | undefined> {
+    return this.call((client, signal) => client.renewinvoice({ paymentHash }, signal)).then(
+      (invoice) => this.noteUnpayable(invoice),
+      () => undefined,
+    );
+  }
+
+  /** Tells the developer if the node cannot receive the payment of an invoice, and returns that invoice. */
+  noteUnpayable<Invoice extends Pick<Output<'invoice'>, 'unpayable' | 'inboundWarning'>>(invoice: Invoice): Invoice {
+    const { place, onProblem } = this.#options;
+    if (invoice.unpayable !== true || systemClock.now() < this.#warnedAtMs + WARNING_MS) return invoice;
+    this.#warnedAtMs = systemClock.now();
+    onProblem(new PaywallError('paywall_node', `the node at ${place} turns a buyer away: ${invoice.inboundWarning}`));
+    return invoice;
   }
 
   /** Repeating a refund with the same return invoice pays once. */

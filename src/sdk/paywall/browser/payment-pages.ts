@@ -59,7 +59,7 @@ export class PaymentPages {
     if (creditId === undefined) return viewAnswer({ status: 'noCookies' });
     const invoice = await this.#look(request, paymentHash, creditId);
     if (typeof invoice === 'number') return { ...viewAnswer({ status: 'unavailable' }), status: invoice };
-    return viewAnswer(invoiceFacts(invoice, this.#options.clock.now()));
+    return viewAnswer(invoiceFacts(await this.#payable(invoice), this.#options.clock.now()));
   }
 
   /** Adds the browser's paid invoices to its credit, and returns the open ones, or a page that asks to come again. */
@@ -82,7 +82,8 @@ export class PaymentPages {
   /** Returns the page with an invoice. A reload gets the same invoice, which the person may be paying just then. */
   async payment(request: PaidRequest, tariff: Tariff, cookies: Cookies, open: OpenInvoices): Promise<Answer> {
     const name = cookies.nameFor(request);
-    const invoice = open.get(name) ?? (await this.#newInvoice(request, tariff, cookies.creditId));
+    const known = open.get(name);
+    const invoice = await (known ? this.#payable(known) : this.#newInvoice(request, tariff, cookies.creditId));
     if (typeof invoice === 'number') return this.#unavailable(request, invoice);
     const others = [...open].filter(([other]) => other !== name);
     for (const [other, { paymentHash }] of others.slice(0, 1 - MAX_OPEN_INVOICES)) {
@@ -118,6 +119,12 @@ export class PaymentPages {
   #unavailable({ method }: PaidRequest, status: number): Answer {
     const view: PaymentView = { status: 'unavailable', shop: this.#shop };
     return pageAnswer(status, { view, paidRoute: { method } }, { 'retry-after': '60' });
+  }
+
+  /** Has the node write an open invoice anew if it cannot be paid as it is. Only `#look` finds that it is paid. */
+  async #payable(invoice: Invoice): Promise<Invoice> {
+    const renewed = invoice.status === 'open' ? await this.#options.seller.renew(invoice.paymentHash) : undefined;
+    return renewed?.status === 'open' ? renewed : invoice;
   }
 
   /** Returns an HTTP status if there is no invoice now. */

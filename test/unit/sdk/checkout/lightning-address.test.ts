@@ -130,7 +130,11 @@ describe('a dishonest payer', () => {
 
   it('is held to the stated rates', async () => {
     const clock = new VirtualClock();
-    const node = { invoice: async () => exampleOutput('invoice'), invoices: async () => exampleOutput('invoices') };
+    const node = {
+      invoice: async () => exampleOutput('invoice'),
+      invoices: async () => exampleOutput('invoices'),
+      receivable: async () => exampleOutput('receivable'),
+    };
     const router = addressRouter(node, TERMS, () => {}, clock);
     const query = new URLSearchParams('amount=1000');
     async function admitted(route: string, addressOf: (index: number) => string): Promise<number> {

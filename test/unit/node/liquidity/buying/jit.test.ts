@@ -104,14 +104,14 @@ describe('an invoice that the node could not receive', () => {
     expect(street.states).toEqual([]);
   });
 
-  it('asks for one menu however many strangers come, and leaves nothing behind', async () => {
+  it('asks for one menu and one reservation however many strangers come, and leaves nothing behind', async () => {
     const street = await Street.create();
     const { mesh, shop, provider } = street;
     const call = vi.spyOn(shop.node.lsps, 'call');
     await mesh.outcome(
       Promise.all(Array.from({ length: 80 }, () => street.api.invoice({ amountMsat: 20_000_000n, expirySeconds: 60 }))),
     );
-    expect(call.mock.calls.map(([, method]) => method)).toEqual(['lsps2.get_info', ...Array(50).fill('lsps2.buy')]);
+    expect(call.mock.calls.map(([, method]) => method)).toEqual(['lsps2.get_info', 'lsps2.buy']);
     await street.restart(shop);
     await mesh.until('the shop is back at the provider', () => shop.node.peers.isUp(provider.nodeId));
     await mesh.runFor(120_000);

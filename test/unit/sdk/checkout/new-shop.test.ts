@@ -1,0 +1,74 @@
+/** A shop without a channel asks for less than a channel costs, on every page that asks people for money. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { startMesh } from '../../../../src/devnet/testing/testing.ts';
+import { checkout, lightningAddress } from '../../../../src/sdk/checkout/checkout.ts';
+import type { PageStart } from '../../../../src/sdk/checkout/payment-view.ts';
+import { paywall } from '../../../../src/sdk/paywall/paywall.ts';
+import { compilePrograms } from '../../../harness/cluster/programs.ts';
+
+const startOf = (html: string): PageStart =>
+  JSON.parse(/data-runnel-page="([^"]*)"/.exec(html)![1]!.replaceAll(/&(quot|#34);/g, '"'));
+
+it('shows no code that cannot be paid, tells the app, and recovers once another buyer has bought the channel', async () => {
+  compilePrograms();
+  const mesh = await startMesh({
+    nodes: [
+      'alice',
+      { name: 'hub', provider: { capitalSat: 20_000_000n } },
+      { name: 'shop', empty: true, peers: ['alice'], liquidity: { maxPriceSat: 5_000n } },
+    ],
+    channels: [['alice', 'hub']],
+  });
+  const [alice, shop] = [mesh.node('alice'), mesh.node('shop')];
+  const problems: string[] = [];
+  const { token } = await shop.createtoken({ can: ['invoice'] });
+  const options = { node: shop.url, token, onProblem: ({ message }: Error) => void problems.push(message) };
+  const folder = mkdtempSync(join(tmpdir(), 'runnel-paywall-'));
+  const wall = paywall({ ...options, folder });
+  onTestFinished(async () => {
+    await wall.close();
+    await mesh.stop();
+    rmSync(folder, { recursive: true });
+  });
+  const pay = checkout(options);
+  const address = lightningAddress({ ...options, url: 'https://shop.test', names: ['tips'] });
+  const article = wall.fetch({ msat: 100_000n }, () => new Response('42'));
+  const get = (path: string, headers: Record<string, string> = {}) =>
+    new Request(`https://shop.test${path}`, { headers });
+  const lnurl = async (route = '') => (await address.fetch(get(`/.well-known/lnurlp/tips${route}`))).json();
+
+  const order = await pay.order({ amountMsat: 2_500_000n });
+  const orderStatus = async () => (await pay.fetch(get(`${order.url}/status`))).json();
+  expect(await (await pay.fetch(get(order.url))).text()).not.toContain(order.invoice);
+  expect(await orderStatus()).toMatchObject({ status: 'open', unpayable: true });
+
+  const page = await article(get('/article', { accept: 'text/html', 'sec-fetch-mode': 'navigate' }));
+  const cookie = page.headers
+    .getSetCookie()
+    .map((each) => each.split(';')[0])
+    .join('; ');
+  const { view, paidRoute } = startOf(await page.text());
+  const pageStatus = async () => (await article(get('/article', { cookie, prefer: paidRoute!.prefer! }))).json();
+  expect([view?.unpayable, view?.invoice, (await pageStatus()).unpayable]).toEqual([true, undefined, true]);
+  expect(await (await article(get('/article'))).json()).toMatchObject({ status: 402, unpayable: true });
+
+  const { minSendable, maxSendable } = await lnurl();
+  expect([minSendable, maxSendable]).toEqual([Number((await shop.receivable({})).purchase!.minMsat), 250_000_000]);
+  expect((await lnurl(`/callback?amount=${minSendable - 1_000}`)).reason).toMatch(
+    /^This address takes \d+ to 250000 sat/,
+  );
+  expect(problems).toEqual([1, 2, 3].map(() => expect.stringContaining('cannot be paid yet')));
+  expect((await shop.getinfo({})).alarms).toContainEqual(expect.objectContaining({ code: 'inbound_low' }));
+
+  const first = await lnurl(`/callback?amount=${minSendable}`);
+  expect((await alice.pay({ invoice: first.pr })).status).toBe('succeeded');
+  expect((await lnurl()).minSendable).toBe(1_000);
+  for (const status of [orderStatus, pageStatus]) {
+    expect((await alice.pay({ invoice: (await status()).invoice })).status).toBe('succeeded');
+    expect((await status()).status).toBe('paid');
+  }
+  expect(await (await article(get('/article', { cookie }))).text()).toBe('42');
+}, 600_000);
