@@ -51,6 +51,8 @@ const offer = z
     singleUse: z.boolean(),
     ...offerSums,
     ...codeFacts,
+    // Only the answer that makes the offer has these.
+    ...payability,
   })
   .meta({ id: 'Offer' });
 
@@ -132,7 +134,7 @@ export const offersMethods = {
       singleUse: z.boolean().optional().meta({ description: 'Take only one payment' }),
       ...codeTerms,
     }),
-    output: offer.extend(payability),
+    output: offer,
     cli: { args: ['amountMsat', 'description'], flags: codeFlags, qr: 'offer', example: 'runnel offer 1000 coffee' },
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: exampleOffer },
   }),

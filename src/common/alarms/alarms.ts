@@ -141,7 +141,10 @@ export class Alarms {
     this.#standing.set(id, alarm);
     if (known !== undefined) return;
     this.#counts.set(code, count + 1);
-    this.#options.logger[details.isMild === true ? 'warn' : 'error']({ alarm: code, channelIndex: details.channelIndex }, details.message);
+    this.#options.logger[details.isMild === true ? 'warn' : 'error'](
+      { alarm: code, channelIndex: details.channelIndex },
+      details.message,
+    );
     this.#options.onChange?.(alarm, true);
   }
 

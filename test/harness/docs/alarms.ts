@@ -134,7 +134,8 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   },
   inbound_low: {
     topic: 'Channels',
-    meaning: 'The node has handed out a payment request that it cannot receive. Or it can receive less than `liquidity.keep_inbound_sat`, and could not buy a channel.',
+    meaning:
+      'The node has handed out a payment request that it cannot receive. Or it can receive less than `liquidity.keep_inbound_sat`, and could not buy a channel.',
     see: '[whether a request can be paid](../payments/invoices.md#can-it-be-paid) and [keeping inbound liquidity](../operating/buying-liquidity.md#keep-inbound-liquidity-above-a-level)',
   },
   channel_jammed: {

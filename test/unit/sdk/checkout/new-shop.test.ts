@@ -9,8 +9,16 @@ import type { PageStart } from '../../../../src/sdk/checkout/payment-view.ts';
 import { paywall } from '../../../../src/sdk/paywall/paywall.ts';
 import { compilePrograms } from '../../../harness/cluster/programs.ts';
 
+const BROWSER = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'document' };
+
+type Body = Record<'pr' | 'reason' | 'invoice' | 'status', string> & {
+  minSendable: number;
+  maxSendable: number;
+  unpayable?: true;
+};
+const json = async (response: Promise<Response>) => (await (await response).json()) as Body;
 const startOf = (html: string): PageStart =>
-  JSON.parse(/data-runnel-page="([^"]*)"/.exec(html)![1]!.replaceAll(/&(quot|#34);/g, '"'));
+  JSON.parse(/data-runnel-page="([^"]*)"/.exec(html)![1]!.replaceAll('&quot;', '"'));
 
 it('shows no code that cannot be paid, tells the app, and recovers once another buyer has bought the channel', async () => {
   compilePrograms();
@@ -38,20 +46,21 @@ it('shows no code that cannot be paid, tells the app, and recovers once another 
   const article = wall.fetch({ msat: 100_000n }, () => new Response('42'));
   const get = (path: string, headers: Record<string, string> = {}) =>
     new Request(`https://shop.test${path}`, { headers });
-  const lnurl = async (route = '') => (await address.fetch(get(`/.well-known/lnurlp/tips${route}`))).json();
+  const lnurl = (route = '') => json(address.fetch(get(`/.well-known/lnurlp/tips${route}`)));
 
   const order = await pay.order({ amountMsat: 2_500_000n });
-  const orderStatus = async () => (await pay.fetch(get(`${order.url}/status`))).json();
+  const orderStatus = () => json(pay.fetch(get(`${order.url}/status`)));
   expect(await (await pay.fetch(get(order.url))).text()).not.toContain(order.invoice);
   expect(await orderStatus()).toMatchObject({ status: 'open', unpayable: true });
 
-  const page = await article(get('/article', { accept: 'text/html', 'sec-fetch-mode': 'navigate' }));
+  const page = await article(get('/article', BROWSER));
   const cookie = page.headers
     .getSetCookie()
     .map((each) => each.split(';')[0])
     .join('; ');
   const { view, paidRoute } = startOf(await page.text());
-  const pageStatus = async () => (await article(get('/article', { cookie, prefer: paidRoute!.prefer! }))).json();
+  const pageStatus = () =>
+    json(article(get('/article', { cookie, prefer: paidRoute!.prefer!, 'sec-fetch-site': 'same-origin' })));
   expect([view?.unpayable, view?.invoice, (await pageStatus()).unpayable]).toEqual([true, undefined, true]);
   expect(await (await article(get('/article'))).json()).toMatchObject({ status: 402, unpayable: true });
 
@@ -70,5 +79,5 @@ it('shows no code that cannot be paid, tells the app, and recovers once another 
     expect((await alice.pay({ invoice: (await status()).invoice })).status).toBe('succeeded');
     expect((await status()).status).toBe('paid');
   }
-  expect(await (await article(get('/article', { cookie }))).text()).toBe('42');
+  expect(await (await article(get('/article', { cookie, ...BROWSER }))).text()).toBe('42');
 }, 600_000);
