@@ -10,7 +10,7 @@ export const RISK_PART_NAMES = [
 
 export const RISK_FEES_NOTE =
   'The sum leaves out stream channels and on-chain fees. These fees can be high: no penalty recovers the fee and the dust ' +
-  'of a revoked commitment, which can be 468,190 sat in a channel, and more if feerates have been above 5 sat/vB.';
+  'of a revoked commitment, which can be 468190 sat in a channel, and more if feerates have been above 5 sat/vB.';
 
 export const RISK_LIMITS_NOTE =
   'The limits, channel.max_peer_risk_sat and channel.max_risk_sat, hold for the counted amounts. These leave out the ' +

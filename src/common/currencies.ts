@@ -1,5 +1,6 @@
 /** Computes with prices in other currencies than bitcoin, in whole numbers only. */
 import { toMsat, toSatCeil, type Msat } from '../../protocols/units.ts';
+import { unambiguous } from './amounts.ts';
 
 /** The currencies of ISO 4217 by the decimals of their minor unit. `Intl` has other decimals for some, such as HUF. */
 const CODES = {
@@ -48,7 +49,15 @@ export function decimalText(value: bigint, currency: string, decimals = MAX_DECI
   return digits.slice(0, point) + (fraction === '' ? '' : `.${fraction}`);
 }
 
-export const formatPrice = ({ amount, currency }: FiatPrice): string => `${amount} ${currency}`;
+/** Writes a price for people, in a form that `readFiatPrice` reads. */
+export const formatPrice = ({ amount, currency }: FiatPrice): string => `${unambiguous(amount)} ${currency}`;
+
+/** Writes what one bitcoin costs. */
+export const formatRate = ({ rate, currency }: { readonly rate: string; readonly currency: string }): string =>
+  formatPrice({ amount: rate, currency });
+
+/** The codes of all currencies that prices may have. */
+export const CURRENCY_CODES: readonly string[] = [...MINOR_DECIMALS.keys()];
 
 /** Returns a price in the minor unit of its currency, such as cents. */
 export const minorUnitsOf = ({ amount, currency }: FiatPrice): bigint => scaled(amount, decimalsOf(currency));

@@ -1,6 +1,7 @@
 /** Converts and formats amounts as decimal strings and bigint, never as floating point. */
 
 import { toMsat, toSatFloor, type Msat } from '../../protocols/units.ts';
+import { formatMsat } from './amounts.ts';
 
 export const msatOf = (decimal: string | undefined): Msat => BigInt(decimal ?? '0');
 export const satToMsat = (decimal: string | undefined): Msat => toMsat(BigInt(decimal ?? '0'));
@@ -8,22 +9,14 @@ export const satToMsat = (decimal: string | undefined): Msat => toMsat(BigInt(de
 /** A narrow no-break space, which SI recommends between groups of digits: `1 234 567`. */
 const SEPARATOR = '\u202f';
 
-export function grouped(value: bigint): string {
-  const sign = value < 0n ? '−' : '';
-  const digits = (value < 0n ? -value : value).toString();
-  return sign + digits.replace(/\B(?=(\d{3})+$)/g, SEPARATOR);
-}
+/** Groups the digits before the point, and writes a true minus sign. */
+const inGroups = (number: string): string =>
+  number.replace('-', '−').replace(/[0-9]+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, SEPARATOR));
 
-/**
- * Formats msat as sat with grouped digits, such as `1 234` or `1 234.500`. There are decimals only if the amount is not
- * a whole number of sat.
- */
-export function formatGroupedMsat(amountMsat: Msat): string {
-  const size = amountMsat < 0n ? -amountMsat : amountMsat;
-  const sign = amountMsat < 0n ? '−' : '';
-  const rest = size % 1_000n;
-  return `${sign}${grouped(toSatFloor(size))}${rest === 0n ? '' : `.${rest.toString().padStart(3, '0')}`}`;
-}
+export const grouped = (value: bigint): string => inGroups(value.toString());
+
+/** Formats msat as `formatMsat` does, with grouped digits: `1 234` or `1 234.500`. */
+export const formatGroupedMsat = (amountMsat: Msat): string => inGroups(formatMsat(amountMsat));
 
 /** Formats msat as whole sat, for places where only the size of an amount matters. */
 export const formatWholeSat = (amountMsat: Msat): string => grouped(toSatFloor(amountMsat));

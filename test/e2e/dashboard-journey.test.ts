@@ -97,7 +97,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       await visitor.press('Enter');
       await visitor.sees('Pay at most 25 250 sat');
       await visitor.press('Tab', 'Tab', 'Enter');
-      await visitor.sees(/^25.000(\.000)? sat paid, for a fee of 3\.500 sat/);
+      await visitor.sees(/^25.000(\.000)? sat paid, for a fee of 3\.5 sat/);
       await visitor.goTo('#/@alice/payments');
       await visitor.page.getByRole('rowheader').getByRole('link').first().click();
       await visitor.seesHeading(/^Payment/);

@@ -67,9 +67,9 @@ describe('a paid API', () => {
         expect(visitor.place).toBe('');
         await visitor.clicks('button', 'Buy');
         await visitor.sees('It cost 0.250 sat.');
-        await visitor.sees('9.750 sat');
+        await visitor.sees('9.75 sat');
         await visitor.page.getByRole('button', { name: 'Buy' }).nth(1).click();
-        await visitor.sees('It cost 1.200 sat.');
+        await visitor.sees('It cost 1.2 sat.');
         await visitor.clicks('button', 'Listen');
         await visitor.find('img', /°C/).waitFor();
         await visitor.clicks('button', 'Stop');

@@ -2,7 +2,7 @@
 import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import type { FiatPrice } from '../../common/currencies.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { readCurrency, readFiatPrice } from '../../common/input/prices.ts';
+import { readCurrency, readRate } from '../../common/input/prices.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 
 /** Kraken answers under its own name for the pair, such as XXBTZUSD or XBTCHF. */
@@ -35,7 +35,7 @@ export const hostOf = ({ hostname }: URL): string => hostname.replaceAll(/^\[|\]
 export function readSource(given: string): WebSource | FiatPrice {
   const text = given.trim();
   const name = text.toLowerCase();
-  if (name.startsWith('fixed:')) return readFiatPrice(text.slice('fixed:'.length));
+  if (name.startsWith('fixed:')) return readRate(text.slice('fixed:'.length));
   const known = EXCHANGES.get(name);
   return known === undefined ? readUrl(text) : { ...readUrl(known), name };
 }

@@ -199,8 +199,8 @@ export const walletMethods = {
   withdraw: method({
     summary: 'Send bitcoin from the on-chain wallet to an address',
     description:
-      'Name an amount, or --all for the whole confirmed balance less the fee. The wallet keeps 10,000 sat for each ' +
-      'channel (100,000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. After ' +
+      'Name an amount, or --all for the whole confirmed balance less the fee. The wallet keeps 10000 sat for each ' +
+      'channel (100000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. After ' +
       '--all this reserve is change, and counts again once it has confirmed. On the command line, the amount may be ' +
       '`all`, and a `bitcoin:` link gives the amount unless you name one.',
     http: { method: 'POST', path: '/v1/wallet/withdraw' },

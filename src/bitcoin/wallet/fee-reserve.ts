@@ -63,7 +63,7 @@ export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = fals
     : 'deposit more';
   return new WalletError(
     'fee_reserve',
-    `the wallet keeps ${reserveSat} sat to pay fees when channels close (10,000 sat for each up to 100,000 sat, or what the HTLCs in flight need): ` +
+    `the wallet keeps ${reserveSat} sat to pay fees when channels close (10000 sat for each up to 100000 sat, or what the HTLCs in flight need): ` +
       `${sendableSat > 0n ? `at most ${sendableSat} sat` : 'nothing'} can be sent now; ${advice} to send more`,
     { reserveSat, sendableSat },
   );

@@ -18,7 +18,7 @@ th, td { padding: 0.3em 0.5em; border-bottom: 1px solid var(--line); text-align:
 tr { break-inside: avoid; }
 .total > * { border-top: 2px solid var(--ink); font-weight: 600; }
 .number { text-align: right; white-space: nowrap; }
-.whole::after { content: '.000'; visibility: hidden; }
+[data-fill]::after { content: attr(data-fill); visibility: hidden; }
 .long { overflow-wrap: anywhere; min-width: 9em; max-width: 16em; }
 #entries tbody th { white-space: nowrap; }
 @media screen and (max-width: 62rem) {
@@ -29,7 +29,7 @@ tr { break-inside: avoid; }
   tbody th { font-weight: 600; }
   td { display: flex; justify-content: space-between; gap: 1em; text-align: right; }
   td::before { content: attr(data-title); color: var(--soft); font-weight: normal; white-space: nowrap; }
-  .whole::after { content: none; }
+  [data-fill]::after { content: none; }
   .long { max-width: none; }
 }
 @page { size: landscape; margin: 14mm; }

@@ -1,6 +1,6 @@
 /** Writes the books as one page of HTML, which has no script and loads nothing. */
 import type { Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, unambiguous } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
 import { timeInZone } from '../../common/local-time.ts';
 import { escapeMarkup } from '../../common/markup.ts';
@@ -110,13 +110,15 @@ function cellMarkup(cell: BookCell, column: string | undefined): string {
     : `<td data-title="${column}"${style}>${content}</td>`;
 }
 
+/** Hidden zeros fill the decimals up to four, so that the points of a column stand below each other. */
 function amountMarkup(amountMsat: Msat): string {
   const [whole = '', fraction] = formatMsat(amountMsat).split('.');
-  return fraction === undefined ? `<span class="whole">${grouped(whole)}</span>` : `${grouped(whole)}.${fraction}`;
+  const decimals = fraction === undefined ? '' : `.${fraction}`;
+  return `<span data-fill="${'.0000'.slice(decimals.length)}">${grouped(whole)}${decimals}</span>`;
 }
 
 /** Narrow spaces separate thousands, since countries disagree on points and commas. */
 const grouped = (digits: string): string => digits.replace(/\B(?=(\d{3})+$)/g, '\u202f');
 
 const priceNote = ({ price, exchangeRate }: Entry): string =>
-  price && exchangeRate ? ` (${formatPrice(price)} at ${exchangeRate.rate}, ${exchangeRate.source})` : '';
+  price && exchangeRate ? ` (${formatPrice(price)} at ${unambiguous(exchangeRate.rate)}, ${exchangeRate.source})` : '';

@@ -107,7 +107,7 @@ export const proxyVerb: LocalVerb = {
       const url = `http://${toHostPort({ ...listen, port: (proxy.server.address() as AddressInfo).port })}`;
       const prices = table.rules.map(({ method, path, price }) => ({
         route: method === undefined ? path : `${method} ${path}`,
-        price: priceText(price),
+        price: priceText(price, { isForJson: asJson }),
       }));
       const place = store === undefined ? folder : placeOf(store);
       const kept = store === undefined ? { folder } : { store: place };

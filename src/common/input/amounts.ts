@@ -1,10 +1,11 @@
 /** Reads amounts as people type them, with whole numbers only. The command line and the dashboard share this. */
 import type { Msat } from '../../../protocols/units.ts';
+import { formatMsat, looksLikeThousands } from '../amounts.ts';
 import { InputError } from './errors.ts';
 
-const MSAT_PER = { msat: 1n, sat: 1_000n, btc: 100_000_000_000n } as const;
+/** One msat is this decimal place of each unit. */
 const DECIMALS = { msat: 0, sat: 3, btc: 11 } as const;
-type Unit = keyof typeof MSAT_PER;
+type Unit = keyof typeof DECIMALS;
 
 const UNITS: Readonly<Record<string, Unit>> = {
   msat: 'msat',
@@ -15,6 +16,11 @@ const UNITS: Readonly<Record<string, Unit>> = {
   satoshis: 'sat',
   btc: 'btc',
 };
+
+/** The letters of short forms such as `10.5k` and `4.99M`, with their powers of ten. A small `m` means a thousandth. */
+const POWERS: Readonly<Record<string, number>> = { k: 3, K: 3, M: 6, G: 9, T: 12, P: 15 };
+/** An amount has a number, perhaps such a letter, and perhaps a unit. `Msat` is one word, which `unitOf` refuses. */
+const PARTS = /^([^a-zA-Z]*)(?:([kK]|[MGTP](?![a-zA-Z]))\s*)?([a-zA-Z]*)$/;
 
 /** No amount needs more characters. */
 const MAX_CHARACTERS = 64;
@@ -39,24 +45,45 @@ export interface AmountField {
   readonly isWholeSat: boolean;
 }
 
+/** An amount such as `12.500` has decimals, but its writer may have meant thousands. */
+export interface Ambiguity {
+  /** A sentence that says what was understood, and how to write the other amount. */
+  readonly message: string;
+  readonly amountMsat: Msat;
+}
+
+/** Hears of an ambiguous amount, so that a person can be told or asked. */
+export type OnAmbiguity = (ambiguity: Ambiguity) => void;
+
 /**
- * Reads an amount such as `1500`, `1 500.25`, `1500msat`, `1500 sats` or `0.001btc` as msat. Throws `InputError`
+ * Reads an amount such as `1500`, `1 500.25`, `1500msat`, `1500 sats`, `1.5k` or `0.001btc` as msat. Throws `InputError`
  * (`invalid_amount`) for anything else, and for a text that people read as different amounts. The message says which
- * forms are accepted.
+ * forms are accepted. Only `12.500` and its like are read all the same, as 12.5 sat, since programs write that.
  */
-export function readAmountMsat(text: string, field: AmountField): Msat {
-  const [, number = '', unitText = ''] =
-    (text.length <= MAX_CHARACTERS && /^([^a-z]*)([a-z]*)$/i.exec(text.trim())) || [];
+export function readAmountMsat(text: string, field: AmountField, onAmbiguity?: OnAmbiguity): Msat {
+  const [, typed = '', letter = '', unitText = ''] = (text.length <= MAX_CHARACTERS && PARTS.exec(text.trim())) || [];
+  const number = typed.trim();
   const unit = unitText === '' ? field.unit : unitOf(unitText, field);
-  const { whole, decimals } = digitsOf(number.trim(), field);
-  if (decimals !== '' && unit !== 'btc' && field.isWholeSat) {
+  const { whole, decimals } = digitsOf(number, field);
+  const power = POWERS[letter] ?? 0;
+  if (power > 0 && looksLikeThousands(number)) {
+    throw refusal(`expected digits in place of ${letter}, since some people read ${number} as thousands`);
+  }
+  if (decimals !== '' && power === 0 && unit !== 'btc' && field.isWholeSat) {
     throw refusal('expected a whole number of sat without a point, since some people write thousands with one');
   }
   const problem = unit === 'btc' ? undefined : thousandsProblem(number);
   if (problem !== undefined) throw refusal(problem);
-  if (decimals.length > DECIMALS[unit]) throw notAnAmount(field);
-  const amountMsat = BigInt(whole) * MSAT_PER[unit] + BigInt(decimals.padEnd(DECIMALS[unit], '0') || '0');
-  if (field.isWholeSat && amountMsat % MSAT_PER.sat !== 0n) throw refusal('expected a whole number of sat');
+  const places = DECIMALS[unit] + power;
+  // `formatMsat` adds a zero to three decimals.
+  if (/[1-9]/.test(decimals.slice(places)) || (places === 0 && decimals !== '')) throw notAnAmount(field);
+  const amountMsat = BigInt(whole + decimals.padEnd(places, '0').slice(0, places));
+  if (field.isWholeSat && amountMsat % 1_000n !== 0n) throw refusal('expected a whole number of sat');
+  if (unit === 'sat' && looksLikeThousands(number)) {
+    const [read, other] = [formatMsat(amountMsat), whole + decimals];
+    const message = `${number} is read as ${read} sat, which is less than ${BigInt(whole) + 1n} sat. If the point stands for thousands, write ${other}`;
+    onAmbiguity?.({ message, amountMsat });
+  }
   return amountMsat;
 }
 
@@ -65,7 +92,7 @@ function unitOf(text: string, field: AmountField): Unit {
   if (/^M.*[a-z]/.test(text)) {
     throw refusal(`expected the unit sat or msat, since ${text} could also mean millions of sat`);
   }
-  const unit = UNITS[text.toLowerCase()];
+  const unit = Object.hasOwn(UNITS, text.toLowerCase()) ? UNITS[text.toLowerCase()] : undefined;
   if (unit === undefined) throw notAnAmount(field);
   return unit;
 }

@@ -72,6 +72,16 @@ export function readFiatPrice(text: string, { isFine = false } = {}): FiatPrice 
   return { amount: decimalText(value, currency), currency };
 }
 
+/** Reads what one bitcoin costs. A rate may have more decimals than its currency. Throws `InputError`. */
+export function readRate(text: string): FiatPrice {
+  try {
+    // Only this reading takes `15,000jpy` for thousands.
+    return readFiatPrice(text);
+  } catch {
+    return readFiatPrice(text, { isFine: true });
+  }
+}
+
 /** Returns the one currency that all words may mean, as in `$2.50 CAD`. */
 function currencyOf(words: readonly string[]): string {
   const [first = [], second = first] = words.map(meaningsOf);

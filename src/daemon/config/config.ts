@@ -11,6 +11,7 @@ import { readTextFile } from '../../adapters/files/read-file.ts';
 import { thousandsProblem } from '../../common/input/amounts.ts';
 import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
+import { readAmountSetting } from './amount-setting.ts';
 import { coldContradictions } from './cold-settings.ts';
 import { configKeys, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
@@ -236,7 +237,7 @@ function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> 
     type,
   } of configKeys) {
     const given = entries.get(name)?.value;
-    const value = type === 'list' ? fromListWord(name, given) : given;
+    const value = type === 'list' ? fromListWord(name, given) : (readAmountSetting(name, given).digits ?? given);
     if (second === undefined) config[first] = value;
     else config[first] = { ...(config[first] as object | undefined), [second]: value };
   }
@@ -250,11 +251,9 @@ function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Ent
   const index = issue.path[key.path.length];
   const value = Array.isArray(entry.value) && typeof index === 'number' ? entry.value[index] : entry.value;
   const got = key.flag === undefined ? 'something else' : abridged(show(value), MAX_SHOWN_CHARACTERS);
-  const ambiguity =
-    (key.type === 'number' || /_m?sat$/.test(key.name)) && typeof value === 'string'
-      ? thousandsProblem(value)
-      : undefined;
-  return `${key.name} (from ${entry.source}): ${ambiguity ?? issue.message}, got ${got}`;
+  const ambiguity = key.type === 'number' && typeof value === 'string' ? thousandsProblem(value) : undefined;
+  const problem = ambiguity ?? readAmountSetting(key.name, value).problem ?? issue.message;
+  return `${key.name} (from ${entry.source}): ${problem}, got ${got}`;
 }
 
 function contradictions(config: z.output<typeof configSchema>): string[] {

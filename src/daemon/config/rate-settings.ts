@@ -4,7 +4,7 @@ import { EXCHANGES, readSource } from '../../adapters/rates/source-text.ts';
 import { readableBy } from '../../api/contract/rates.ts';
 import { scaled } from '../../common/currencies.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { namesCurrency, readFiatPrice } from '../../common/input/prices.ts';
+import { namesCurrency, readRate } from '../../common/input/prices.ts';
 import { DEFAULT_RATE_SETTINGS as DEFAULTS, type RateBounds } from '../../lightning/rates/rate.ts';
 import { integer, list } from './values.ts';
 
@@ -15,8 +15,8 @@ function readBounds(text: string): RateBounds {
   const wrong = new InputError('invalid_amount', `expected the lowest and the highest rate, as in ${BOUNDS_EXAMPLE}`);
   const [from = '', to, ...more] = text.split(/[-–]|\.\./);
   if (to === undefined || more.length > 0) throw wrong;
-  const { amount: highest, currency } = readFiatPrice(to);
-  const low = readFiatPrice(namesCurrency(from) ? from : from + currency);
+  const { amount: highest, currency } = readRate(to);
+  const low = readRate(namesCurrency(from) ? from : from + currency);
   if (low.currency !== currency || scaled(low.amount) > scaled(highest)) throw wrong;
   return { currency, lowest: low.amount, highest };
 }

@@ -37,7 +37,7 @@ const SLIPS: readonly (readonly [line: RegExp, cause: string])[] = [
   ],
   [
     /^[^=]*=\s*[0-9][0-9_.]*\s*(?:m?sats?|btc|ppm|%)\s*(?:#.*)?$/i,
-    'expected a number without a unit: the name of the key has it',
+    'expected a number without a unit, or an amount in quotes, such as "0.1 btc"',
   ],
   [/^[^=]*=\s*#[0-9a-f]{6}\b/i, 'expected a colour in quotes, since # begins a comment'],
   [/^[^="']*=\s*\[?\s*[“”„‘’]/, 'expected straight quotes (")'],

@@ -52,7 +52,7 @@ export interface ClusterOptions {
 }
 
 const helpOf = (program: string): string => `
-The default topology, mesh, is a line of channels of 10,000,000 sat, with shortcuts of 1,000,000 sat across it. Small
+The default topology, mesh, is a line of channels of 10000000 sat, with shortcuts of 1000000 sat across it. Small
 payments take the shortcuts, larger ones go along the line. In all other topologies the channels are equally large.
 
 Exit status:

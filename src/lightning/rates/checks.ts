@@ -1,6 +1,7 @@
 /** Decides whether the answers of sources give a rate that can be believed. */
 import { maxOf, minOf } from '../../../protocols/units.ts';
-import { decimalText, scaled } from '../../common/currencies.ts';
+import { unambiguous } from '../../common/amounts.ts';
+import { decimalText, formatRate, scaled } from '../../common/currencies.ts';
 import { FIXED, RateError, type ExchangeRate, type RateAnswer, type RateSettings } from './rate.ts';
 
 const HOUR_MS = 3_600_000;
@@ -50,7 +51,7 @@ export function agreedRate(
   if (median === undefined) throw new RangeError('expected at least one rate');
   const agreeing = sorted.filter((rate) => isNear(rate, median, maxSpreadPercent)).length;
   if (agreeing * 2 > sorted.length && agreeing >= minSources) return median;
-  const said = sorted.map(({ source, rate }) => `${source} says ${rate}`).join(', ');
+  const said = sorted.map(({ source, rate }) => `${source} says ${unambiguous(rate)}`).join(', ');
   throw new RateError(
     'rate_disputed',
     `the rates for ${median.currency} differ by more than ${maxSpreadPercent} %: ${said}`,
@@ -79,10 +80,10 @@ export function checkJump(
     const passedMs = Math.max(0, found.timeMs - before.timeMs);
     const percent = Math.floor(maxJumpPercent * Math.sqrt(Math.max(1, passedMs / HOUR_MS)));
     if (isNear(found, before, percent)) continue;
-    const then = `${before.rate} of ${Math.round(passedMs / 60_000)} min before`;
+    const then = `${unambiguous(before.rate)} of ${Math.round(passedMs / 60_000)} min before`;
     throw new RateError('rate_jumped', `${claimOf(found)}, more than ${percent} % away from the ${then}`);
   }
 }
 
 const claimOf = ({ source, rate, currency }: ExchangeRate): string =>
-  `the source ${source} says that a bitcoin costs ${rate} ${currency}`;
+  `the source ${source} says that a bitcoin costs ${formatRate({ rate, currency })}`;

@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { formatGroupedMsat } from '../../common/short-amounts.ts';
 import type { PaymentView } from '../../sdk/checkout/payment-view.ts';
+import { localPrice } from './local-price.ts';
 import type { Shown } from './use-view.ts';
 import { WaysToPay } from './ways-to-pay.tsx';
 
@@ -35,7 +36,7 @@ export function Card({ view, isLost, heading: Heading, children }: CardProps): J
       </div>
       {sat && (
         <div>
-          <p class="amount">{price ? priceText(price) : sat}</p>
+          <p class="amount">{price ? localPrice(price) : sat}</p>
           {price && <p class="muted">{sat}</p>}
         </div>
       )}
@@ -52,9 +53,3 @@ export function Card({ view, isLost, heading: Heading, children }: CardProps): J
     </section>
   );
 }
-
-/** `Intl` formats a decimal string exactly. */
-const priceText = ({ amount, currency }: NonNullable<PaymentView['price']>): string =>
-  new Intl.NumberFormat(undefined, { style: 'currency', currency, maximumFractionDigits: 20 }).format(
-    amount as `${number}`,
-  );

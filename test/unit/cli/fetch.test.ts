@@ -58,9 +58,9 @@ describe('runnel fetch', () => {
     });
     const declined = await run(['fetch', shop.url], answering(''));
     expect([declined.status, declined.stdout, wallet.paidMsat]).toEqual([1, '', 0n]);
-    expect(declined.stderr).toContain(`${host} asks for 1.500 sat. Nothing was paid`);
+    expect(declined.stderr).toContain(`${host} asks for 1.5 sat. Nothing was paid`);
     expect((await run(['fetch', shop.url], answering('y'))).stdout).toBe('{"price":42}');
-    expect([questions[0], wallet.paidMsat]).toEqual([`${host} asks for 1.500 sat. Pay it? [y/N] `, 2_000n]);
+    expect([questions[0], wallet.paidMsat]).toEqual([`${host} asks for 1.5 sat. Pay it? [y/N] `, 2_000n]);
   });
 
   it('pays nothing where nobody can be asked, and says how to pay', async () => {

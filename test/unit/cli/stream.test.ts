@@ -85,7 +85,7 @@ describe('a stream channel to a node', () => {
 
   it('is closed by that node, which says what it takes', async () => {
     const { stdout } = await runnel('stream', 'close', 'efef');
-    expect(stdout).toBe(`${NODE} closes the channel, and takes 1.500 sat of it\n${REST}`);
+    expect(stdout).toBe(`${NODE} closes the channel, and takes 1.5 sat of it\n${REST}`);
     expect(closed).toEqual(['efef']);
   });
 

@@ -1,6 +1,7 @@
 /** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
+import { formatPrice } from '../../../common/currencies.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { formatGroupedMsat } from '../../../common/short-amounts.ts';
 import { invoiceFacts, pageAnswer, STATUS_LIMITS, viewAnswer, type InvoiceState } from '../../checkout/payment-page.ts';
@@ -179,6 +180,6 @@ function termsOf(tariff: Tariff, amountMsat: Msat): Pick<PaymentView, 'price' | 
 }
 
 function costText({ unit, price, rateMsat }: Tariff): string {
-  const amount = price ? `${price.amount} ${price.currency}` : `${formatGroupedMsat(rateMsat)} sat`;
+  const amount = price ? formatPrice(price) : `${formatGroupedMsat(rateMsat)} sat`;
   return { request: amount, maximum: `up to ${amount}`, second: `${amount} a second`, byte: `${amount} a byte` }[unit];
 }

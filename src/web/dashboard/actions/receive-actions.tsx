@@ -1,5 +1,6 @@
 /** Makes invoices, and shows one until it is paid. */
 import { useSignal } from '@preact/signals';
+import { formatPrice, formatRate } from '../../../common/currencies.ts';
 import { localTime } from '../../../common/local-time.ts';
 import { msatOf } from '../../../common/short-amounts.ts';
 import { isForeign } from '../api/server.ts';
@@ -115,7 +116,7 @@ export function LiveInvoice(props: {
         )}
         {price !== undefined && (
           <p class="muted">
-            {price.amount} {price.currency}, at {price.rate} {price.currency} a bitcoin
+            {formatPrice(price)}, at {formatRate(price)} a bitcoin
           </p>
         )}
         <p class="wrap">{harmless(description)}</p>

@@ -15,7 +15,7 @@ it.each([
   ['1500 JPY', ['1500jpy', '1,500 JPY', '1.500jpy', '１５００円', '1500.00jpy', '¥1500 JPY']],
   ['100000.00 INR', ['₹1,00,000']],
   ['0.125 KWD', ['0.125kwd']],
-  ['1.125 KWD', ['1.1250kwd']],
+  ['1.1250 KWD', ['1.1250kwd']],
 ])('reads %s as people type it', (price, texts) => {
   expect(texts.map((text) => formatPrice(readFiatPrice(text)))).toEqual(texts.map(() => price));
   expect(texts.filter(namesCurrency)).toEqual(texts);

@@ -201,10 +201,7 @@ describe('the configuration', () => {
     ['chain = 1', /expected a table, \[chain\], got 1/],
     ['[alias]\nx = 1', /alias .*got a table/],
     ['listen = "/ip4/0.0.0.0/tcp/9736"', /^listen [^\n]*a list in brackets, such as \["\/ip4[^\n]*$/],
-    [
-      '[policy]\nfee_base_msat = "1000msat"',
-      /expected an amount from 0 to 4294967295, in digits alone, got "1000msat"/,
-    ],
+    ['[policy]\nfee_base_msat = "1000 coins"', /expected an amount in msat, such as .*, got "1000 coins"/],
     ['api_port = 1.5', /api_port .*got 1.5/],
     ['alias = "ß234567890123456789012345678901234"', /32 bytes/],
     ['[chain]\nrpc_user = "a"', /expected both or neither/],

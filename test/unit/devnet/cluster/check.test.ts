@@ -139,8 +139,8 @@ describe('the report', () => {
   it('has tables of nodes, channels and payments', () => {
     const text = renderReport(report);
     expect(text).toContain('alice → bob → carol');
-    expect(text).toMatch(/bob +02bb +1 +2 +7 +900\.010 +0\.010/);
-    expect(text).toMatch(/103x1x0 +alice +bob +1000 +598\.990 +401\.010/);
+    expect(text).toMatch(/bob +02bb +1 +2 +7 +900\.01 +0\.010/);
+    expect(text).toMatch(/103x1x0 +alice +bob +1000 +598\.99 +401\.01/);
     expect(text).toMatch(/alice +carol +invoice +1 +2 +0\.010 +80 +alice → bob → carol/);
   });
 

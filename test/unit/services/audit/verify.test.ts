@@ -254,7 +254,7 @@ describe('a file that somebody else made', () => {
     );
     expect(verifyAudit(fileOf(changed)).failure).toMatchObject({
       reason: expect.stringContaining('was changed after it was written'),
-      entry: { timeMs: entriesOf(ends[0])[at - 1]!.entry.time, text: expect.stringMatching(/^addHtlc .*7\.001 sat/) },
+      entry: { timeMs: entriesOf(ends[0])[at - 1]!.entry.time, text: expect.stringMatching(/^addHtlc .*7\.0010 sat/) },
     });
   });
 

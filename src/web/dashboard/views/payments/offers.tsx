@@ -1,3 +1,4 @@
+import { formatPrice } from '../../../../common/currencies.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { amountOrPrice, optionalText } from '../../actions/fields.ts';
 import { AmountOrPrice } from '../../actions/receive-actions.tsx';
@@ -60,7 +61,7 @@ function NewOffer({ client }: { readonly client: NodeClient }) {
 }
 
 const askedText = ({ amountMsat, price }: Offer): string =>
-  amountMsat !== undefined ? satText(msatOf(amountMsat)) : price ? `${price.amount} ${price.currency}` : 'Any amount';
+  amountMsat !== undefined ? satText(msatOf(amountMsat)) : price ? formatPrice(price) : 'Any amount';
 
 function OfferCode({ of }: { readonly of: Offer }) {
   return (
