@@ -38,9 +38,9 @@ export function renderPending({
 
 export function renderAlarms(alarms: readonly Alarm[]): string {
   return alarms
-    .map(({ code, sinceMs, channelId, message, advice }) => {
+    .map(({ code, sinceMs, channelId, message, advice, mild }) => {
       const where = channelId === undefined ? '' : `, channel ${channelId.slice(0, 16)}`;
-      const title = `${code}${where}, since ${localTime(sinceMs)}`;
+      const title = `${code}${where}, since ${localTime(sinceMs)}${mild ? ' (no money is at risk now)' : ''}`;
       return section(title, paragraph(`${message}\nWhat to do: ${advice}`));
     })
     .join('\n');

@@ -120,7 +120,7 @@ const MAX_ALARMS = 1_000;
 /**
  * Keeps the problems that the node cannot solve by itself and that its owner must know. They are kept in memory only:
  * the part that raised an alarm raises it again after a restart. Raising an alarm a second time only changes its
- * message.
+ * message, unless a mild one has become serious.
  */
 export class Alarms {
   readonly #options: AlarmsOptions;
@@ -139,8 +139,8 @@ export class Alarms {
     const { clock = systemClock } = this.#options;
     const alarm: Alarm = { ...details, code, key, sinceMs: known?.sinceMs ?? clock.now() };
     this.#standing.set(id, alarm);
-    if (known !== undefined) return;
-    this.#counts.set(code, count + 1);
+    if (known === undefined) this.#counts.set(code, count + 1);
+    else if (known.isMild !== true || details.isMild === true) return;
     this.#options.logger[details.isMild === true ? 'warn' : 'error'](
       { alarm: code, channelIndex: details.channelIndex },
       details.message,

@@ -115,7 +115,7 @@ async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination
     feeReserve: checkFeeReserve(overview),
     backup: await checkBackup(daemon),
     towers: checkTowers(overview),
-    liquidity: checkLiquidity(overview),
+    liquidity: checkLiquidity(overview, await daemon.api.receivable({})),
   };
   return { findings, alarms: info.alarms };
 }

@@ -22,13 +22,14 @@ export const checksOf = (findings: Findings, otherwise: string): Check[] =>
     .filter((name) => name !== 'failover' || findings.failover !== undefined)
     .map((name) => ({ name, ...(findings[name] ?? skipped(otherwise)) }));
 
-/** Each of these alarms fails its check. Any other alarm fails the check `node`. */
+/** Each of these alarms shows in its check, and any other in the check `node`. */
 const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
   chain_away: 'chain',
   chain_old: 'chain',
   tor_away: 'reachability',
   fee_reserve_low: 'feeReserve',
   no_fee_coins: 'feeReserve',
+  inbound_low: 'liquidity',
   backup_outdated: 'backup',
   restore_failed: 'backup',
   tower_away: 'towers',
@@ -38,14 +39,18 @@ const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
   breach_found: 'towers',
 };
 
-/** Returns the oldest alarm of each check that has some. */
+/** Returns the oldest alarm of each check that has some. A mild one only warns, and comes last. */
 export function alarmFindings(alarms: readonly Alarm[]): Findings {
   const checkOf = ({ code }: Alarm): Check['name'] => CHECK_OF_ALARM[code] ?? 'node';
   return Object.fromEntries(
     checkNames.flatMap((name) => {
-      const [first, ...others] = alarms.filter((alarm) => checkOf(alarm) === name);
+      const [first, ...others] = alarms
+        .filter((alarm) => checkOf(alarm) === name)
+        .toSorted((a, b) => Number(a.mild ?? false) - Number(b.mild ?? false));
       const more = others.length === 0 ? '' : ` (and ${counted(others.length, 'more alarm')})`;
-      return first === undefined ? [] : [[name, failed(`${first.message}${more}`, first.advice)]];
+      return first === undefined
+        ? []
+        : [[name, (first.mild ? warning : failed)(`${first.message}${more}`, first.advice)]];
     }),
   );
 }

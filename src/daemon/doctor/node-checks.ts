@@ -1,7 +1,7 @@
 /** Judges a running node by what its API shows. Alarms come before these findings: see `alarmFindings`. */
 import { isIP } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
-import { toSatFloor } from '../../../protocols/units.ts';
+import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
 import type { Output } from '../../api/contract.ts';
 import { counted, failed, ok, warning, type Finding } from './finding.ts';
@@ -62,10 +62,11 @@ export function checkReachability({
   );
 }
 
+/** The alarm `fee_reserve_low` follows with the next block, and says whether the check fails. */
 export function checkFeeReserve({ onchain }: Overview): Finding {
   if (onchain.warning !== undefined) {
     const deposit = 'send coins to an address of `runnel newaddress`';
-    if (onchain.unconfirmedSat === 0n) return failed(onchain.warning, deposit);
+    if (onchain.unconfirmedSat === 0n) return warning(onchain.warning, deposit);
     return warning(
       onchain.warning,
       `wait until the unconfirmed ${onchain.unconfirmedSat} sat are in a block, or ${deposit}`,
@@ -109,9 +110,15 @@ export function checkTowers(overview: Overview): Finding {
   );
 }
 
-export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat, receivableMsat }: Overview): Finding {
+export function checkLiquidity(
+  { numChannels, liquidity, onchain, spendableMsat }: Overview,
+  { channels, purchase }: Output<'receivable'>,
+): Finding {
+  const buying =
+    purchase && `a payment of ${toSatCeil(purchase.minMsat)} to ${toSatFloor(purchase.maxMsat)} sat buys a channel`;
   if (numChannels.normal === 0) {
     const message = 'the node has no channel that it can use';
+    if (buying !== undefined) return ok(`the node has no channel yet, and ${buying}`);
     if (numChannels.opening > 0) return warning(message, 'wait for the one that is opening: see `runnel pending`');
     if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
     if (onchain.unconfirmedSat > 0n)
@@ -121,7 +128,8 @@ export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat,
       'send coins to an address of `runnel newaddress`, and open one with `runnel open`; to be paid, buy one with `runnel liquidity buy <sat>`',
     );
   }
-  const message = `the node can send ${toSatFloor(spendableMsat)} sat and receive ${toSatFloor(receivableMsat)} sat`;
+  const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);
+  const message = `the node can send ${toSatFloor(spendableMsat)} sat and receive ${receivableSat} sat${buying === undefined ? '' : `; ${buying}`}`;
   const numOffline = liquidity.filter(({ state, connection }) => state === 'normal' && connection !== 'online').length;
   if (numOffline > 0)
     return warning(
@@ -130,7 +138,7 @@ export function checkLiquidity({ numChannels, liquidity, onchain, spendableMsat,
     );
   if (toSatFloor(spendableMsat) === 0n)
     return warning(message, 'to pay, open a channel with `runnel open`, or be paid first');
-  if (toSatFloor(receivableMsat) === 0n)
+  if (receivableSat === 0n && buying === undefined)
     return warning(message, 'to be paid, buy a channel with `runnel liquidity buy <sat>`, or spend from one');
   return ok(message);
 }

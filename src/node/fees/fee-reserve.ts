@@ -65,6 +65,7 @@ const plus = (a: InFlight, b: InFlight): InFlight => ({
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
   #feeratePerKw = LEAST_FEERATE_PER_KW;
+  #wasShort = false;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
@@ -148,16 +149,24 @@ export class FeeReserve {
 
   /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
   async update(): Promise<void> {
-    const { chain, alarms, wallet } = this.#options;
+    const { chain, channels, alarms, wallet } = this.#options;
     if (this.neededSat() > 0n) {
       // While the chain has no estimate, the last one counts.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
       this.#feeratePerKw = Math.max(LEAST_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
+    // An ordinary payment is in flight for a moment only. One that is seen at two blocks in a row may need a claim.
+    const isShort = this.isShort();
+    const isAtRisk = isShort && this.#wasShort;
+    this.#wasShort = isShort;
     if (warning === undefined) return alarms.clear('fee_reserve_low', 'wallet');
-    const message = `${warning}: a channel that has to be closed may not get into a block in time, and the node refuses HTLCs that its coins could not claim; send coins to an address of "runnel newaddress"`;
-    alarms.raise('fee_reserve_low', 'wallet', { message });
+    // Others expect a node with public channels to forward, which it cannot without coins.
+    const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
+    const effect = isMild
+      ? `the node takes at most ${this.maxUnbackedSat} sat at a time, and could lose a payment that stays in flight`
+      : 'a channel that has to be closed may not get into a block in time, and the node refuses HTLCs that its coins could not claim';
+    alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}`, isMild });
   }
 
   #covers(inFlight: InFlight): boolean {

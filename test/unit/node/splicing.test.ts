@@ -255,8 +255,12 @@ describe('a channel with a pending splice', () => {
     const { mesh, bob, carol } = await setUp();
     const info = vi.spyOn(carol.node.options.logger, 'info');
     onTestFinished(() => info.mockRestore());
-    const warning = async (amountMsat: bigint) =>
-      (await mesh.outcome(apiOf(carol).invoice({ amountMsat }))).inboundWarning;
+    const warning = async (amountMsat: bigint) => {
+      const { paymentHash, inboundWarning } = await mesh.outcome(apiOf(carol).invoice({ amountMsat }));
+      // An open invoice would take room from the next one.
+      await mesh.outcome(apiOf(carol).cancelinvoice({ paymentHash }));
+      return inboundWarning;
+    };
     await mesh.outcome(splice(carol, IN));
     expect(await warning(250_000_000n)).toBeUndefined();
     expect(await warning(250_000_001n)).toMatch(/until a splice has its confirmations.* only 250000 sat/);

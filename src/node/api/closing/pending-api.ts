@@ -102,7 +102,7 @@ export const isClosing = ({ lifecycle }: LiveChannel): boolean => CLOSING.has(li
 
 /** The alarms that are raised now, each with advice. */
 export function alarmsOf(node: RaisedAlarms): AlarmView[] {
-  return node.alarms.list().map(({ code, message, channelIndex, sinceMs, advice = alarmAdvice[code] }) => {
+  return node.alarms.list().map(({ code, message, channelIndex, sinceMs, isMild, advice = alarmAdvice[code] }) => {
     const channel = channelIndex === undefined ? undefined : node.channels.get(channelIndex);
     return {
       code,
@@ -110,6 +110,7 @@ export function alarmsOf(node: RaisedAlarms): AlarmView[] {
       ...(channel && { channelId: hexOf(channelIdOf(channel.data)) }),
       sinceMs,
       advice,
+      ...(isMild === true && { mild: isMild }),
     };
   });
 }

@@ -1,8 +1,15 @@
+import type { ComponentChildren } from 'preact';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { routeNode } from '../../api/location.ts';
 import type { Output } from '../../api/types.ts';
 import { harmless, shortId } from '../../lib/text.ts';
 import { Ago } from '../../ui/time.tsx';
+
+/** Shows what stands between backticks as code. */
+const withCommands = (text: string): ComponentChildren =>
+  harmless(text, 500)
+    .split('`')
+    .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>));
 
 /** Shows the problems that the node cannot solve by itself, each with advice. */
 export function Alarms({
@@ -15,11 +22,11 @@ export function Alarms({
   if (alarms.length === 0) return null;
   return (
     <section class="alarms" aria-label={node === undefined ? 'Alarms' : `Alarms of ${node}`}>
-      {alarms.map(({ code, message, channelId, sinceMs, advice }) => (
-        <div key={`${code} ${channelId}`} class="alarm">
+      {alarms.map(({ code, message, channelId, sinceMs, advice, mild }) => (
+        <div key={`${code} ${channelId}`} class={mild ? 'alarm mild' : 'alarm'}>
           <p>
             {node !== undefined && <span class="muted">{node}: </span>}
-            <strong>{harmless(message, 500)}</strong>{' '}
+            <strong>{withCommands(message)}</strong>{' '}
             {channelId !== undefined && (
               <a href={formatRoute({ view: 'channel', id: channelId, ...(node !== undefined && { node }) })}>
                 channel {shortId(channelId)}
@@ -29,7 +36,7 @@ export function Alarms({
               since <Ago timeMs={sinceMs} />
             </span>
           </p>
-          <p>→ {harmless(advice, 500)}</p>
+          <p>→ {withCommands(advice)}</p>
         </div>
       ))}
     </section>

@@ -31,7 +31,7 @@ export function Figures({ overview }: { readonly overview: Output<'overview'> })
             <Pair name="immature" value={<Sat msat={satToMsat(onchain.immatureSat)} />} />
           )}
         </dl>
-        {onchain.warning !== undefined && <p class="problem">{onchain.warning}</p>}
+        {onchain.warning !== undefined && <p class="warning">{onchain.warning}</p>}
       </Figure>
       <Figure title="Pending" main={<Sat msat={msatOf(pending.openingMsat) + msatOf(pending.closingMsat)} />}>
         <dl class="pairs">

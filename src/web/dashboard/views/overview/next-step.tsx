@@ -1,14 +1,20 @@
 /** Leads the owner of a new node to its first payment. */
 import type { ComponentChildren } from 'preact';
+import { msatOf } from '../../../../common/short-amounts.ts';
 import { DownloadBackup, lastDownload } from '../../actions/backup-actions.tsx';
 import { OpenChannel } from '../../actions/channel-actions.tsx';
 import { Deposit } from '../../actions/wallet-actions.tsx';
 import { hrefOf } from '../../api/location.ts';
+import { isViewed } from '../../api/server.ts';
 import type { NodeClient, Output } from '../../api/types.ts';
+import { Sat } from '../../ui/amount.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Panel } from '../../ui/panel.tsx';
+import { useLoader } from '../../ui/use-loader.ts';
 
 const STAGES = ['Deposit', 'Channel', 'Backup', 'Inbound liquidity', 'First payment'] as const;
+/** No event tells that a provider has begun to sell. */
+const RECEIVABLE_REFRESH_MS = 10_000;
 
 interface Step {
   readonly stage: (typeof STAGES)[number];
@@ -17,10 +23,21 @@ interface Step {
   readonly action?: ComponentChildren;
 }
 
-function stepOf(client: NodeClient, overview: Output<'overview'>): Step {
+function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, purchase }: Output<'receivable'>): Step {
   const { onchain, liquidity, nodeId } = overview;
   const buy = <a href={hrefOf({ view: 'liquidity' })}>buy a channel</a>;
   const open = liquidity.filter(({ state }) => state === 'normal');
+  if (channels === undefined && purchase !== undefined)
+    return {
+      stage: 'First payment',
+      title: 'receive a payment',
+      text: (
+        <>
+          Write down the seed's words, and press Receive. A payment of at least <Sat msat={msatOf(purchase.minMsat)} />{' '}
+          buys the channel that the node needs, and the provider deducts its price from it.
+        </>
+      ),
+    };
   if (open.length === 0) {
     if (liquidity.some(({ state }) => state === 'confirming'))
       return {
@@ -66,7 +83,7 @@ function stepOf(client: NodeClient, overview: Output<'overview'>): Step {
       title: 'wait for a peer',
       text: 'No channel has its peer online, so the node can neither send nor receive.',
     };
-  if (overview.receivableMsat !== '0')
+  if (channels !== undefined)
     return {
       stage: 'First payment',
       title: 'receive a payment',
@@ -86,8 +103,19 @@ export function NextStep({ client, overview }: { readonly client: NodeClient; re
   const { invoices, forwards, payments, receivableMsat, sync } = overview;
   const isAtWork = invoices.paid + forwards.settled > 0 || (payments.succeeded > 0 && receivableMsat !== '0');
   // A node that still reads the chain may not have found its coins.
-  if (isAtWork || sync !== undefined) return null;
-  const { stage, title, text, action } = stepOf(client, overview);
+  return isAtWork || sync !== undefined ? null : <StepPanel client={client} overview={overview} />;
+}
+
+function StepPanel({ client, overview }: { readonly client: NodeClient; readonly overview: Output<'overview'> }) {
+  // The node may have to ask providers for their prices, and the rest of the page does not wait for that.
+  const receivable = useLoader(
+    'receivable',
+    (abort) => client.call('receivable', {}, abort),
+    (_, node) => isViewed(node),
+    RECEIVABLE_REFRESH_MS,
+  ).data.value;
+  if (receivable === undefined) return null;
+  const { stage, title, text, action } = stepOf(client, overview, receivable);
   const stages = (
     <ol class="stages">
       {STAGES.map((each) => (
