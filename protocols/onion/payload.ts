@@ -111,7 +111,7 @@ export function encodePayload(payload: HopPayload): Uint8Array {
  * unknown even one, or lacks an amount, an expiry or a channel (BOLT 4, "`payload` format").
  */
 export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
-  const payload = decodeUnblinded(bytes);
+  const payload = unblinded(bytes, decodePayload(bytes));
   return {
     amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
     outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
@@ -123,7 +123,7 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
  * Reads the payload of the final node, which must have an amount and an expiry. Throws `OnionPayloadError` as above.
  */
 export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
-  const { shortChannelId: _notForUs, ...payload } = decodeUnblinded(bytes);
+  const { shortChannelId: _notForUs, ...payload } = unblinded(bytes, decodeMaybeKeysend(bytes));
   const customRecords = decode(rawTlvStream, bytes).filter(({ type }) => isCustomType(type));
   return {
     ...payload,
@@ -137,7 +137,7 @@ export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
  * Returns the `current_path_key` of a payload, by which a node knows that a blinded path begins with it. Throws
  * `OnionPayloadError` as above.
  */
-export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodePayload(bytes).currentPathKey;
+export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodeMaybeKeysend(bytes).currentPathKey;
 
 /**
  * Reads the payload of a forwarding node of a blinded path. Throws `OnionPayloadError` if it lacks the encrypted data
@@ -169,9 +169,9 @@ function decodeOnly(bytes: Uint8Array, types: readonly bigint[]) {
   return payload;
 }
 
-/** Reads a payload outside a blinded path, where a path's data or key must not stand and its total means nothing. */
-function decodeUnblinded(bytes: Uint8Array) {
-  const { encryptedRecipientData, currentPathKey, totalAmountMsat: _unused, ...payload } = decodePayload(bytes);
+/** Checks a payload outside a blinded path, where a path's data or key must not stand and its total means nothing. */
+function unblinded(bytes: Uint8Array, decoded: ReturnType<typeof decodePayload>) {
+  const { encryptedRecipientData, currentPathKey, totalAmountMsat: _unused, ...payload } = decoded;
   if (encryptedRecipientData !== undefined || currentPathKey !== undefined)
     refuseRecords(bytes, (type) => BLINDED_FORWARD_TYPES.includes(type), 'outside');
   return payload;
@@ -195,6 +195,33 @@ function decodePayload(bytes: Uint8Array) {
     const { tlvType, offset } = locateFault(bytes);
     const message = `TLV record ${tlvType} at byte ${offset} of the onion payload: ${error.message}`;
     throw new OnionPayloadError(tlvType, offset, message, { cause: error });
+  }
+}
+
+/**
+ * Reads a payload that may have even custom records if it is a spontaneous payment. BOLT 1 would refuse these, but
+ * wallets send messages (34349334) and account names (112111100) so. lnd takes every custom type
+ * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops them (its pull request 5645). No record can set
+ * a condition here, since the payer gives the preimage away. With a payment secret, the payload may pay an invoice.
+ */
+function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload> {
+  try {
+    return decodePayload(bytes);
+  } catch (error) {
+    const payload = withoutCustomRecords(bytes);
+    if (payload?.keysendPreimage === undefined || payload.paymentData !== undefined) throw error;
+    return payload;
+  }
+}
+
+/** Returns undefined if the payload has a fault besides its custom records. */
+function withoutCustomRecords(bytes: Uint8Array): ReturnType<typeof decodePayload> | undefined {
+  try {
+    const others = decode(rawTlvStream, bytes).filter(({ type }) => !isCustomType(type));
+    return decode(payloadStream, encode(rawTlvStream, others));
+  } catch (error) {
+    if (error instanceof WireError) return undefined;
+    throw error;
   }
 }
 

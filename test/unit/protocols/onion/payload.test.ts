@@ -69,6 +69,22 @@ describe('payloads', () => {
     );
   });
 
+  it('may have even custom records only at the end of a spontaneous payment', () => {
+    const customRecords = [34_349_334n, 112_111_100n, 6_000_000_000n].map((type) => ({ type, value: bytes('6869') }));
+    const plain = { amtToForwardMsat: 1n, outgoingCltvValue: 1, customRecords };
+    const keysend = { ...plain, keysendPreimage: new Uint8Array(32) };
+    expect(decodeFinalPayload(encodePayload(keysend))).toEqual(keysend);
+    const paymentData = { paymentSecret: new Uint8Array(32), totalMsat: 1n };
+    for (const refused of [
+      plain,
+      { ...keysend, paymentData },
+      { ...keysend, encryptedRecipientData: bytes('00') },
+      { ...keysend, customRecords: [{ type: 65_534n, value: bytes('00') }] },
+    ])
+      expect(() => decodeFinalPayload(encodePayload(refused))).toThrow(OnionPayloadError);
+    expect(() => decodeForwardPayload(encodePayload({ ...keysend, shortChannelId: 1n }))).toThrow(OnionPayloadError);
+  });
+
   it('are not written with a value that their field does not allow', () => {
     for (const wrong of [
       { amtToForwardMsat: MAX_MSAT + 1n, outgoingCltvValue: 1, shortChannelId: 1n },
