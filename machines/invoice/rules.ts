@@ -35,7 +35,8 @@ export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMe
   if (part.cltvExpiry < event.outgoingCltvValue) {
     return { type: 'final_incorrect_cltv_expiry', cltvExpiry: part.cltvExpiry };
   }
-  if (part.amountMsat < event.amtToForwardMsat && !isAgreedDeduction(invoice, event)) {
+  const isDeducted = part.amountMsat < event.amtToForwardMsat || (event.deduction?.extraFeeMsat ?? 0n) > 0n;
+  if (isDeducted && !isAgreedDeduction(invoice, event)) {
     return { type: 'final_incorrect_htlc_amount', incomingHtlcAmtMsat: part.amountMsat };
   }
   const isAcceptable =
@@ -49,10 +50,10 @@ export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMe
 export const deductedMsat = (parts: readonly InvoicePart[]): Msat =>
   sumOf(parts.map(({ amountMsat, amtToForwardMsat }) => maxOf(0n, amtToForwardMsat - amountMsat)));
 
-/** bLIP 52: a provider declares what it deducts from each part, and all deductions stay within its fee. */
+/** bLIP 52: a provider declares exactly what it deducts from each part, and all deductions stay within its fee. */
 const isAgreedDeduction = ({ parts }: InvoiceData, { part, deduction }: PartArrived): boolean =>
   deduction !== undefined &&
-  deductedMsat([part]) <= deduction.extraFeeMsat &&
+  deductedMsat([part]) === deduction.extraFeeMsat &&
   deductedMsat([...parts, part]) <= deduction.allowedMsat;
 
 /**

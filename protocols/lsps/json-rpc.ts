@@ -53,7 +53,7 @@ export function readParams<M extends LspsMethod>(method: M, params: unknown): Ls
 export function readResult<M extends LspsMethod>(method: M, response: RpcResponse): LspsResult<M> {
   if ('error' in response) {
     const { code, message, data } = response.error;
-    throw new LspsRefusal(code, shown(data?.message ?? message));
+    throw new LspsRefusal(code, shown(data?.message ?? message).replaceAll('<', '\ufffd'));
   }
   const { data, error } = lspsMethods[method].result.safeParse(response.result);
   if (error === undefined) return data as LspsResult<M>;

@@ -4,6 +4,7 @@ import { MAX_MSAT, minOf, toMsat, toSatFloor, type NodeId } from '../../../proto
 import { ApiError } from '../../api/api-error.ts';
 import type { NodeApi, Output } from '../../api/contract.ts';
 import { isAllowed, requireRight } from '../../api/rights.ts';
+import type { Token } from '../../api/tokens/token.ts';
 import type { Buyer } from '../liquidity/buying/buyer.ts';
 import { smallestSat } from '../liquidity/buying/menus.ts';
 import type { Quote } from '../liquidity/buying/quotes.ts';
@@ -36,17 +37,23 @@ const STATE_TEXTS: Readonly<Record<Purchase['state'], string>> = {
 export function liquidityApi(
   node: LiquidityApiParts,
 ): Pick<NodeApi, 'liquidityQuotes' | 'liquidityBuy' | 'liquidityPurchases'> {
-  const providerOf = (ref: string | undefined): NodeId | undefined =>
-    ref === undefined ? undefined : findNode(node, ref);
+  const providerOf = (ref: string | undefined, caller: Token | undefined): NodeId | undefined => {
+    if (ref === undefined) return undefined;
+    const provider = findNode(node, ref);
+    const { providers } = node.buyer.settings;
+    if (providers.length > 0 && !providers.includes(provider))
+      requireRight(caller, 'all', 'a provider that liquidity.providers leaves out');
+    return provider;
+  };
   return {
-    liquidityQuotes: async ({ amountSat, provider }) => {
-      const quotes = await node.buyer.quotes.get(amountSat, providerOf(provider));
+    liquidityQuotes: async ({ amountSat, provider }, caller) => {
+      const quotes = await node.buyer.quotes.get(amountSat, providerOf(provider, caller), caller !== undefined);
       return { quotes: quotes.map((quote) => quoteView(node, quote)) };
     },
     liquidityBuy: async ({ provider, ...input }, caller) =>
       purchaseView(
         node,
-        await node.buyer.orders.place({ ...input, provider: providerOf(provider), tokenId: caller?.id }),
+        await node.buyer.orders.place({ ...input, provider: providerOf(provider, caller), tokenId: caller?.id }),
       ),
     liquidityPurchases: async ({ paymentHash: digits = '' }, caller) => {
       // A token that may only pay follows its own order by the whole hash, which it alone was told.

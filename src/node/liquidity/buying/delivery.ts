@@ -4,6 +4,7 @@ import { isFinished, isPending, type Purchase, type PurchaseEvent } from '../../
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { leaseStartHeight } from '../selling/lease.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Purchases } from './purchases.ts';
 import { isAlive, isDeep, type Trust } from './trust.ts';
@@ -35,9 +36,11 @@ export function followDelivery(parts: BuyerParts, purchases: Purchases, trust: T
       : channels.get(purchase.channelIndex ?? -1);
   if (channel !== undefined) {
     const { index: channelIndex, data } = channel;
-    if (channelIndex !== purchase.channelIndex || purchase.state === 'paid') {
+    const startHeight = leaseStartHeight(channel) ?? data.openedAtHeight;
+    const hasLeaseMoved = isPending(purchase) && purchase.leaseEndHeight !== startHeight + purchase.leaseBlocks;
+    if (channelIndex !== purchase.channelIndex || purchase.state === 'paid' || hasLeaseMoved) {
       const channelId = data.channelId && hexOf(data.channelId);
-      send({ type: 'opened', channelIndex, channelId, capacitySat: data.fundingSatoshis, height: data.openedAtHeight });
+      send({ type: 'opened', channelIndex, channelId, capacitySat: data.fundingSatoshis, height: startHeight });
     }
     const atRiskMsat = trust.atRiskMsat(channel);
     if (atRiskMsat !== purchase.atRiskMsat) send({ type: 'riskChanged', atRiskMsat });
@@ -85,19 +88,23 @@ function channelEvent(
 /**
  * Returns the channel that fulfils an order: a new one of the provider with at least the capacity. A provider whose
  * batch fails opens another, so the choice may change until one has confirmed.
+ *
+ * bLIP 51 lets a provider open more than was ordered, and `open_channel` does not tell such a channel from one for a
+ * just-in-time invoice. So one of those counts too, if there is no other and no payment has bought it until it is deep.
  */
-function orderedChannel({ channels }: BuyerParts, purchases: Purchases, order: Purchase): LiveChannel | undefined {
+function orderedChannel(parts: BuyerParts, purchases: Purchases, order: Purchase): LiveChannel | undefined {
   const { provider, firstChannelIndex, capacitySat = 0n } = order;
   const others = purchases.all().filter((each) => each !== order && each.provider === provider);
-  const fitting = channels.ofPeer(provider).filter((channel) => {
+  const all = parts.channels.ofPeer(provider).filter((channel) => {
     const { index, data, lifecycle, isConfirmed } = channel;
-    if (data.isOpener || data.isJit === true || index < firstChannelIndex || data.fundingSatoshis < capacitySat)
-      return false;
+    if (data.isOpener || index < firstChannelIndex || data.fundingSatoshis < capacitySat) return false;
     if (lifecycle === 'opening' || !(isConfirmed || isAlive(channel) || lifecycle === 'shuttingDown')) return false;
     const suitsBetter = (other: Purchase): boolean =>
       isPending(other) && other.capacitySat === data.fundingSatoshis && other.capacitySat > capacitySat;
     return !others.some((other) => other.channelIndex === index || suitsBetter(other));
   });
+  const fitting = all.filter(({ data }) => data.isJit !== true);
+  if (fitting.length === 0) return order.paidMs === undefined ? undefined : all.find((each) => isDeep(parts, each));
   return (
     fitting.find(({ isConfirmed }) => isConfirmed) ??
     fitting.find(({ index }) => index === order.channelIndex) ??

@@ -13,6 +13,8 @@ import type { QuotedOrder, Quotes } from './quotes.ts';
 
 /** So many orders may wait for their payment at once. */
 const MAX_UNPAID = 10;
+/** bLIP 51 calls an expired order refunded too, and the provider's clock may be so far ahead. */
+const CLOCK_SKEW_MS = 60_000;
 
 export interface OrderRequest {
   readonly amountSat: Sat;
@@ -107,7 +109,7 @@ export class Orders {
     const said = answer?.payment.bolt11?.state;
     const nowMs = clock.now();
     if (answer?.order_state === 'FAILED') {
-      const wasPaid = state !== 'ordered' || (said !== 'EXPECT_PAYMENT' && nowMs < expiresMs);
+      const wasPaid = state !== 'ordered' || (said !== 'EXPECT_PAYMENT' && nowMs < expiresMs - CLOCK_SKEW_MS);
       if (said !== 'PAID') return { type: wasPaid ? 'refunded' : 'lapsed' };
     }
     // Nobody else sees the invoice of an order that the node placed by itself.
@@ -137,8 +139,9 @@ export class Orders {
     amountSat,
     provider: only,
     isAutomatic,
+    tokenId,
   }: OrderRequest): Promise<{ provider: NodeId; order: QuotedOrder }> {
-    const quotes = await this.#quotes.get(amountSat, only);
+    const quotes = await this.#quotes.get(amountSat, only, tokenId !== undefined);
     const offers = quotes.flatMap(({ provider, order, cheated }) =>
       order !== undefined && (cheated === undefined || provider === only) ? [{ provider, order }] : [],
     );
@@ -146,7 +149,7 @@ export class Orders {
     const failed = new Set(
       this.#purchases
         .all()
-        .filter(({ state }) => state === 'unpaid' || state === 'refunded')
+        .filter((each) => each.state === 'refunded' || (each.state === 'unpaid' && each.isAutomatic))
         .map(({ provider }) => provider),
     );
     const untried = offers.find(

@@ -7,6 +7,7 @@ import type { OpeningFeeParams } from '../../../../protocols/lsps/lsps2.ts';
 import type { LspsParams, LspsResult } from '../../../../protocols/lsps/methods.ts';
 import { MAX_MSAT, maxOf, minOf, toMsat, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
+import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
 import { expiryMs } from '../../../lightning/payments/payable.ts';
 import { BuyingError, reasonOf } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
@@ -20,6 +21,12 @@ const CONFIRMS_WITHIN_BLOCKS = 6;
 const FRESH_MS = 60_000;
 /** BOLT 11 lets the last hop demand any delay. With a longer one, a provider could lock the payment up for weeks. */
 const MAX_HOLD_BLOCKS = 1_008;
+/**
+ * Tokens with limits together may cause so many orders at a provider. Runnel's provider keeps 20 unpaid ones of a node,
+ * each for 70 minutes, so five places are left for the owner and the rule.
+ */
+const OF_TOKENS = { burst: 8, perSecond: 1 / 600 };
+const MAX_PROVIDERS = 1_000;
 
 /** bLIP 51 names a price only for an order, so a quote is an order that nobody has paid. */
 export interface QuotedOrder {
@@ -49,15 +56,17 @@ export class Quotes {
   readonly #providers: Providers;
   readonly #purchases: Purchases;
   readonly #recent = new BoundedMap<string, { readonly order: QuotedOrder; readonly untilMs: number }>(64);
+  readonly #ofTokens: RateLimiter;
 
   constructor(parts: BuyerParts, providers: Providers, purchases: Purchases) {
     this.#parts = parts;
     this.#providers = providers;
     this.#purchases = purchases;
+    this.#ofTokens = new RateLimiter(parts.clock, OF_TOKENS, MAX_PROVIDERS);
   }
 
   /** Returns the cheapest quote first, and those of cheats and without a price last. Rejects with `BuyingError`. */
-  async get(amountSat: Sat, only?: NodeId): Promise<Quote[]> {
+  async get(amountSat: Sat, only?: NodeId, isForToken = false): Promise<Quote[]> {
     const { minFundingSatoshis: least, maxFundingSatoshis: most } = this.#parts.channelPolicy;
     if (amountSat < least || amountSat > most)
       throw new BuyingError(
@@ -68,7 +77,7 @@ export class Quotes {
     const asked = only === undefined ? await this.#providers.find() : [only];
     const answers = await this.#providers.ask(
       asked,
-      (provider) => this.#terms(provider, amountSat),
+      (provider) => this.#terms(provider, amountSat, isForToken),
       ({ order }) => order !== undefined,
     );
     const rank = ({ order, cheated }: Quote): number => (order === undefined ? 2 : cheated === undefined ? 0 : 1);
@@ -84,14 +93,14 @@ export class Quotes {
     );
   }
 
-  async #terms(provider: NodeId, amountSat: Sat): Promise<Terms> {
+  async #terms(provider: NodeId, amountSat: Sat, isForToken: boolean): Promise<Terms> {
     const { lsps } = this.#parts;
     // LDK leaves the methods of a protocol that it lacks unanswered.
     const { protocols } = await lsps.call(provider, 'lsps0.list_protocols', {}, ANSWER_MS);
     const [menu, terms] = await Promise.all([
       protocols.includes(2) ? lsps.call(provider, 'lsps2.get_info', {}, ANSWER_MS).catch(() => undefined) : undefined,
       protocols.includes(1)
-        ? this.#order(provider, amountSat).then(
+        ? this.#order(provider, amountSat, isForToken).then(
             (order) => ({ order }),
             (error: unknown) => ({ refusal: reasonOf(error) }),
           )
@@ -100,7 +109,7 @@ export class Quotes {
     return { jit: menu?.opening_fee_params_menu.find((entry) => isPlausible(entry)), ...terms };
   }
 
-  async #order(provider: NodeId, amountSat: Sat): Promise<QuotedOrder> {
+  async #order(provider: NodeId, amountSat: Sat, isForToken: boolean): Promise<QuotedOrder> {
     const { lsps, clock, channelPolicy } = this.#parts;
     const key = `${provider} ${amountSat}`;
     const recent = this.#recent.get(key);
@@ -124,6 +133,8 @@ export class Quotes {
     };
     if (request.required_channel_confirmations + request.funding_confirms_within_blocks > DELIVERY_BLOCKS)
       throw badAnswer(`it needs more than ${DELIVERY_BLOCKS} blocks to deliver`);
+    if (isForToken && !this.#ofTokens.take(provider))
+      throw new BuyingError('liquidity_busy', 'tokens have asked it for too many prices: try again in ten minutes');
     const order = this.#checked(request, await lsps.call(provider, 'lsps1.create_order', request, ANSWER_MS));
     this.#recent.set(key, { order, untilMs: Math.min(clock.now() + FRESH_MS, order.expiresMs) });
     return order;

@@ -4,10 +4,14 @@ import type { Sale } from './sale-store.ts';
 
 export const BLOCK_MS = 10 * 60_000;
 
-/** Returns how many blocks of a sale's lease are left. A lease begins with the block that holds the first funding. */
+/** A lease begins with the block that holds the channel's first funding (bLIP 52, `min_lifetime`). */
+export function leaseStartHeight({ data }: LiveChannel): number | undefined {
+  const { confirmation, formerFundings: [first] = [] } = data;
+  return first === undefined ? confirmation?.blockHeight : heightOf(first.shortChannelId);
+}
+
+/** Returns how many blocks of a sale's lease are left. */
 export function leaseBlocksLeft(sale: Sale | undefined, channel: LiveChannel | undefined, height: number): number {
   if (sale?.state !== 'leased' || channel === undefined) return 0;
-  const { confirmation, formerFundings: [first] = [] } = channel.data;
-  const fundedAt = first === undefined ? confirmation?.blockHeight : heightOf(first.shortChannelId);
-  return Math.max(0, (fundedAt ?? height) + sale.leaseBlocks - height);
+  return Math.max(0, (leaseStartHeight(channel) ?? height) + sale.leaseBlocks - height);
 }

@@ -122,9 +122,13 @@ function createOrder(selling: Selling, buyer: NodeId, request: Request, feerateP
   return sale;
 }
 
-function paymentState({ state, paidAtMs, problem, order }: Sale): 'EXPECT_PAYMENT' | 'HOLD' | 'PAID' | 'REFUNDED' {
+/** The payment of a failed order ends as `REFUNDED`, also if none came: bLIP 51 has no other state for that. */
+function paymentState(
+  { state, paidAtMs, order }: Sale,
+  hasFailed: boolean,
+): 'EXPECT_PAYMENT' | 'HOLD' | 'PAID' | 'REFUNDED' {
+  if (hasFailed) return 'REFUNDED';
   if (state === 'awaitingPayment') return 'EXPECT_PAYMENT';
-  if (problem !== undefined) return 'REFUNDED';
   return paidAtMs !== undefined || order?.hasNullToken === true ? 'PAID' : 'HOLD';
 }
 
@@ -145,7 +149,7 @@ function orderView(sale: Sale | undefined, nowMs: number): LspsResult<'lsps1.get
     order_state: hasFailed ? 'FAILED' : funding === undefined ? 'CREATED' : 'COMPLETED',
     payment: {
       bolt11: {
-        state: paymentState(sale),
+        state: paymentState(sale, hasFailed),
         expires_at: isoOf(order.expiresAtMs),
         fee_total_sat: toSatFloor(sale.feeMsat),
         order_total_sat: toSatFloor(sale.feeMsat),

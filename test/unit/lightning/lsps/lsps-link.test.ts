@@ -132,8 +132,8 @@ describe('a client', () => {
   it("filters a provider's words", async () => {
     const { link, hear, sent } = linkWith();
     const info = link.call('peer', 'lsps1.get_info', {});
-    void hear({ id: sent[0]!.id, error: { code: 1, message: 'no\u001b[2J', data: 'text' } });
-    await expect(info).rejects.toMatchObject({ rpcCode: 1, message: 'no\ufffd[2J' });
+    void hear({ id: sent[0]!.id, error: { code: 1, message: '<b>no\u001b[2J', data: 'text' } });
+    await expect(info).rejects.toMatchObject({ rpcCode: 1, message: '\ufffdb>no\ufffd[2J' });
   });
 
   it('gives up on a provider that is silent, hangs up or is away', async () => {

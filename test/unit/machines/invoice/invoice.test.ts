@@ -75,6 +75,8 @@ describe('what the payee checks of a part', () => {
     expect(second(40n, 40n)).toBeUndefined();
     expect(second(41n, 41n)).toBe('final_incorrect_htlc_amount');
     expect(second(40n, 39n)).toBe('final_incorrect_htlc_amount');
+    expect(second(39n, 40n)).toBe('final_incorrect_htlc_amount');
+    expect(second(0n, 1n)).toBe('final_incorrect_htlc_amount');
   });
 
   it('refuses what it does not know, and tells no more than that', () => {

@@ -177,6 +177,22 @@ it.each([false, true])(
   },
 );
 
+it('counts a lease from the confirmation, however long the funding has waited', async () => {
+  const street = await Street.create();
+  const { mesh, shop, provider } = street;
+  provider.options = { selling: { ...provider.options.selling!, leaseBlocks: 100 } };
+  await street.restart(provider);
+  await mesh.runFor(10_000);
+  await street.pay(await street.invoice(50_000n));
+  for (let block = 0; block < 95; block++) mesh.chain.mineOnly([]);
+  await street.mine(10);
+  await mesh.outcome(nodeApi(provider.node).close({ channel: shop.nodeId, breakLease: true }));
+  await mesh.runFor(2_000);
+  expect(shop.node.buyer.purchases.all()).toMatchObject([
+    { state: 'cheated', problem: expect.stringContaining('91 blocks before') },
+  ]);
+});
+
 it('blames a provider that splices the capacity out within the lease, and not for a splice of the shop', async () => {
   const street = await Street.create();
   const { mesh, shop, provider } = street;

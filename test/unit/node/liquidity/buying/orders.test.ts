@@ -49,6 +49,24 @@ describe('an order', () => {
     expect(street.states).toEqual(['ended']);
   });
 
+  it('is fulfilled by a larger channel, also while a just-in-time invoice is open', async () => {
+    const street = await Street.create();
+    await street.invoice(50_000n);
+    const { opener } = street.provider.node;
+    const begin = opener.begin.bind(opener);
+    opener.begin = (requests, ...rest) =>
+      begin(
+        requests.map((each) => ({ ...each, amountSat: each.amountSat + 1_000n })),
+        ...rest,
+      );
+    expect(await street.pay(await street.buy())).toEqual(['succeeded']);
+    await street.mesh.runFor(10_000);
+    await street.mine(3);
+    expect(street.states).toEqual(['offered', 'leased']);
+    const next = await street.invoice(50_000n);
+    expect([next.jit, await street.pay(next)]).toEqual([undefined, ['succeeded']]);
+  });
+
   it('is followed to its refund', async () => {
     const street = await Street.create();
     await street.giveBalance();
@@ -98,5 +116,47 @@ describe('the rule that keeps inbound liquidity', () => {
     for (const node of street.mesh.nodes) node.clockSkewMs = 3_600_000;
     await street.reaches('confirming');
     expect((await street.api.liquidityPurchases({})).purchases[0]?.alias).toBe('rival');
+  });
+});
+
+describe('a token that may pay one satoshi a day', () => {
+  const tokenOf = ({ shop }: Street, name = 'app') =>
+    shop.node.tokens.create({ name, can: ['pay'], budget: { amountMsat: 1_000n, per: 'day' }, expiresAtMs: undefined })
+      .token;
+
+  it('does not keep the rule from ordering, by an unpaid order or by quotes', async () => {
+    const street = await Street.create();
+    const { mesh } = street;
+    await street.giveBalance();
+    await mesh.outcome(street.api.liquidityBuy({ amountSat: 100_000n, external: true }, tokenOf(street)));
+    const refusals = [];
+    for (let step = 1n; step <= 20n; step++) {
+      const asking = street.api.liquidityQuotes({ amountSat: 100_000n + step }, tokenOf(street, `app${step}`));
+      refusals.push(...(await mesh.outcome(asking)).quotes.flatMap(({ refusal }) => refusal ?? []));
+    }
+    expect(refusals).toEqual(Array(13).fill(expect.stringContaining('too many prices')));
+    await street.configure({ keepInboundSat: 200_000n });
+    await street.reaches('confirming');
+    expect(street.states).toEqual(['ordered', 'confirming']);
+  });
+
+  it('does not turn the rule away from the cheapest provider by an order that lapses', async () => {
+    const street = await Street.create({}, ['rival']);
+    await street.giveBalance();
+    await street.mesh.outcome(street.api.liquidityBuy({ amountSat: 100_000n, external: true }, tokenOf(street)));
+    for (const node of street.mesh.nodes) node.clockSkewMs = 3_600_000;
+    await street.reaches('unpaid');
+    await street.configure({ keepInboundSat: 200_000n });
+    await street.reaches('confirming');
+    expect((await street.api.liquidityPurchases({})).purchases[0]?.alias).toBe('provider');
+  });
+
+  it('cannot name a provider that liquidity.providers leaves out, as the owner can', async () => {
+    const street = await Street.create({}, ['rival']);
+    await street.configure({ providers: [street.provider.nodeId] });
+    const [wanted, token] = [{ amountSat: 100_000n, provider: 'rival' }, tokenOf(street)];
+    await expect(street.api.liquidityQuotes(wanted, token)).rejects.toMatchObject({ code: 'right_missing' });
+    await expect(street.api.liquidityBuy(wanted, token)).rejects.toMatchObject({ code: 'right_missing' });
+    expect(await street.buy(wanted)).toMatchObject({ alias: 'rival' });
   });
 });

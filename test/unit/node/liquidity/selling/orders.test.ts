@@ -173,3 +173,11 @@ it('answers bad orders with the errors of bLIP 51, and shows an order only to it
     await expect(client.order(terms)).rejects.toMatchObject({ rpcCode });
   await expect(other.stateOf(await client.order())).rejects.toMatchObject({ rpcCode: 101 });
 });
+
+it('expects no payment for an order that has expired', async () => {
+  const market = await Market.open();
+  const client = await market.client();
+  const order = await client.order();
+  market.provider.clockSkewMs = 61 * 60_000;
+  expect(await client.stateOf(order)).toBe('FAILED REFUNDED');
+});
