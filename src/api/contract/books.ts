@@ -150,7 +150,9 @@ export const booksMethods = {
           kind,
           amountMsat: amount('Positive if it came into the account, negative if it left'),
           ...party,
-          reference: hash32.meta({ description: 'Txid if the entry has a `blockHeight`, otherwise the payment hash' }),
+          reference: hash32.meta({
+            description: 'Txid if the entry has a `blockHeight` or is `fundingLost`, otherwise the payment hash',
+          }),
           blockHeight: blockHeight.optional(),
           description: z.string().optional(),
           label: z.string().optional(),

@@ -39,6 +39,7 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   push: ['Push at an opening', 'Other'],
   penalty: ['Penalty', 'Other'],
   htlcOnChain: ['HTLC won or lost on chain', 'Other'],
+  fundingLost: ['Balance lost with an unconfirmed funding', 'Other'],
   openFee: ['Fee of an opening', 'On-chain costs'],
   spliceFee: ['Fee of a splice', 'On-chain costs'],
   closeFee: ['Fee of a close', 'On-chain costs'],

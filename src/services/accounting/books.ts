@@ -13,6 +13,7 @@ import { isBy, type BookEntry, type ChainEntry } from './entry.ts';
 import { HtlcBookings } from './htlc-bookings.ts';
 import type { JournalReceipts } from './journal-receipts.ts';
 import { LightningEntries } from './lightning-entries.ts';
+import { lostFundings } from './lost-fundings.ts';
 import { sharesAt, type Share } from './shares.ts';
 import { splicedByMsat } from './splice-entries.ts';
 import { streamEntries } from './stream-entries.ts';
@@ -58,6 +59,7 @@ export class Books {
   readonly #lightning: LightningEntries;
   /** The on-chain entries are in the order of their blocks. One without an amount only marks its block for `heightBefore`. */
   #onChain: readonly Dated[] = [];
+  #lostFundings: ReadonlyMap<number, BookEntry> = new Map();
 
   private constructor(sources: BooksSources, cutoff: Cutoff, transactions: WalletTransactions) {
     this.sources = sources;
@@ -78,6 +80,7 @@ export class Books {
       await letOthersWork();
     }
     await books.#date(withColdEntries(await withWalletEntries(entries, books.transactions), books.#paidToCold));
+    books.#lostFundings = await lostFundings(store, books.#bookings, books.channels, cutoff.timeMs);
     return books;
   }
 
@@ -93,6 +96,7 @@ export class Books {
     const entries = [
       ...this.#onChain.slice(first, this.#firstOnChain(pageEndMs)),
       ...(await this.#lightning.within(fromMs, Math.min(pageEndMs, lastMs))),
+      ...[...this.#lostFundings.values()].filter(({ timeMs }) => fromMs <= timeMs && timeMs < pageEndMs),
     ];
     return {
       entries: entries.filter(({ amountMsat }) => amountMsat !== 0n).sort((a, b) => a.timeMs - b.timeMs),
@@ -114,8 +118,16 @@ export class Books {
     return this.#onChain[this.#firstOnChain(timeMs) - 1]?.blockHeight ?? 0;
   }
 
-  sharesAt(timeMs: number): Promise<Map<number, Share>> {
-    return sharesAt(this.sources.channelStore, this.#bookings, this.channels, Math.min(timeMs, this.cutoff.timeMs));
+  /** The journal of a channel whose funding was lost still has our share, which is worth nothing from then on. */
+  async sharesAt(timeMs: number): Promise<Map<number, Share>> {
+    const atMs = Math.min(timeMs, this.cutoff.timeMs);
+    const shares = await sharesAt(this.sources.channelStore, this.#bookings, this.channels, atMs);
+    for (const [index, lost] of this.#lostFundings) {
+      const share = shares.get(index);
+      if (share !== undefined && lost.timeMs < atMs)
+        shares.set(index, { shareMsat: share.shareMsat + lost.amountMsat, inFlightMsat: 0n });
+    }
+    return shares;
   }
 
   /** Returns a channel's balance from our share of it, and from what the chain has done up to a block. */

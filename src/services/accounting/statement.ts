@@ -165,7 +165,7 @@ async function sharesFromToday(books: Books, timeMs: number): Promise<Map<number
 
 function channelNotes(
   { endings }: Books,
-  { data, funded, isPushKnown }: BookedChannel,
+  { data, funded, firstMsat, isPushKnown }: BookedChannel,
   [opening, closing]: Heights,
   shares: readonly [Share | undefined, Share | undefined],
 ): string[] {
@@ -184,6 +184,8 @@ function channelNotes(
       ? []
       : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} sat that were on their way out.`;
   });
+  if (!isBy(closing, funded?.blockHeight) && shares[1] !== undefined && shares[1].shareMsat < firstMsat)
+    notes.push('The channel has paid before a block held its funding, so it is below zero until that block.');
   if (data.foundSplices !== undefined)
     notes.push(
       'The node has lost splices of this channel. What they and later payments moved is a remainder at its close.',

@@ -30,6 +30,8 @@ const WITHOUT_WALLET: Partial<Record<EntryKind, EntryKind>> = {
   sweep: 'sweepFee',
 };
 
+const isGain = ({ amountMsat }: ChainEntry): boolean => amountMsat > 0n;
+
 /** Coins from or to an outside address do not come from the channel's peer or go to it, so they name no counterparty. */
 function withoutWallet(entry: ChainEntry): ChainEntry {
   const kind = WITHOUT_WALLET[entry.kind] ?? entry.kind;
@@ -37,7 +39,10 @@ function withoutWallet(entry: ChainEntry): ChainEntry {
   return { ...entry, kind, counterparty: isOutside ? undefined : entry.counterparty };
 }
 
-/** Returns the entries of channels together with those of the wallet. */
+/**
+ * Returns the entries of channels together with those of the wallet. What an account gains stands before the entries
+ * that move it on, so that no running balance falls below zero.
+ */
 export async function withWalletEntries(
   ofChannels: readonly ChainEntry[],
   wallet: WalletTransactions,
@@ -57,7 +62,7 @@ export async function withWalletEntries(
     joined.push(entriesOf(movement, [...(transfers.get(movement.txid)?.values() ?? [])]));
     if (joined.length % PAGE === 0) await letOthersWork();
   }
-  return [...joined.flat(), ...others];
+  return [...others.filter(isGain), ...joined.flat(), ...others.filter((entry) => !isGain(entry))];
 }
 
 /**
@@ -84,7 +89,7 @@ function entriesOf(movement: Movement, transfers: readonly ChainEntry[]): ChainE
       { ...transfer, label, kind: transfer.kind === 'channelOpen' ? 'openFee' : 'sweepFee', amountMsat: -partMsat },
     ];
   });
-  return [...moved, outside];
+  return isGain(outside) ? [outside, ...moved] : [...moved, outside];
 }
 
 /** Divides a fee into whole satoshis. The first parts get what is left over. */

@@ -54,6 +54,22 @@ function figuresOf(summaries: readonly Summary[]): Map<string, bigint> {
 const balancesOf = ({ accounts }: Summary, edge: 'openingMsat' | 'closingMsat'): string =>
   accounts.flatMap((each) => (each[edge] === 0n ? [] : `${each.account} ${each[edge]}`)).join();
 
+/** Names each on-chain entry that takes its account below zero, unless its whole block does. */
+function overdrafts(entries: readonly Entry[]): string[] {
+  const balances = new Map<string, bigint>();
+  const faults = new Map<string, string>();
+  const below = new Map<string, boolean>();
+  for (const { account, kind, amountMsat, blockHeight } of entries) {
+    const balanceMsat = (balances.get(account) ?? 0n) + amountMsat;
+    balances.set(account, balanceMsat);
+    if (blockHeight === undefined) continue;
+    const key = `${account} ${blockHeight}`;
+    below.set(key, balanceMsat < 0n);
+    if (balanceMsat < 0n && amountMsat < 0n) faults.set(key, `${account} has ${balanceMsat} msat after ${kind}`);
+  }
+  return [...faults].flatMap(([key, fault]) => (below.get(key) === true ? [] : fault));
+}
+
 /**
  * Cuts the life of each node in two at some times, most of them at an entry or just beside it, where HTLCs are under
  * way. Both parts must balance, meet at the same balances, and add up to the whole.
@@ -73,6 +89,7 @@ export async function bookFaults(mesh: Mesh, cuts: number): Promise<string[]> {
     const entries = await entriesOf(mesh, node);
     if (sumOf(entries.map(({ amountMsat }) => amountMsat)) !== whole.closingMsat)
       note('the entries are not the balance');
+    overdrafts(entries).forEach(note);
     const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance();
     const walletMsat = toMsat(confirmedSat + unconfirmedSat + reservedSat + immatureSat);
     const wallet = whole.accounts[0]!;

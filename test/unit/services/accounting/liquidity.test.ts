@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { bookFaults, entriesOf, netsOf, summaryOf } from '../../../harness/books/books.ts';
+import { lie, withholdFundings } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 
 it('books the prices of channels as fees of the buyer, and as income of the provider', async () => {
@@ -25,4 +26,26 @@ it('books the prices of channels as fees of the buyer, and as income of the prov
   );
   expect(earned.filter(({ kind }) => kind === 'forwardFee' || kind === 'receipt')).toHaveLength(1);
   expect(await bookFaults(mesh, 3)).toEqual([]);
+}, 60_000);
+
+it('books the balance of a channel whose funding never came as a loss, when the node gives it up', async () => {
+  const street = await Street.create();
+  const { mesh, shop, provider } = street;
+  withholdFundings(provider);
+  lie(provider, /"client_trusts_lsp":false/, '"client_trusts_lsp":true');
+  const sale = await street.invoice(200_000n);
+  expect(await street.pay(sale)).toEqual(['succeeded']);
+  const [{ priceMsat }, receivedMsat] = [sale.jit!, street.receivedMsat(sale)!];
+  const unfunded = (await summaryOf(mesh, provider)).accounts.find(({ counterparty }) => counterparty === shop.nodeId);
+  expect(unfunded?.notes).toEqual([expect.stringContaining('has paid before a block held its funding')]);
+  for (const node of mesh.nodes) if (node !== shop) node.crash();
+  await mesh.outcome(street.api.close({ channel: provider.nodeId, force: true }));
+  const until = mesh.clock.now();
+  await street.mine(2_020);
+
+  const whole = await summaryOf(mesh, shop);
+  expect(netsOf(whole)).toEqual({ receipt: 200_000_000n, liquidityFee: -priceMsat, fundingLost: -receivedMsat });
+  expect(whole).toMatchObject({ closingMsat: 0n, isBalanced: true });
+  expect(await summaryOf(mesh, shop, { until })).toMatchObject({ closingMsat: receivedMsat, isBalanced: true });
+  expect(await bookFaults(mesh, 6)).toEqual([]);
 }, 60_000);
