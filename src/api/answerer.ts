@@ -1,4 +1,5 @@
 import { Hangup } from '../common/hangup.ts';
+import { refundAmountsOf } from '../common/paid-amount.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
 import { contract, type Api, type MethodName, type Output } from './contract.ts';
@@ -104,8 +105,7 @@ function lookAtPayment(api: Api, paymentHash: string): Promise<Underway> {
 async function lookAtRefund(api: Api, returnHash: string): Promise<Output<'refund'>> {
   const payment = await api.payment({ paymentHash: returnHash });
   const { invoices } = await api.invoices({ paymentHash: payment.refundOf });
-  const { receivedMsat = 0n, refundedMsat = 0n } = invoices[0] ?? {};
-  return { ...payment, refundedMsat, leftMsat: receivedMsat - refundedMsat };
+  return { ...payment, ...refundAmountsOf(invoices[0] ?? {}) };
 }
 
 async function lookAtProbe(api: Api, paymentHash: string): Promise<Underway> {

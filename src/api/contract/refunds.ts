@@ -19,8 +19,8 @@ export const refundsMethods = {
     summary: 'Give back what an invoice received, or part of it',
     description:
       'The payer makes an invoice, best without an amount. It gets all that is left, less the routing fee. An invoice ' +
-      'with an amount gets exactly that. All refunds of an invoice together, with their fees, never cost more than it ' +
-      'received.\n\n' +
+      'with an amount gets exactly that. All refunds of an invoice together, with their fees, never cost more than its ' +
+      '`paidMsat`, which includes the price of a channel that the payment bought.\n\n' +
       'Repeating a refund with the same invoice of the payer pays once. A refund that failed may be tried again. A ' +
       'token with limits refunds only invoices that it made.',
     http: { method: 'POST', path: '/v1/invoices/{paymentHash}/refund' },

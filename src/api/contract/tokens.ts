@@ -51,7 +51,7 @@ export const tokensMethods = {
     summary: 'Make a token with limits, for a program that should not have the whole node',
     description:
       '`read` sees everything but mail, and changes nothing. `invoice` makes invoices and sees how they are paid, and nothing ' +
-      'else. `pay` pays within a budget, and sees its own payments. `refund` gives back what invoices received that ' +
+      'else. `pay` pays within a budget, and sees its own payments. `refund` gives back what was paid for invoices that ' +
       'the same token made, and no more. `message` sends and reads the mail of its topics. The answer is the only ' +
       'place where the token itself is shown: the node keeps a hash of it.\n\n' +
       'A payment counts against the budget from its start, with the highest fee that it may cost. What it did not ' +

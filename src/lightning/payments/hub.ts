@@ -76,6 +76,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       ...options,
       ...stores,
       live: () => this.#actors.payments.live(),
+      liquidityFeeMsat: (paymentHash) => this.liquidityFeeMsat(paymentHash),
     });
     this.#actors = new PaymentActors({
       ...options,
@@ -336,10 +337,15 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.#actors.liveActors;
   }
 
+  /** Returns what a provider deducted from the payment of an invoice, also if the chain has taken that payment back. */
+  liquidityFeeMsat(paymentHash: Uint8Array): Msat {
+    return this.#options.jit?.().feePaidMsat(paymentHash) ?? 0n;
+  }
+
   protected override completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
     const completed = super.completeInvoice(invoice);
     if (invoice.receivedMsat === undefined) return completed;
-    const liquidityFeeMsat = this.#options.jit?.().feePaidMsat(invoice.paymentHash) ?? 0n;
+    const liquidityFeeMsat = this.liquidityFeeMsat(invoice.paymentHash);
     return liquidityFeeMsat === 0n ? completed : { liquidityFeeMsat, ...completed };
   }
 

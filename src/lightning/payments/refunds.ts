@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { costOf } from './budgets.ts';
 import { PaymentError } from './errors.ts';
@@ -19,7 +20,7 @@ export interface RefundRequest extends PaymentLimits {
   readonly paymentHash: Uint8Array;
   /** An invoice that the payer made to get the money back. */
   readonly invoice: string;
-  /** The most that the refund may take of what the invoice received, fees included. The default is all that is left. */
+  /** The most that the refund may take of what the payer paid, fees included. The default is all that is left. */
   readonly amountMsat?: Msat;
 }
 
@@ -29,6 +30,8 @@ export interface RefundsOptions {
   readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
   /** The payments in flight, and those that have ended in the present turn. */
   readonly live: () => Iterable<LivePayment>;
+  /** Returns what a provider deducted from the payment of an invoice. */
+  readonly liquidityFeeMsat: (paymentHash: Uint8Array) => Msat;
   readonly router: Pick<PaymentRouter, 'findParts'>;
   readonly clock: Clock;
 }
@@ -36,7 +39,7 @@ export interface RefundsOptions {
 /** A refund waits so long for the peer to confirm the payment that is given back. */
 const SETTLING_MS = 10_000;
 
-/** Plans payments that give back what an invoice received. All refunds of an invoice cost at most that, with fees. */
+/** Plans payments that give back what a payer paid. All refunds of an invoice cost at most that, with fees. */
 export class Refunds {
   readonly #options: RefundsOptions;
   readonly #settled: SettledInvoices;
@@ -65,7 +68,9 @@ export class Refunds {
     const invoice = this.#invoiceOf(paymentHash, tokenId);
     const returned = decodeInvoice(request.invoice);
     if (this.#isBegun(returned.paymentHash, paymentHash)) return undefined;
-    const leftMsat = receivedMsat(invoice) - this.#refundedMsat(paymentHash);
+    const liquidityFeeMsat = this.#options.liquidityFeeMsat(paymentHash);
+    const paidMsat = paidMsatOf({ receivedMsat: invoice.data.receivedMsat, liquidityFeeMsat }) ?? 0n;
+    const leftMsat = paidMsat - this.#refundedMsat(paymentHash);
     const takenMsat = request.amountMsat ?? leftMsat;
     const neededMsat = returned.amountMsat ?? takenMsat;
     if (leftMsat < 1n || takenMsat > leftMsat || neededMsat > takenMsat)
@@ -74,7 +79,13 @@ export class Refunds {
       ...planInvoice({ ...request, amountMsat, maxFeeMsat }, this.#options.payer, moment),
       refundOf: paymentHash,
     });
-    if (returned.amountMsat === undefined) return this.#planAll(takenMsat, request.maxFeeMsat, limited);
+    if (returned.amountMsat === undefined) {
+      const all = this.#planAll(takenMsat, request.maxFeeMsat, limited);
+      // The price of a channel never arrived, so a new node may lack it. It then stays for a later refund.
+      const mayLeaveFee = request.amountMsat === undefined && liquidityFeeMsat > 0n && liquidityFeeMsat < leftMsat;
+      if (!mayLeaveFee || this.#feeOf(all) !== undefined) return all;
+      return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
+    }
     const { maxFeeMsat = defaultMaxFeeMsat(neededMsat) } = request;
     return limited(neededMsat, least(maxFeeMsat, takenMsat - neededMsat));
   }
@@ -149,8 +160,6 @@ export class Refunds {
     return refundedMsat;
   }
 }
-
-const receivedMsat = ({ data }: StoredInvoice): Msat => data.receivedMsat ?? 0n;
 
 const least = (a: Msat, b: Msat): Msat => (a < b ? a : b);
 

@@ -105,14 +105,23 @@ function lookupInvoice({ wallet, token, params }: Call): Transaction {
   const { payment_hash, invoice } = schemas.lookupInvoice.parse(params);
   const paymentHash = invoice === undefined ? payment_hash : hexOf(decodeInvoice(invoice).paymentHash);
   if (paymentHash === undefined) throw new NwcError('OTHER', 'expected payment_hash or invoice');
-  const [incoming, outgoing] = (['incoming', 'outgoing'] as const).map((type) =>
-    wallet.transaction(token, { type, paymentHash }),
-  );
-  const named = [incoming, outgoing].find((each) => invoice !== undefined && each?.invoice === invoice);
+  const keys = (['incoming', 'outgoing'] as const).map((type) => ({ type, paymentHash }));
   // A stranger can give a payment the hash of an invoice. Neither may then make the other look paid or failed.
-  const best = named ?? (outgoing?.state === 'pending' ? outgoing : (incoming ?? outgoing));
+  const own = keys.filter((key) => wallet.record(key)?.tokenId === token.id);
+  const seen = (among: typeof keys): Transaction[] => among.flatMap((key) => wallet.transaction(token, key) ?? []);
+  const named = seen(keys).find(
+    (each) => invoice !== undefined && each.invoice?.toLowerCase() === invoice.toLowerCase(),
+  );
+  const best = named ?? mostTelling(seen(own)) ?? mostTelling(seen(keys));
   if (best === undefined) throw new NotFound(paymentHash);
   return best;
+}
+
+/** Chooses between an invoice and a payment with one hash. An unpaid invoice must not hide that money has left. */
+function mostTelling(found: readonly Transaction[]): Transaction | undefined {
+  const [incoming, outgoing] = ['incoming', 'outgoing'].map((type) => found.find((each) => each['type'] === type));
+  const hasLeft = outgoing?.state === 'pending' || (outgoing?.state === 'settled' && incoming?.state !== 'settled');
+  return hasLeft ? outgoing : (incoming ?? outgoing);
 }
 
 function listTransactions({ wallet, token, params }: Call): object {

@@ -8,6 +8,7 @@ import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { Hangup } from '../../common/hangup.ts';
 import { kindOf } from '../../common/input/payment-code.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import { PaymentError } from '../../lightning/payments/errors.ts';
 import type { InvoiceRecord, PaymentRecord } from '../../lightning/payments/records.ts';
 import { nodeApi } from '../api/node-api.ts';
@@ -70,10 +71,14 @@ export class Wallet {
     return unlessUnknown(() => this.node.payments.getInvoice(bytesOf(paymentHash)));
   }
 
+  record({ type, paymentHash }: TransactionKey): InvoiceRecord | PaymentRecord | undefined {
+    return type === 'incoming' ? this.invoice(paymentHash) : this.payment(paymentHash);
+  }
+
   /** Returns a transaction, if there is one that the token may see. */
   transaction(token: Token, key: TransactionKey): Transaction | undefined {
     const { type, paymentHash } = key;
-    const record = type === 'incoming' ? this.invoice(paymentHash) : this.payment(paymentHash);
+    const record = this.record(key);
     if (record === undefined || !sees(token, record.tokenId)) return undefined;
     const nowMs = this.node.options.clock.now();
     // Apps read no BOLT 12, and the invoice of an open payout is worth money.
@@ -113,7 +118,7 @@ function outgoing({ status, amountMsat, feeMsat, finishedAtMs }: PaymentRecord, 
 }
 
 function incoming(invoice: InvoiceRecord, nowMs: number) {
-  const { status, held, receivedMsat, amountMsat, paidAtMs = nowMs, expiresAtMs = nowMs, customRecords = [] } = invoice;
+  const { status, held, amountMsat, paidAtMs = nowMs, expiresAtMs = nowMs, customRecords = [] } = invoice;
   const states = {
     open: ['pending', expiresAtMs],
     accepted: [held === undefined ? 'pending' : 'accepted', Math.max(expiresAtMs, nowMs + DAY_MS)],
@@ -125,8 +130,9 @@ function incoming(invoice: InvoiceRecord, nowMs: number) {
   const records = customRecords.map(({ type, value }) => ({ type: Number(type), value: hexOf(value) }));
   return {
     state,
-    amount: Number(receivedMsat ?? held?.amountMsat ?? amountMsat ?? 0n),
-    fees_paid: 0,
+    // BTCPay asks the buyer for whatever `amount` lacks of the price.
+    amount: Number(paidMsatOf(invoice) ?? held?.amountMsat ?? amountMsat ?? 0n),
+    fees_paid: Number(invoice.liquidityFeeMsat ?? 0n),
     expires_at: secondsOf(endsAtMs),
     settled_at: status === 'paid' ? secondsOf(paidAtMs) : undefined,
     settle_deadline: held?.cancelHeight,

@@ -1,4 +1,5 @@
 import type { Msat } from '../../../protocols/units.ts';
+import type { ReceivedAmounts } from '../../common/paid-amount.ts';
 import { Asking } from './asking.ts';
 import { showPayment } from './credentials.ts';
 import { CreditBooks } from './credit-books.ts';
@@ -150,16 +151,16 @@ export class Account {
     }, undefined);
   }
 
-  /** Has the server pay back all credit that it keeps, and resolves with what came back. */
-  async refund(): Promise<Msat> {
+  /** Has the server pay back all credit that it keeps, and resolves with the invoices that it paid. */
+  async refund(): Promise<ReceivedAmounts[]> {
     await (this.#restored ??= this.#restore());
-    let refundedMsat: Msat = 0n;
+    const paid: ReceivedAmounts[] = [];
     for (const credit of this.#credits.all) {
       if (credit.kind !== 'counted') continue;
-      refundedMsat += await this.#credits.without(credit, () => refundCredit(credit, this.#origin.host, this.#terms));
+      paid.push(...(await this.#credits.without(credit, () => refundCredit(credit, this.#origin.host, this.#terms))));
       this.#reports.add(credit.purchases);
     }
-    return refundedMsat;
+    return paid;
   }
 
   #buy(offer: Offer, { choose, request }: Need): Promise<Share> {

@@ -1,7 +1,9 @@
 import type { Msat } from '../../../protocols/units.ts';
+import type { ReceivedAmounts } from '../../common/paid-amount.ts';
 import { Account } from './account.ts';
 import { CreditFetch } from './credit-fetch.ts';
 import { hostOf } from './hosts.ts';
+import { refundedBy, type Refunded } from './refund.ts';
 import type { Limits, Terms } from './terms.ts';
 import { UsageReports } from './usage-reports.ts';
 
@@ -47,16 +49,16 @@ export class CreditPayer {
   }
 
   /** Has a host pay back what is left there, and resolves with what came back. */
-  async refund(place: string): Promise<{ readonly refundedMsat: Msat }> {
+  async refund(place: string): Promise<Refunded> {
     const host = hostOf(place);
     await this.settled();
     const { purchases: unspent } = await this.#terms.node.purchases({ host, unspent: true });
-    let refundedMsat: Msat = 0n;
+    const paid: ReceivedAmounts[] = [];
     for (const origin of new Set(unspent.map(({ url }) => new URL(url).origin))) {
-      refundedMsat += await this.#accountOf(origin).refund();
+      paid.push(...(await this.#accountOf(origin).refund()));
     }
     await this.#reports.flush();
-    return { refundedMsat };
+    return refundedBy(paid);
   }
 
   #accountOf(origin: string): Account {

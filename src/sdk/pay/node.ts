@@ -1,6 +1,7 @@
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import { ApiError, ConnectionError, kindOfStatus } from '../../api/api-error.ts';
 /** Calls a node's API from Node.js or a browser, without the schemas of the whole API. */
+import type { ReceivedAmounts } from '../../common/paid-amount.ts';
 import type { Standing } from '../../lightning/payments/http-records/allowance-terms.ts';
 import { requestOf, sendByFetch } from '../client/request.ts';
 
@@ -116,7 +117,7 @@ export interface PayerNode {
   invoices(
     input: { readonly paymentHash: string },
     signal?: AbortSignal,
-  ): Promise<{ readonly invoices: readonly { readonly receivedMsat?: Msat | undefined }[] }>;
+  ): Promise<{ readonly invoices: readonly ReceivedAmounts[] }>;
   /** Without these two, the payer pays by credit alone. */
   findstream?(
     input: { readonly payee: string },

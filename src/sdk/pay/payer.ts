@@ -1,4 +1,3 @@
-/** Pay for HTTP requests: `import { payer } from 'runnel/pay'`. Runs in Node.js and in browsers. */
 import type { Msat } from '../../../protocols/units.ts';
 import { CreditPayer, type HostCredit } from './credit-payer.ts';
 import { wrongOption } from './errors.ts';
@@ -7,6 +6,8 @@ import type { PayerOptions } from './options.ts';
 import { PaidFetch } from './paid-fetch.ts';
 import type { PaidResponse } from './payment.ts';
 import { LivePlayer, type Player, type PlayOptions } from './play/player.ts';
+/** Pay for HTTP requests: `import { payer } from 'runnel/pay'`. Runs in Node.js and in browsers. */
+import type { Refunded } from './refund.ts';
 import { Channels } from './stream/channels.ts';
 import { dayBudgetOf, limitsOf, termsOf, type Limits } from './terms.ts';
 
@@ -49,7 +50,7 @@ export interface Payer {
    * belongs to the token that paid for it, which must also be allowed to make invoices. What a tool of an MCP server did
    * not use comes back once this payer has paid for a call of the tool. Rejects with `PayError` `refund_failed`.
    */
-  refund(host: string): Promise<{ readonly refundedMsat: Msat }>;
+  refund(host: string): Promise<Refunded>;
   /**
    * Resolves once the node knows what is left of each credit, and has got back the part of the day's budget that stream
    * channels have not used. To be called before the program ends.

@@ -1,5 +1,6 @@
 import type { Receipt } from '../../../protocols/http402/payment-scheme.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { sumOf, type Msat } from '../../../protocols/units.ts';
+import { paidMsatOf, type ReceivedAmounts } from '../../common/paid-amount.ts';
 import { closeCredit, showPayment } from './credentials.ts';
 import type { Credit, Purchase } from './credit.ts';
 import { PayError } from './errors.ts';
@@ -10,13 +11,26 @@ const LEAST_MSAT = 1_000n;
 /** For so long after a payment, the paywall is taken to stand before its route still. */
 const SAME_ROUTE_MS = 60_000;
 
+export interface Refunded {
+  /** What the server paid back. */
+  readonly refundedMsat: Msat;
+  /** Present if a provider deducted this much of it, for a channel that the payer's node had to buy. */
+  readonly liquidityFeeMsat?: Msat;
+}
+
+export function refundedBy(invoices: readonly ReceivedAmounts[]): Refunded {
+  const refundedMsat = sumOf(invoices.map((invoice) => paidMsatOf(invoice) ?? 0n));
+  const liquidityFeeMsat = sumOf(invoices.map((invoice) => invoice.liquidityFeeMsat ?? 0n));
+  return liquidityFeeMsat === 0n ? { refundedMsat } : { refundedMsat, liquidityFeeMsat };
+}
+
 /**
- * Closes a credit, and resolves with what came back of it. The server pays what is left to invoices of the payer's node,
- * less the routing fees. It may need one for each payment that made the credit. Less than a satoshi stays there, and
- * is given up if more came back.
+ * Closes a credit, and resolves with the invoices that were paid. The server pays what is left to invoices of the
+ * payer's node, less the routing fees. It may need one for each payment that made the credit. Less than a satoshi stays
+ * there, and is given up if more came back.
  */
-export async function refundCredit(credit: Credit, host: string, terms: Terms): Promise<Msat> {
-  let refundedMsat: Msat = 0n;
+export async function refundCredit(credit: Credit, host: string, terms: Terms): Promise<ReceivedAmounts[]> {
+  const paid: ReceivedAmounts[] = [];
   for (let leftMsat = credit.leftMsat; leftMsat >= LEAST_MSAT;) {
     const { invoice, paymentHash } = await makeInvoice(host, terms);
     const { refundStatus, leftMsat: restMsat = '0' } = await close(credit, invoice, terms).catch((error: unknown) => {
@@ -27,13 +41,13 @@ export async function refundCredit(credit: Credit, host: string, terms: Terms): 
     if (refundStatus === 'skipped') break;
     // The node knows what arrived. The server only says what it sent.
     const { invoices } = await terms.node.invoices({ paymentHash });
-    const receivedMsat = invoices[0]?.receivedMsat ?? 0n;
-    if (receivedMsat === 0n) throw failed(host, 'it says that it has paid, and nothing arrived');
-    refundedMsat += receivedMsat;
+    const [arrived = {}] = invoices;
+    if (!paidMsatOf(arrived)) throw failed(host, 'it says that it has paid, and nothing arrived');
+    paid.push(arrived);
     leftMsat = BigInt(restMsat);
   }
-  if (refundedMsat > 0n) for (const purchase of credit.purchases) purchase.isClosed = true;
-  return refundedMsat;
+  if (paid.length > 0) for (const purchase of credit.purchases) purchase.isClosed = true;
+  return paid;
 }
 
 async function close(credit: Credit, invoice: string, terms: Terms): Promise<Receipt> {

@@ -1,4 +1,5 @@
 import type { NodeApi, Output } from '../../../api/contract.ts';
+import { refundAmountsOf } from '../../../common/paid-amount.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeNames } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
@@ -15,7 +16,6 @@ export const refundsApi = (node: RefundsApiParts): Pick<NodeApi, 'refund'> => ({
     const { payments } = node;
     const paymentHash = findHash(payments, 'invoice', digits, caller?.id);
     const payment = await payments.refund({ ...defined(request), paymentHash }, caller?.id);
-    const { receivedMsat = 0n, refundedMsat = 0n } = payments.getInvoice(paymentHash);
-    return { ...paymentView(payment, node), refundedMsat, leftMsat: receivedMsat - refundedMsat };
+    return { ...paymentView(payment, node), ...refundAmountsOf(payments.getInvoice(paymentHash)) };
   },
 });

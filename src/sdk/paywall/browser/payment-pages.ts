@@ -1,7 +1,8 @@
-/** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import { formatPrice } from '../../../common/currencies.ts';
+/** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
+import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { formatGroupedMsat } from '../../../common/short-amounts.ts';
 import { invoiceFacts, pageAnswer, STATUS_LIMITS, viewAnswer, type InvoiceState } from '../../checkout/payment-page.ts';
@@ -30,12 +31,11 @@ export interface PaymentPagesOptions {
   readonly clock: Clock;
 }
 
-type Invoice = InvoiceState & {
-  readonly paymentHash: string;
-  readonly receivedMsat?: Msat | undefined;
-  readonly liquidityFeeMsat?: Msat | undefined;
-  readonly price?: { readonly rate: string } | undefined;
-};
+type Invoice = InvoiceState &
+  ReceivedAmounts & {
+    readonly paymentHash: string;
+    readonly price?: { readonly rate: string } | undefined;
+  };
 /** The browser's open invoices by the names of their cookies, the oldest first. */
 type OpenInvoices = Map<string, Invoice>;
 
@@ -155,8 +155,7 @@ export class PaymentPages {
       }
     });
     if (invoice?.status === 'paid') {
-      // The price of a channel that the payment bought is the seller's cost.
-      const amountMsat = (invoice.receivedMsat ?? 0n) + (invoice.liquidityFeeMsat ?? 0n);
+      const amountMsat = paidMsatOf(invoice) ?? 0n;
       await ledger.topUp({ creditId, paymentHash, amountMsat }, () => rate.paid(address, creditId));
     }
     return invoice ?? 503;

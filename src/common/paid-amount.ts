@@ -1,0 +1,21 @@
+/** Tells what a payer has paid from what has arrived. The price of a channel is the payee's cost, and no shortfall. */
+import type { Msat } from '../../protocols/units.ts';
+
+export interface ReceivedAmounts {
+  readonly receivedMsat?: Msat | undefined;
+  /** A provider deducted this from the payment, as the price of a channel. */
+  readonly liquidityFeeMsat?: Msat | undefined;
+}
+
+/** Returns undefined for an invoice that is not paid. */
+export const paidMsatOf = ({ receivedMsat, liquidityFeeMsat = 0n }: ReceivedAmounts): Msat | undefined =>
+  receivedMsat === undefined ? undefined : receivedMsat + liquidityFeeMsat;
+
+/** Returns what refunds have taken of an invoice's payment, and what they may still take. */
+export function refundAmountsOf(invoice: ReceivedAmounts & { readonly refundedMsat?: Msat | undefined }): {
+  readonly refundedMsat: Msat;
+  readonly leftMsat: Msat;
+} {
+  const { refundedMsat = 0n } = invoice;
+  return { refundedMsat, leftMsat: (paidMsatOf(invoice) ?? 0n) - refundedMsat };
+}
