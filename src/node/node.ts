@@ -74,6 +74,7 @@ export function createNode(given: NodeOptions): Node {
   const payments = createPayments(options, {
     jit: (): Trust => parts.buyer.trust,
     inbound: (): Inbound => parts.buyer.inbound,
+    orders: (): Orders => parts.orders,
     risk,
     nodeId,
     dispatcher,

@@ -33,6 +33,7 @@ export const feedEvent = z
           .meta({ description: "Outputs that pay this node's wallet, change included" }),
       }),
     ),
+    event(['order.expired'], invoice.extend({ orderId: z.string().meta({ description: 'Id of the order' }) })),
   ])
   .meta({ id: 'FeedEvent' });
 
@@ -48,10 +49,10 @@ export const feedTypes: readonly FeedType[] = feedEvent.options.flatMap(({ shape
 export const feedType = z.enum(feedTypes, { error: `expected some of ${feedTypes.join(', ')}` });
 export const chosenTypes = z
   .array(feedType)
-  .min(1, { error: 'expected at least one type; leave the list out for all types' })
+  .min(1, { error: 'expected at least one type; leave the list out for all but order.expired' })
   .max(64)
   .optional()
-  .meta({ description: `Only these types (default: all): ${feedTypes.join(', ')}` });
+  .meta({ description: `Only these types (default: all but order.expired): ${feedTypes.join(', ')}` });
 
 export const feedMethods = {
   feed: method({

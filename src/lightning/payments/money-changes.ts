@@ -7,7 +7,9 @@ import type { LiveInvoice } from './live-invoice.ts';
 import type { StoredPayment } from './payment-store.ts';
 
 export interface MoneyChange {
-  readonly type: `invoice.${'accepted' | 'canceled' | 'paid' | 'reversed'}` | `payment.${'succeeded' | 'failed'}`;
+  readonly type:
+    | `invoice.${'accepted' | 'canceled' | 'expired' | 'paid' | 'reversed'}`
+    | `payment.${'succeeded' | 'failed'}`;
   readonly paymentHash: Uint8Array;
   /** The token with limits that made the payment. */
   readonly tokenId?: number | undefined;
@@ -24,6 +26,7 @@ export function invoiceChange({ saved, state, data }: LiveInvoice['actor']): Mon
   if (gainMsat > 0n) return { type: 'invoice.paid', paymentHash, amountMsat: gainMsat };
   if (gainMsat < 0n) return { type: 'invoice.reversed', paymentHash, amountMsat: -gainMsat };
   if (state === saved?.state) return undefined;
+  if (state === 'expired') return { type: 'invoice.expired', paymentHash };
   if (state === 'held') return { type: 'invoice.accepted', paymentHash };
   return saved?.state === 'held' ? { type: 'invoice.canceled', paymentHash } : undefined;
 }

@@ -41,7 +41,7 @@ export class Orders {
   /** Stores the order and returns it. If its invoice has an order already, that one is returned. */
   add(order: Order): Order {
     const { paymentHash, orderId, returnUrl = null, cancelUrl = null } = order;
-    const before = this.#find('payment_hash', paymentHash);
+    const before = this.ofInvoice(paymentHash);
     if (before !== undefined) return before;
     this.#database.run('INSERT INTO orders VALUES (?, ?, ?, ?)', paymentHash, orderId, returnUrl, cancelUrl);
     return order;
@@ -49,6 +49,10 @@ export class Orders {
 
   get(orderId: string): Order | undefined {
     return this.#find('id', orderId);
+  }
+
+  ofInvoice(paymentHash: Uint8Array): Order | undefined {
+    return this.#find('payment_hash', paymentHash);
   }
 
   #find(column: 'id' | 'payment_hash', value: string | Uint8Array): Order | undefined {

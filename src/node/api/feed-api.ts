@@ -5,7 +5,7 @@ import { heardBy } from '../../api/events.ts';
 import { isAllowed, requireRight, type Right } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import type { Hangup } from '../../common/hangup.ts';
-import type { FeedFilter, MoneyFeed } from '../../services/feed/money-feed.ts';
+import { hasType, type FeedFilter, type MoneyFeed } from '../../services/feed/money-feed.ts';
 import { feedEvents, type FeedEventParts } from '../feed/feed-events.ts';
 import type { NodeParts } from '../node-parts.ts';
 
@@ -20,10 +20,10 @@ export function feedApi(node: FeedApiParts): Pick<NodeApi, 'feed'> {
       const filter = filterOf(types, caller);
       const deadlineMs = options.clock.now() + waitSeconds * 1_000;
       const mayWait = (): boolean => options.clock.now() < deadlineMs && hangup?.hasHappened !== true;
-      checkCursor(moneyFeed, after);
+      checkCursor(moneyFeed, filter, after);
       let page = await (after === undefined ? moneyFeed.newest(filter, limit) : moneyFeed.after(after, filter, limit));
       while (page.entries.length === 0 && mayWait()) {
-        if (page.next === moneyFeed.lastId) await nextEntry(node, deadlineMs, hangup);
+        if (page.next >= moneyFeed.endFor(filter)) await nextEntry(node, deadlineMs, hangup);
         page = await moneyFeed.after(page.next, filter, limit);
       }
       // The token may have been revoked while the call waited.
@@ -34,8 +34,8 @@ export function feedApi(node: FeedApiParts): Pick<NodeApi, 'feed'> {
 }
 
 /** Throws `ApiError` unless the feed has the event. Otherwise nobody can say what the caller has missed. */
-export function checkCursor(feed: MoneyFeed, after = 0): void {
-  if (after === 0 || feed.get(after) !== undefined) return;
+export function checkCursor(feed: MoneyFeed, filter: FeedFilter, after = 0): void {
+  if (feed.isCursor(after, filter)) return;
   const problem =
     after > feed.lastId
       ? `the id ${after} is later than every event of this node`
@@ -47,13 +47,14 @@ export function checkCursor(feed: MoneyFeed, after = 0): void {
 }
 
 const rightsFor = (type: FeedType): readonly Right[] =>
-  type.startsWith('invoice.') ? heardBy.invoice : type.startsWith('payment.') ? heardBy.payment : ['read'];
+  /^(?:invoice|order)\./.test(type) ? heardBy.invoice : type.startsWith('payment.') ? heardBy.payment : ['read'];
 
 /** A token reads what it would hear of as live events. Throws `ApiError` if it asks for more. */
 function filterOf(asked: readonly FeedType[] | undefined, caller: Token | undefined): FeedFilter {
   if (isAllowed(caller, ['read'])) return { types: asked };
   for (const type of asked ?? []) requireRight(caller, rightsFor(type), `the type ${type}`);
-  return { types: asked ?? feedTypes.filter((type) => isAllowed(caller, rightsFor(type))), payerTokenId: caller?.id };
+  const types = asked ?? feedTypes.filter((type) => hasType({}, type) && isAllowed(caller, rightsFor(type)));
+  return { types, payerTokenId: caller?.id };
 }
 
 /** Resolves when the feed grows, the time is over, or the caller has gone. */

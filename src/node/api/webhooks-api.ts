@@ -4,6 +4,7 @@ import type { NodeApi, Output } from '../../api/contract.ts';
 import type { FeedType, WebhookPayload } from '../../api/contract/feed.ts';
 import type { webhooksMethods } from '../../api/contract/webhooks.ts';
 import { ApiError } from '../../api/errors.ts';
+import { hasType } from '../../services/feed/money-feed.ts';
 import type { Webhook } from '../../services/feed/webhook-store.ts';
 import type { WebhookStatus } from '../../services/feed/webhooks.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -46,13 +47,14 @@ export function webhooksApi({
     },
     replaywebhook: async ({ id, event, after }) => {
       const queue = webhooks.queueOf(find(id));
-      checkCursor(moneyFeed, after);
+      const filter = { types: queue.types };
+      checkCursor(moneyFeed, filter, after);
       const entry = event === undefined ? undefined : moneyFeed.get(event);
       if (event !== undefined && entry === undefined)
         throw new ApiError('notFound', 'event_unknown', `no event has the id ${event}`, {
           hint: '`runnel feed` shows the ids',
         });
-      if (entry !== undefined && queue.types?.includes(entry.type) === false)
+      if (entry !== undefined && !hasType(filter, entry.type))
         throw new ApiError(
           'refused',
           'event_not_wanted',

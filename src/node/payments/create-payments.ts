@@ -8,6 +8,7 @@ import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { JitGate } from '../../lightning/payments/jit-gate.ts';
+import type { Orders } from '../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 import type { MoneyFeed } from '../../services/feed/money-feed.ts';
 import type { Streams } from '../../services/stream-channels/streams.ts';
@@ -15,6 +16,7 @@ import { nodeName } from '../api/channels/shown-channel.ts';
 import type { ChainParts } from '../chain/create-chain.ts';
 import { channelDirectory } from '../channels/channel-directory.ts';
 import type { ChannelParts } from '../channels/create-channels.ts';
+import { expiryEntry } from '../feed/expiry-entry.ts';
 import { paymentEntry } from '../feed/feed-events.ts';
 import type { Inbound } from '../liquidity/buying/inbound.ts';
 import type { NetworkParts } from '../network/create-network.ts';
@@ -30,6 +32,7 @@ type Earlier = {
   readonly moneyFeed: MoneyFeed;
   readonly jit: () => JitGate;
   readonly inbound: () => Pick<Inbound, 'handedOut'>;
+  readonly orders: () => Pick<Orders, 'ofInvoice'>;
   readonly risk: RiskAccount;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
   Pick<ChainParts, 'feed' | 'alarms' | 'wallet'> &
@@ -85,6 +88,7 @@ export function createPayments(
     moneyFeed,
     jit,
     inbound,
+    orders,
     channels,
     policies,
     feed,
@@ -146,7 +150,11 @@ export function createPayments(
       const purchase = payments.purchases.get(notice.payment.paymentHash);
       if (purchase !== undefined) events.publish(purchaseEvent(purchase, clock.now()));
     },
-    onMoney: (change) => moneyFeed.add(() => paymentEntry({ payments, gossip }, change)),
+    onMoney(change) {
+      if (change.type !== 'invoice.expired') return moneyFeed.add(() => paymentEntry({ payments, gossip }, change));
+      const order = orders().ofInvoice(change.paymentHash);
+      if (order !== undefined) moneyFeed.add(() => expiryEntry(payments, order));
+    },
     onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
   });
   database.migrate('books', booksMigrations);

@@ -6,6 +6,7 @@ import type { Methods } from './client-methods.ts';
 export interface FollowOptions<Type extends FeedType = FeedType> {
   /** The id of the last event that the caller has handled. Without it, the feed begins with its first event. */
   readonly after?: number | undefined;
+  /** Without a list, all types come but `order.expired`. */
   readonly types?: readonly Type[] | undefined;
   /** Ends the loop, without an error. */
   readonly signal?: AbortSignal | undefined;
@@ -13,7 +14,7 @@ export interface FollowOptions<Type extends FeedType = FeedType> {
   readonly retries?: number;
 }
 
-export type Follow = <Type extends FeedType = FeedType>(
+export type Follow = <Type extends FeedType = Exclude<FeedType, 'order.expired'>>(
   options?: FollowOptions<Type>,
 ) => AsyncGenerator<FeedEvent & { type: Type }, void>;
 

@@ -164,6 +164,7 @@ export class DeliveryQueue {
   async #takeNewEvents(): Promise<void> {
     const { store, feed, write, messageOf, clock } = this.#options;
     const { id } = this.#webhook;
+    const { lastId } = feed;
     const { entries, next } = await feed.after(this.#cursor, { types: this.types }, NEW_PER_ROUND);
     const messages = entries.map((entry) => [entry.id, messageOf(entry)] as const);
     if (messages.length > 0) {
@@ -172,7 +173,8 @@ export class DeliveryQueue {
         store.setCursor(id, next);
       });
     }
-    this.#cursor = next;
+    // For this receiver the feed may end earlier, before events of expired orders.
+    this.#cursor = entries.length > 0 ? next : Math.max(next, lastId);
   }
 
   #save({ eventId, failures }: Delivery, error: string | undefined): void {

@@ -20,7 +20,7 @@ export interface FeedEntry extends NewEntry {
 }
 
 export interface FeedFilter {
-  /** Undefined stands for all types. */
+  /** Undefined stands for all types but `ORDER_EXPIRED`. */
   readonly types?: readonly string[] | undefined;
   /** Leaves out the payments that this token has not made. */
   readonly payerTokenId?: number | undefined;
@@ -56,6 +56,20 @@ const IDS_PER_MS = 100;
 const ROWS_AT_ONCE = 5_000;
 const MAX_COUNTED = 100_000;
 
+/**
+ * Any visitor of a shop can cause these events, so only the newest are kept. To a reader that does not name the type,
+ * they do not exist: it must never get the id of one as its cursor, since that may be deleted.
+ */
+export const ORDER_EXPIRED = 'order.expired';
+export const EXPIRIES_KEPT = 50_000;
+
+const COLUMNS = 'id, time_ms, type, subject, token_id, amount_msat, snapshot';
+const BOTH_TABLES = `(SELECT ${COLUMNS} FROM feed_events UNION ALL SELECT ${COLUMNS} FROM feed_expiries)`;
+
+export const hasType = ({ types }: FeedFilter, type: string): boolean =>
+  types?.includes(type) ?? type !== ORDER_EXPIRED;
+const rowsFor = (filter: FeedFilter): string => (hasType(filter, ORDER_EXPIRED) ? BOTH_TABLES : 'feed_events');
+
 const MATCHES = `(? IS NULL OR instr(?, '"' || type || '"')) AND (? IS NULL OR token_id = ? OR type NOT LIKE 'payment.%')`;
 
 function parametersOf({ types, payerTokenId }: FeedFilter): SqlParameter[] {
@@ -71,19 +85,35 @@ export class MoneyFeed {
   readonly #options: MoneyFeedOptions;
   readonly #listeners = new Set<() => void>();
   #pending: (() => NewEntry)[] = [];
-  #writtenId: number;
-  #lastId: number;
+  /** The id of the newest entry in each table, as written and as committed. */
+  #written: { feed_events: number; feed_expiries: number };
+  #last: { readonly feed_events: number; readonly feed_expiries: number };
 
   constructor(options: MoneyFeedOptions) {
     this.#options = options;
     options.database.migrate('feed', feedMigrations);
-    this.#lastId = this.#idOf('SELECT id FROM feed_events ORDER BY id DESC LIMIT 1') ?? 0;
-    this.#writtenId = this.#lastId;
+    const lastOf = (table: string): number => this.#idOf(`SELECT id FROM ${table} ORDER BY id DESC LIMIT 1`) ?? 0;
+    this.#last = { feed_events: lastOf('feed_events'), feed_expiries: lastOf('feed_expiries') };
+    this.#written = { ...this.#last };
   }
 
   /** The id of the newest entry on disk, or 0. */
   get lastId(): number {
-    return this.#lastId;
+    return Math.max(this.#last.feed_events, this.#last.feed_expiries);
+  }
+
+  /** Returns the id at which the feed ends for a reader. */
+  endFor(filter: FeedFilter): number {
+    return hasType(filter, ORDER_EXPIRED) ? this.lastId : this.#last.feed_events;
+  }
+
+  /** Tells whether a reader may have got this id from the feed. */
+  isCursor(id: number, filter: FeedFilter): boolean {
+    if (id === 0 || this.get(id) !== undefined) return true;
+    if (!hasType(filter, ORDER_EXPIRED)) return false;
+    const sql = 'SELECT number, id FROM feed_expiries ORDER BY number LIMIT 1';
+    const oldest = this.#options.database.get<{ number: number; id: number }>(sql);
+    return oldest !== undefined && oldest.number > 1 && id < oldest.id;
   }
 
   /** Adds an entry to the present turn. `make` runs when the other participants have written their rows. */
@@ -98,29 +128,30 @@ export class MoneyFeed {
   }
 
   get(id: number): FeedEntry | undefined {
-    return this.#between(id - 1, id, {}, 'ASC', 1)[0];
+    const row = this.#options.database.get<EntryRow>(`SELECT * FROM ${BOTH_TABLES} WHERE id = ?`, id);
+    return row && entryOf(row);
   }
 
   /** Returns the first entries after an id. The page is empty only if no later entry matches. */
   async after(id: number, filter: FeedFilter, limit: number): Promise<FeedPage> {
     let next = id;
-    while (next < this.#lastId) {
-      const sql = 'SELECT id FROM feed_events WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?';
-      const end = this.#idOf(sql, next, ROWS_AT_ONCE) ?? this.#lastId;
+    while (next < this.endFor(filter)) {
+      const sql = `SELECT id FROM ${rowsFor(filter)} WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?`;
+      const end = this.#idOf(sql, next, ROWS_AT_ONCE) ?? this.endFor(filter);
       const entries = this.#between(next, end, filter, 'ASC', limit);
       next = entries[limit - 1]?.id ?? end;
       if (entries.length > 0) return { entries, next };
-      if (next < this.#lastId) await new Promise<void>(this.#options.schedule);
+      if (next < this.endFor(filter)) await new Promise<void>(this.#options.schedule);
     }
     return { entries: [], next };
   }
 
   /** Returns the newest entries, the oldest of them first. */
   async newest(filter: FeedFilter, limit: number): Promise<FeedPage> {
-    const next = this.#lastId;
+    const next = this.endFor(filter);
     const entries: FeedEntry[] = [];
     for (let end = next; ;) {
-      const sql = 'SELECT id FROM feed_events WHERE id <= ? ORDER BY id DESC LIMIT 1 OFFSET ?';
+      const sql = `SELECT id FROM ${rowsFor(filter)} WHERE id <= ? ORDER BY id DESC LIMIT 1 OFFSET ?`;
       const start = this.#idOf(sql, end, ROWS_AT_ONCE) ?? 0;
       entries.push(...this.#between(start, end, filter, 'DESC', limit - entries.length));
       if (start === 0 || entries.length === limit) return { entries: entries.toReversed(), next };
@@ -131,31 +162,39 @@ export class MoneyFeed {
 
   /** Counts the entries that match among the next `MAX_COUNTED` after an id. */
   countAfter(id: number, filter: FeedFilter): number {
-    const sql = `SELECT COUNT(*) AS total FROM (SELECT type, token_id FROM feed_events WHERE id > ? LIMIT ?) WHERE ${MATCHES}`;
+    const sql = `SELECT COUNT(*) AS total FROM (SELECT type, token_id FROM ${rowsFor(filter)} WHERE id > ? LIMIT ?) WHERE ${MATCHES}`;
     return this.#options.database.get<{ total: number }>(sql, id, MAX_COUNTED, ...parametersOf(filter))?.total ?? 0;
   }
 
   persist(): void {
     const { database, clock } = this.#options;
+    const written = this.#written;
     for (const make of this.#pending) {
       const { type, subject, tokenId, amountMsat, snapshot } = make();
       const timeMs = Math.floor(clock.now());
-      this.#writtenId = Math.max(this.#writtenId + 1, timeMs * IDS_PER_MS);
-      const sql = `INSERT INTO feed_events (id, time_ms, type, subject, token_id, amount_msat, snapshot)
-        VALUES (?, ?, ?, ?, ?, ?, ?)`;
-      database.run(sql, this.#writtenId, timeMs, type, subject, tokenId, amountMsat, snapshot);
+      const id = Math.max(written.feed_events + 1, written.feed_expiries + 1, timeMs * IDS_PER_MS);
+      const table = type === ORDER_EXPIRED ? 'feed_expiries' : 'feed_events';
+      const sql = `INSERT INTO ${table} (${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?)`;
+      database.run(sql, id, timeMs, type, subject, tokenId, amountMsat, snapshot);
+      written[table] = id;
     }
+    if (written.feed_expiries !== this.#last.feed_expiries)
+      database.run(
+        'DELETE FROM feed_expiries WHERE number <= (SELECT MAX(number) - ? FROM feed_expiries)',
+        EXPIRIES_KEPT,
+      );
   }
 
   committed(): void {
     if (this.#pending.length === 0) return;
     this.#pending = [];
-    this.#lastId = this.#writtenId;
+    this.#last = { ...this.#written };
     for (const listener of this.#listeners) listener();
   }
 
   reset(): void {
     this.#pending = [];
+    this.#written = { ...this.#last };
   }
 
   #idOf(sql: string, ...parameters: readonly number[]): number | undefined {
@@ -163,14 +202,16 @@ export class MoneyFeed {
   }
 
   #between(after: number, upTo: number, filter: FeedFilter, order: 'ASC' | 'DESC', limit: number): FeedEntry[] {
-    const sql = `SELECT * FROM feed_events WHERE id > ? AND id <= ? AND ${MATCHES} ORDER BY id ${order} LIMIT ?`;
-    return this.#options.database.all<EntryRow>(sql, after, upTo, ...parametersOf(filter), limit).map((row) => ({
-      id: row.id,
-      timeMs: row.time_ms,
-      type: row.type,
-      subject: row.subject,
-      amountMsat: row.amount_msat ?? undefined,
-      snapshot: row.snapshot ?? undefined,
-    }));
+    const sql = `SELECT * FROM ${rowsFor(filter)} WHERE id > ? AND id <= ? AND ${MATCHES} ORDER BY id ${order} LIMIT ?`;
+    return this.#options.database.all<EntryRow>(sql, after, upTo, ...parametersOf(filter), limit).map(entryOf);
   }
 }
+
+const entryOf = (row: EntryRow): FeedEntry => ({
+  id: row.id,
+  timeMs: row.time_ms,
+  type: row.type,
+  subject: row.subject,
+  amountMsat: row.amount_msat ?? undefined,
+  snapshot: row.snapshot ?? undefined,
+});

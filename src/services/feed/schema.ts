@@ -44,4 +44,23 @@ export const feedMigrations: readonly Migration[] = [
       CREATE INDEX webhook_deliveries_age ON webhook_deliveries (webhook_id, created_ms);
     `,
   },
+  {
+    name: 'events of expired orders',
+    sql: `
+      -- These events are apart from the others, since old ones are deleted. No id is in both tables.
+      CREATE TABLE feed_expiries (
+        number INTEGER PRIMARY KEY,
+        id INTEGER NOT NULL UNIQUE,
+        time_ms INTEGER NOT NULL,
+        type TEXT NOT NULL,
+        subject BLOB NOT NULL,
+        token_id INTEGER,
+        amount_msat INTEGER,
+        snapshot TEXT
+      ) STRICT;
+      CREATE TRIGGER feed_expiries_deleted AFTER DELETE ON feed_expiries BEGIN
+        DELETE FROM webhook_deliveries WHERE webhook_id IN (SELECT id FROM webhooks) AND event_id = OLD.id;
+      END;
+    `,
+  },
 ];

@@ -46,7 +46,11 @@ function NewWebhook({ client }: { readonly client: NodeClient }) {
       }}
     >
       <Field name="url" label="URL" required hint="Such as https://shop.example/webhook" />
-      <Field name="types" label="Events" hint="Such as invoice.paid, with commas between them. If empty: all." />
+      <Field
+        name="types"
+        label="Events"
+        hint="Such as invoice.paid, with commas between them. If empty: all but order.expired."
+      />
     </FormAction>
   );
 }
@@ -59,7 +63,7 @@ function Row({ client, of }: { readonly client: NodeClient; readonly of: Output<
         {harmless(url)}
       </th>
       <td class="long" title={types?.join(', ')}>
-        {types?.join(', ') ?? 'all'}
+        {types?.join(', ') ?? 'all but order.expired'}
       </td>
       <td class="number">{delivered}</td>
       <td class="number">{waiting}</td>
