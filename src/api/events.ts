@@ -10,7 +10,7 @@ import { paymentStatus, tokenId } from './contract/payments.ts';
 import { outputKind, outputState } from './contract/pending-types.ts';
 import { probeStatus } from './contract/probes.ts';
 import { bought } from './contract/purchases.ts';
-import { records } from './contract/records.ts';
+import { keysendMessage, records } from './contract/records.ts';
 import { shop, sold } from './contract/sales.ts';
 import { spliceProgress } from './contract/splice-types.ts';
 import { streamState } from './contract/streams.ts';
@@ -121,6 +121,7 @@ export const eventSchemas = {
     status: invoiceStatus,
     receivedMsat: msat.optional(),
     records,
+    message: keysendMessage,
     ...requestFacts,
     heldMsat: msat.optional().meta({ description: 'Amount that a hold invoice holds until it is settled or canceled' }),
     cancelHeight: blockHeight

@@ -66,7 +66,7 @@ export class AddressResolver implements Addresses {
       if (resolver === undefined && !dialer.needsTor(url.hostname)) return noResolver();
       // A stranger's server must not send the node on to one of the owner's private hosts.
       const privateHosts = web.privateHosts.includes(url.hostname) ? web.privateHosts : [];
-      return { invoice: await fetchInvoice(url, wish, { ...web, privateHosts, dialer, ask, signal }) };
+      return fetchInvoice(url, wish, { ...web, privateHosts, dialer, ask, signal });
     };
     if (kindOf(code) === 'lnurl') return byLnurl(lnurlOf(code));
 

@@ -1,3 +1,4 @@
+/** Gets an invoice from a web server by LNURL-pay (LUD-06). */
 import { bech32 } from '@scure/base';
 import { z } from 'zod';
 import { harmless } from '../../../protocols/harmless-text.ts';
@@ -6,10 +7,12 @@ import { InvoiceError } from '../../../protocols/invoice/errors.ts';
 import type { Invoice } from '../../../protocols/invoice/invoice.ts';
 import { bolt11 } from '../../api/fields.ts';
 import { formatMsat } from '../../common/amounts.ts';
-/** Gets an invoice from a web server by LNURL-pay (LUD-06). */
-import type { Wish } from '../../lightning/payments/addresses/addresses.ts';
+import type { FetchedInvoice, Wish } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
 import { getJson, urlOf, webUrlOf, type WebOptions } from './web-client.ts';
+
+/** LUD-10 allows a ciphertext of 4 kB. */
+const MAX_ACTION_LENGTH = 8_192;
 
 /** Returns the URL in `lnurl1…` (LUD-01) or `lnurlp://…` (LUD-17). */
 export function lnurlOf(code: string): URL {
@@ -46,7 +49,11 @@ const terms = z.object({
  * Returns an invoice for the amount. Its description is not checked: LUD-06 no longer asks for the hash of the metadata,
  * which proves nothing, since the same server gives both.
  */
-export async function fetchInvoice(url: URL, { amountMsat, payerNote = '' }: Wish, web: WebOptions): Promise<string> {
+export async function fetchInvoice(
+  url: URL,
+  { amountMsat, payerNote = '' }: Wish,
+  web: WebOptions,
+): Promise<FetchedInvoice> {
   const { host } = url;
   const first = await answerOf(url, web);
   if (typeof first['tag'] === 'string' && first['tag'] !== 'payRequest') throw notForPaying();
@@ -69,9 +76,24 @@ export async function fetchInvoice(url: URL, { amountMsat, payerNote = '' }: Wis
   const callback = urlOf(data.callback);
   const comment = payerNote === '' ? '' : `&comment=${encodeURIComponent(Buffer.from(payerNote).toString())}`;
   callback.search += `${callback.search === '' ? '' : '&'}amount=${amountMsat}${comment}`;
-  const { text, invoice } = invoiceOf(host, (await answerOf(callback, web))['pr']);
+  const second = await answerOf(callback, web);
+  const { text, invoice } = invoiceOf(host, second['pr']);
   if (invoice.amountMsat !== amountMsat) throw badAnswer(host, 'is an invoice for another amount');
-  return text;
+  return { invoice: text, successAction: actionOf(host, second['successAction']) };
+}
+
+/** Returns the action as JSON. One that cannot be kept whole ends the payment, since it may be what the money buys. */
+function actionOf(host: string, given: unknown): string | undefined {
+  // Servers without an action also write null or an empty object.
+  if (!given || Object.keys(given).length === 0) return undefined;
+  try {
+    const json = JSON.stringify(given);
+    if (json.length <= MAX_ACTION_LENGTH) return json;
+  } catch (error) {
+    // It is nested too deeply.
+    if (!(error instanceof RangeError)) throw error;
+  }
+  throw badAnswer(host, `has a message for after the payment that is longer than ${MAX_ACTION_LENGTH} characters`);
 }
 
 async function answerOf(url: URL, web: WebOptions): Promise<Record<string, unknown>> {

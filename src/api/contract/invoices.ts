@@ -22,7 +22,7 @@ import { jitPurchase } from './liquidity.ts';
 import { history, pageEnd } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';
-import { records } from './records.ts';
+import { keysendMessage, records } from './records.ts';
 
 export const invoiceStatus = z.enum(['open', 'accepted', 'paid', 'expired', 'canceled']).meta({ id: 'InvoiceStatus' });
 
@@ -67,6 +67,7 @@ export const invoice = z
     }),
     preimage: preimage.optional().meta({ description: 'Present once the invoice is paid' }),
     records,
+    message: keysendMessage,
     ...requestFacts,
   })
   .meta({ id: 'Invoice' });

@@ -122,6 +122,14 @@ export const payment = z
     label: label.optional().meta({ description: 'Name that only you see' }),
     ...withIso({ createdAt: unixSeconds, finishedAt: unixSeconds.optional() }),
     preimage: preimage.optional().meta({ description: 'Proof of payment; present once the payment succeeded' }),
+    successAction: z
+      .object({
+        message: z.string().meta({ description: "The server's words, or its JSON if the node cannot read that" }),
+        url: z.string().optional().meta({ description: 'Web page that the payee names; the node has not opened it' }),
+        secret: z.string().optional().meta({ description: 'Text that the preimage has decrypted (LUD-10)' }),
+      })
+      .optional()
+      .meta({ description: 'What an LNURL server says once the payment succeeded (LUD-09). A stranger wrote it' }),
     failure: failure.optional(),
     attempts: z.array(
       z.object({

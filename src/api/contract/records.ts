@@ -30,3 +30,8 @@ export const records = z
   )
   .optional()
   .meta({ description: 'What the payer sent with a payment without an invoice (custom records)' });
+
+export const keysendMessage = z
+  .string()
+  .optional()
+  .meta({ description: "The payer's message among `records`, if there is one. A stranger wrote it" });

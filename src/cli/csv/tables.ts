@@ -1,5 +1,6 @@
 /** Says which columns each list has as CSV. */
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
+import { successText } from '../../api/success-text.ts';
 import { localTime } from '../../common/local-time.ts';
 import type { Client, Input, Output } from '../../sdk/client/client.ts';
 import type { CsvCell } from './csv.ts';
@@ -78,6 +79,7 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         preimage: ({ preimage }) => preimage,
         failure: ({ failure }) => failure?.message,
         refund_of: ({ refundOf }) => refundOf,
+        payee_message: successText,
       },
     ),
   invoices: () =>
@@ -102,6 +104,7 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         rate: ({ price }) => price?.rate,
         rate_source: ({ price }) => price?.source,
         rate_time: ({ price }) => isoOfSeconds(price?.ratedAt),
+        message: ({ message }) => message,
       },
     ),
   forwards: () =>

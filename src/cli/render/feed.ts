@@ -1,5 +1,6 @@
 /** Renders the feed and webhooks for people. */
 import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { successText } from '../../api/success-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { cut, harmless, list, time } from '../../common/text.ts';
 import type { FeedEvent, Output } from '../../sdk/client/client.ts';
@@ -9,7 +10,10 @@ type Webhook = Output<'deletewebhook'>;
 /** The columns have fixed widths, since `--follow` prints one line at a time. */
 export function renderFeedEvent({ id, type, timestamp, data }: FeedEvent): string {
   const when = time(Math.floor(Date.parse(timestamp) / 1_000));
-  const [hash, note = ''] = 'txid' in data ? [data.txid, data.kind] : [data.paymentHash, data.description];
+  const [hash, note = ''] =
+    'txid' in data
+      ? [data.txid, data.kind]
+      : [data.paymentHash, ('attempts' in data ? successText(data) : data.message) ?? data.description];
   const amount = `${formatMsat(amountOf(data))} sat`.padStart(15);
   return [id, when, type.padEnd(17), amount, hash.slice(0, 12), cut(harmless(data.label ?? note), 30)]
     .join('  ')
@@ -25,7 +29,11 @@ function amountOf(data: FeedEvent['data']): Msat {
 export const renderFeed = ({ events }: Output<'feed'>): string =>
   events.map(renderFeedEvent).join('\n') || 'No events.';
 
-const factsOf = ({ id, url, types }: Webhook) => ({ webhook: id, url, types: types?.join(', ') ?? 'all' });
+const factsOf = ({ id, url, types }: Webhook) => ({
+  webhook: id,
+  url,
+  types: types?.join(', ') ?? 'all but order.expired',
+});
 
 export const renderNewWebhook = (webhook: Output<'createwebhook'>): string =>
   `${list({ ...factsOf(webhook), secret: webhook.secret })}\n\nGive the secret to the receiver, then try \`runnel webhook test ${webhook.id}\`.`;

@@ -1,6 +1,7 @@
 /** Renders invoices, payments and routes for people. */
 import type { Msat } from '../../../protocols/units.ts';
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
+import { successText } from '../../api/success-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
 import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
@@ -39,6 +40,11 @@ export const requestLines = (facts: Output<'settleinvoice' | 'payment' | 'fetchi
   "payer's key": facts.payerKey,
 });
 
+const recordLines = ({ message, records }: Output<'settleinvoice'>) => ({
+  "payer's message": message,
+  records: records?.map(({ type, hex, text }) => `${type}: ${text ?? hex}`),
+});
+
 export function renderInvoice(invoice: Output<'settleinvoice'>): string {
   return list({
     invoice: invoice.invoice,
@@ -59,7 +65,7 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
     'held (sat)': invoice.heldMsat && formatMsat(invoice.heldMsat),
     'canceled at': invoice.cancelHeight && `block ${invoice.cancelHeight}, unless you settle it before`,
     preimage: invoice.preimage,
-    records: invoice.records?.map(({ type, hex, text }) => `${type}: ${text ?? hex}`),
+    ...recordLines(invoice),
     expires: time(invoice.expiresAt),
   });
 }
@@ -79,7 +85,10 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     invoice.receivedMsat === undefined ? undefined : formatMsat(invoice.receivedMsat),
     time(invoice.createdAt),
     // The description may hold a payer's comment, which the owner reads by naming the invoice.
-    cut(invoice.description ?? '', invoices.length === 1 ? Infinity : DESCRIPTION_WIDTH),
+    cut(
+      invoice.description ?? (invoice.message ? `keysend: ${invoice.message}` : ''),
+      invoices.length === 1 ? Infinity : DESCRIPTION_WIDTH,
+    ),
     invoice.label,
     ...(hasPrices ? [invoice.price && formatPrice(invoice.price)] : []),
     invoice.offerId?.slice(0, SHORT_DIGITS),
@@ -90,11 +99,9 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
   const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
-  return withTotal(
-    table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.'),
-    rows.length,
-    total,
-  );
+  const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');
+  const [only] = invoices.length === 1 ? invoices : [];
+  return withTotal(only?.records === undefined ? lines : `${lines}\n\n${list(recordLines(only))}`, rows.length, total);
 }
 
 export function renderPayment(payment: Payment): string {
@@ -117,6 +124,9 @@ function withAttempts(payment: Payment, failure?: string): string {
     'refund of': payment.refundOf,
     'made by token': payment.tokenId,
     preimage: payment.preimage,
+    "payee's message": payment.successAction?.message,
+    "payee's link": payment.successAction?.url,
+    "payee's secret": payment.successAction?.secret,
     created: time(payment.createdAt),
     finished: time(payment.finishedAt),
     failure,
@@ -171,8 +181,10 @@ export function renderPayments({ payments, total }: Output<'payments'>): string 
     time(payment.createdAt),
     payment.keysend ? 'keysend' : cut(payment.description ?? '', DESCRIPTION_WIDTH),
     payment.label,
+    cut(successText(payment) ?? '-', DESCRIPTION_WIDTH),
   ]);
   const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'FEE', 'TO', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  if (payments.some(({ successAction }) => successAction !== undefined)) titles.push("PAYEE'S MESSAGE");
   return withTotal(table(titles, rows, 'No such payments; `runnel pay <invoice>` makes one.'), rows.length, total);
 }
 

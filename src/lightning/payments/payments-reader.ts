@@ -1,6 +1,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { HopPayload } from '../routing/hop-payloads.ts';
+import { SuccessActions } from './addresses/success-actions.ts';
 import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
 import { PaymentError } from './errors.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
@@ -36,6 +37,7 @@ export interface PaymentStores {
 
 /** Reads payments, probes, invoices and forwards from disk, with their labels. It changes nothing. */
 export class PaymentsReader {
+  readonly successActions: SuccessActions;
   protected readonly stores: PaymentStores;
   protected readonly labels: Labels;
   readonly #database: Database;
@@ -49,6 +51,7 @@ export class PaymentsReader {
       circuits: new CircuitStore(database),
     };
     this.labels = new Labels(database);
+    this.successActions = new SuccessActions(database);
   }
 
   /** Returns the hashes of the payments in flight whose rows cannot be read. */
@@ -60,7 +63,7 @@ export class PaymentsReader {
   getPayment(paymentHash: Uint8Array): PaymentRecord {
     const payment = this.findPayment(paymentHash);
     if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
-    return this.withLabel('payment', paymentRecord(payment));
+    return this.#completePayment(paymentRecord(payment));
   }
 
   /** Returns the payloads of a part's onion, or none if no onion was made for it. */
@@ -113,7 +116,7 @@ export class PaymentsReader {
 
   listPayments(query?: PaymentQuery): PaymentList {
     const { payments, ...page } = this.stores.payments.list(query);
-    return { ...page, payments: payments.map((payment) => this.withLabel('payment', payment)) };
+    return { ...page, payments: payments.map((payment) => this.#completePayment(payment)) };
   }
 
   listProbes(query?: Page & { readonly status?: ProbeStatus }): ProbeList {
@@ -169,8 +172,16 @@ export class PaymentsReader {
   /** Adds to the record of a notice what is kept apart from it. */
   protected complete(notice: PaymentsNotice): PaymentsNotice {
     if (notice.type === 'invoice') return { ...notice, invoice: this.completeInvoice(notice.invoice) };
-    if (notice.type === 'payment') return { ...notice, payment: this.withLabel('payment', notice.payment) };
+    if (notice.type === 'payment') return { ...notice, payment: this.#completePayment(notice.payment) };
     return notice;
+  }
+
+  /** Adds the owner's label, and after a success what the payee's server had to say. */
+  #completePayment(payment: PaymentRecord): PaymentRecord {
+    const { paymentHash, status, preimage } = payment;
+    const labelled = this.withLabel('payment', payment);
+    const successAction = status === 'succeeded' && preimage && this.successActions.get(paymentHash, preimage);
+    return successAction ? { successAction, ...labelled } : labelled;
   }
 }
 

@@ -6,6 +6,7 @@ import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { RawRecord } from '../../../protocols/wire/tlv.ts';
 import type { Conversion } from '../rates/rate.ts';
 import type { Finding } from '../routing/liquidity/findings.ts';
+import type { SuccessAction } from './addresses/success-actions.ts';
 
 export type PaymentStatus = 'inFlight' | 'succeeded' | 'failed';
 
@@ -41,6 +42,8 @@ export interface PaymentRecord {
   readonly finishedAtMs: number | undefined;
   readonly preimage: Uint8Array | undefined;
   readonly failure: PaymentFailure | undefined;
+  /** Given once the payment has succeeded, if an LNURL server sent one with the invoice. */
+  readonly successAction?: SuccessAction;
   /** The attempts, oldest first. */
   readonly attempts: readonly AttemptRecord[];
 }

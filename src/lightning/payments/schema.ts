@@ -266,4 +266,15 @@ export const paymentsMigrations: readonly Migration[] = [
   },
   { name: 'description hashes of invoices', sql: 'ALTER TABLE invoices ADD COLUMN description_hash BLOB;' },
   { name: 'prices of invoices in other currencies', sql: 'ALTER TABLE invoices ADD COLUMN price TEXT;' },
+  {
+    name: 'what LNURL servers say after a payment',
+    sql: `
+      CREATE TABLE success_actions (
+        number INTEGER PRIMARY KEY,
+        payment_hash BLOB NOT NULL UNIQUE,
+        -- JSON, as the server sent it.
+        action TEXT NOT NULL
+      ) STRICT;
+    `,
+  },
 ];

@@ -9,8 +9,14 @@ export interface Wish {
   readonly payerNote?: string | undefined;
 }
 
+export interface FetchedInvoice {
+  readonly invoice: string;
+  /** The JSON of what the server wants shown after the payment (LUD-09). */
+  readonly successAction?: string | undefined;
+}
+
 /** An address leads to an offer, or to an invoice that was made for this payment. */
-export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name } | { readonly invoice: string };
+export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name } | FetchedInvoice;
 
 /** A node finds what to pay for a Lightning address or an LNURL through this. */
 export interface Addresses {

@@ -21,7 +21,7 @@ export interface TipAmounts {
 }
 
 /** bLIP 10, "Specification": podcasting's record has this type. */
-const PODCAST_TYPE = 7_629_169n;
+export const PODCAST_TYPE = 7_629_169n;
 
 /** Makes the record by which a payee sees what a tip is for (bLIP 10, "Fields"). */
 export function podcastRecord(

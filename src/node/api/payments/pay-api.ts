@@ -15,6 +15,7 @@ import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
 import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import { paymentHashOf } from '../../../lightning/payments/payable.ts';
 import type { PaymentKey } from '../../../lightning/payments/payment-keys.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
@@ -27,7 +28,7 @@ import { defined, paymentView } from './payment-views.ts';
 /** The parts of a node that this method uses. */
 export interface PayApiParts extends NodeNames {
   readonly options: Pick<NodeOptions, 'addresses' | 'clock'>;
-  readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey'>;
+  readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey' | 'successActions'>;
   readonly rates: Pick<Rates, 'get' | 'settings'>;
   readonly offers: Pick<OfferHub, 'fetchInvoice'>;
 }
@@ -83,7 +84,11 @@ async function invoiceOfAddress(node: PayApiParts, code: string, terms: FetchTer
   const secondsLeft = countdown(clock, terms);
   const found = await addresses.resolve(code, terms);
   if (terms.hangup?.hasHappened === true) throw new OffersError('request_abandoned', 'the caller has hung up');
-  if ('invoice' in found) return { invoice: found.invoice, isNew: true, timeoutSeconds: secondsLeft() };
+  if ('invoice' in found) {
+    const { invoice, successAction } = found;
+    if (successAction !== undefined) node.payments.successActions.add(paymentHashOf(invoice), successAction);
+    return { invoice, isNew: true, timeoutSeconds: secondsLeft() };
+  }
   const offer = readOffer(found.offer);
   // The domain can put any price into its record, and nobody would see that before it is paid.
   if (terms.amountMsat === undefined) {

@@ -82,6 +82,7 @@ export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentVie
     ...(refundOf && { refundOf: hexOf(refundOf) }),
     ...(label !== undefined && { label }),
     ...(preimage && { preimage: hexOf(preimage) }),
+    ...(payment.successAction && { successAction: payment.successAction }),
     attempts: attempts.map((attempt) => attemptView(attempt, nameOf)),
   };
 }

@@ -1,4 +1,5 @@
 /** Makes the calls that spend money, and remembers the one whose answer has not come. */
+import { successText } from '../../../api/success-text.ts';
 import { localTime } from '../../../common/local-time.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { ApiFailure } from '../api/failure.ts';
@@ -102,6 +103,7 @@ export function outcomeOf({
   failure,
   finishedAt,
   alreadyPaid,
+  successAction,
 }: Output<'payment'>): string {
   if (status === 'failed')
     throw new ApiFailure('payment_failed', `the payment failed: ${failure?.message ?? 'no reason is known'}`);
@@ -109,7 +111,9 @@ export function outcomeOf({
   if (status === 'inFlight') return `${amount} are still in flight: do not pay again before the payment has ended`;
   if (alreadyPaid === true && finishedAt !== undefined)
     return `${amount} were paid before, ${localTime(finishedAt * 1_000)}. Nothing was sent now`;
-  return `${amount} paid, for a fee of ${satText(msatOf(feeMsat))}`;
+  const paid = `${amount} paid, for a fee of ${satText(msatOf(feeMsat))}`;
+  const said = successText({ successAction });
+  return said ? `${paid}. The payment's page keeps what the payee says: ${said}` : paid;
 }
 
 /** Shows the warnings that an answer carries. */

@@ -99,6 +99,18 @@ const redirect =
     void response.writeHead(302, { location }).end();
 
 describe('an invoice comes', () => {
+  it('with its success action, and not with one that is too large to keep', async () => {
+    const actionOf = async (json: string) => {
+      second = (_, response) => void response.end(`{"pr":"${invoiceOf(2_000n)}","successAction":${json}}`);
+      const found = await resolverWith().resolve('bob@shop.test', { amountMsat: 2_000n });
+      return 'invoice' in found && found.successAction;
+    };
+    expect(await actionOf('{"tag":"message","message":"Hi"}')).toBe('{"tag":"message","message":"Hi"}');
+    expect([await actionOf('null'), await actionOf('{}')]).toEqual([undefined, undefined]);
+    for (const json of [`{"message":"${'a'.repeat(8_192)}"}`, '['.repeat(100_000) + ']'.repeat(100_000)])
+      await expect(actionOf(json)).rejects.toMatchObject({ code: 'address_bad_answer' });
+  });
+
   it('for an address without a record of BIP 353, with the note', async () => {
     expect(await outcome('bob@shop.test', { amountMsat: 9_000n, payerNote: 'a&b=c ☕#' })).toBe(9_000n);
     expect(asked()).toEqual([

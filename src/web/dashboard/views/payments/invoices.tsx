@@ -49,7 +49,12 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
       <th scope="row">
         <Id of={paymentHash} what="payment hash" />
       </th>
-      <WhatFor isKeysend={invoice === undefined} description={description} label={label} payerNote={of.payerNote} />
+      <WhatFor
+        isKeysend={invoice === undefined}
+        description={description}
+        label={label}
+        note={of.payerNote ?? of.message}
+      />
       <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} unit={false} />}</td>
       <td class="number">{receivedMsat !== undefined && <Sat msat={msatOf(receivedMsat)} unit={false} />}</td>
       <td>

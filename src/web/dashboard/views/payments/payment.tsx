@@ -73,6 +73,9 @@ export function PaymentPage() {
   );
 }
 
+/** A link or a code is of no use if it is cut. A stranger's link stays text, which nobody opens by mistake. */
+const whole = (text: string | undefined): string | undefined => text && harmless(text, Infinity);
+
 function Summary({ payment, nameOf }: { readonly payment: Payment; readonly nameOf: (id: string) => string }) {
   const {
     status,
@@ -85,6 +88,7 @@ function Summary({ payment, nameOf }: { readonly payment: Payment; readonly name
     finishedAt,
     failure,
     preimage,
+    successAction,
     paymentHash,
     attempts,
   } = payment;
@@ -107,6 +111,9 @@ function Summary({ payment, nameOf }: { readonly payment: Payment; readonly name
           Offer: payment.offerId && <Id of={payment.offerId} what="offer id" />,
           Quantity: payment.quantity,
           'Our note': payment.payerNote && harmless(payment.payerNote, 640),
+          "Payee's message": whole(successAction?.message),
+          "Payee's link": whole(successAction?.url),
+          "Payee's secret": whole(successAction?.secret),
           Attempts: attempts.length,
           Made: <Ago timeMs={createdAt * 1_000} />,
           Took: seconds === undefined ? undefined : seconds === 0 ? 'under a second' : `${seconds} s`,

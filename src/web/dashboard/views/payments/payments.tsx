@@ -1,4 +1,5 @@
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
+import { successText } from '../../../../api/success-text.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { Send } from '../../actions/payment-actions.tsx';
 import { hrefOf } from '../../api/location.ts';
@@ -50,7 +51,7 @@ function Row({ of }: { readonly of: Output<'payments'>['payments'][number] }) {
           {shortId(paymentHash)}
         </a>
       </th>
-      <WhatFor isKeysend={keysend} description={description} label={label} />
+      <WhatFor isKeysend={keysend} description={description} label={label} note={successText(of)} />
       {isPayeeHidden(of) ? <td class="muted">hidden</td> : <td title={destination}>{nameOfNode(destination)}</td>}
       <td class="number">
         <Sat msat={msatOf(amountMsat)} unit={false} />

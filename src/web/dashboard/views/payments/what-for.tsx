@@ -6,14 +6,14 @@ export function WhatFor(props: {
   readonly isKeysend: boolean;
   readonly description: string | undefined;
   readonly label: string | undefined;
-  /** The payer of an offer wrote this. */
-  readonly payerNote?: string | undefined;
+  /** The other side wrote this: the payer of an offer or a keysend payment, or the server of an LNURL. */
+  readonly note?: string | undefined;
 }) {
-  const { isKeysend, description = '', label, payerNote } = props;
+  const { isKeysend, description = '', label, note } = props;
   return (
     <td class="long">
       {isKeysend ? 'keysend' : harmless(description, 80)}
-      {payerNote !== undefined && <small> note: {harmless(payerNote, 80)}</small>}
+      {note !== undefined && <small title={harmless(note, 1_300)}> note: {harmless(note, 80)}</small>}
       {label !== undefined && <small class="muted"> {harmless(label, 80)}</small>}
     </td>
   );

@@ -1,0 +1,74 @@
+import { cbc } from '@noble/ciphers/aes.js';
+import { base64 } from '@scure/base';
+import { z } from 'zod';
+import type { Database } from '../../../common/storage/database.ts';
+
+/** An LNURL server wants the payer to see this after the payment. A stranger wrote all of it. */
+export interface SuccessAction {
+  readonly message: string;
+  readonly url?: string;
+  /** The text that the preimage has decrypted. */
+  readonly secret?: string;
+}
+
+/** The action of an invoice that nobody has tried to pay is deleted after so many later ones. */
+export const UNPAID_KEPT = 1_000;
+
+/** LUD-09 has `message` and `url`, and LUD-10 has `aes`. */
+const knownAction = z.discriminatedUnion('tag', [
+  z.object({ tag: z.literal('message'), message: z.string() }),
+  z.object({ tag: z.literal('url'), description: z.string().catch(''), url: z.string().regex(/^https?:\/\//i) }),
+  z.object({ tag: z.literal('aes'), description: z.string().catch(''), ciphertext: z.string(), iv: z.string() }),
+]);
+
+/** An action that cannot be read is shown as the JSON that came, since the payer has paid for it. */
+function readAction(json: string, preimage: Uint8Array): SuccessAction {
+  const bytesOf = (text: string): Uint8Array => base64.decode(text.replace(/\s/g, ''));
+  try {
+    const action = knownAction.parse(JSON.parse(json));
+    if (action.tag === 'message') return { message: action.message };
+    if (action.tag === 'url') return { message: action.description, url: action.url };
+    const plaintext = cbc(preimage, bytesOf(action.iv)).decrypt(bytesOf(action.ciphertext));
+    return { message: action.description, secret: new TextDecoder('utf-8', { fatal: true }).decode(plaintext) };
+  } catch {
+    return { message: json };
+  }
+}
+
+/**
+ * Keeps the `successAction` of each invoice that an LNURL server has given. It is stored when the invoice comes, since a
+ * later call may pay that invoice: after an estimate, or after a failure.
+ */
+export class SuccessActions {
+  readonly #database: Database;
+  /** Most nodes have no action at all, and each payment would ask for one several times. */
+  #hasAny: boolean;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#hasAny = database.get('SELECT number FROM success_actions LIMIT 1') !== undefined;
+  }
+
+  /** The first action stays, and a payment that has left gets none: a server may answer with another's invoice. */
+  add(paymentHash: Uint8Array, json: string): void {
+    this.#hasAny = true;
+    this.#database.run(
+      `DELETE FROM success_actions WHERE number = (SELECT MAX(number) + 1 - ${UNPAID_KEPT} FROM success_actions)
+         AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.payment_hash = success_actions.payment_hash)`,
+    );
+    this.#database.run(
+      `INSERT OR IGNORE INTO success_actions (payment_hash, action) SELECT ?, ?
+         WHERE NOT EXISTS (SELECT 1 FROM payments WHERE payment_hash = ? AND state != 'failed')`,
+      paymentHash,
+      json,
+      paymentHash,
+    );
+  }
+
+  get(paymentHash: Uint8Array, preimage: Uint8Array): SuccessAction | undefined {
+    if (!this.#hasAny) return undefined;
+    const sql = 'SELECT action FROM success_actions WHERE payment_hash = ?';
+    const row = this.#database.get<{ action: string }>(sql, paymentHash);
+    return row && readAction(row.action, preimage);
+  }
+}
