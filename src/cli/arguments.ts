@@ -13,11 +13,17 @@ export function requireUtf8(args: readonly string[]): void {
 const isCurrencyWord = (word: string): boolean =>
   decimalsOf(word) !== undefined || /^(usd|eur|gbp|chf|jpy|cad|aud|euros?|dollars?|yen|\p{Sc})$/iu.test(word);
 
-/** Joins the two words of a price without quotes. Otherwise `runnel offer 2.50 USD` would offer "USD" for 2.5 sat. */
+/**
+ * Joins the two words of a price or an amount without quotes. Otherwise `runnel offer 2.50 USD` would offer "USD" for
+ * 2.5 sat, and `runnel offer 250 msat` would ask for 250 sat.
+ */
 export function withPriceJoined(args: readonly string[]): readonly string[] {
-  const verb = args.findIndex((arg) => /^(invoice|holdinvoice|offer|order|receive)$/.test(arg));
-  const [number = '', word = ''] = verb === -1 ? [] : args.slice(verb + 1);
-  return /^[0-9][0-9.,]*$/.test(number) && isCurrencyWord(word)
+  const verb = args.findIndex((arg) => /^(invoice|holdinvoice|offer|order|payout|receive)$/.test(arg));
+  const [number = '', word = '', next = '-'] = verb === -1 ? [] : args.slice(verb + 1);
+  // As a description, the word `sat` changes no amount, and these two verbs need one.
+  const isDescription = /^sats?$/i.test(word) && /^(offer|payout)$/.test(args[verb] ?? '') && next.startsWith('-');
+  const isUnit = /^(m?sats?|btc)$/i.test(word) && !isDescription;
+  return /^[0-9][0-9.,\s]*[kKMGTP]?$/.test(number) && (isUnit || isCurrencyWord(word))
     ? args.toSpliced(verb + 1, 2, `${number} ${word}`)
     : args;
 }

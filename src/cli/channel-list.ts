@@ -37,7 +37,7 @@ export function readChannels(
       throw wrong(`${where}: expected a node id and an amount, such as 02ab…=100000${got}`);
     }
     try {
-      return { nodeId, amountSat: readSat(/[a-z]$/i.test(amount) ? amount : amount + unit) };
+      return { nodeId, amountSat: readSat(/[a-z]{2}$/i.test(amount) ? amount : amount + unit) };
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error;
       const advice = isFile && !/[0-9]/.test(amount) ? ' The node comes first, and a title begins with #.' : '';

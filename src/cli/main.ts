@@ -10,6 +10,7 @@ import { addConnectionOptions, findNode, type ConnectionFlags } from './connecti
 import { exitStatus, exitStatusHelp, reportFailure, type ExitStatus } from './exit.ts';
 import { createLocalVerbs } from './local/local-verbs.ts';
 import { createProgramVerbs, handOverOptions } from './local/program-verbs.ts';
+import { ReadingCheck } from './reading-check.ts';
 import { createVerbs, inGroups, type VerbCall } from './verbs.ts';
 
 /** The environment and the outputs of a command line. */
@@ -52,7 +53,12 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     const isElsewhere = flags.host !== undefined || Boolean(place.environment.RUNNEL_HOST);
     return { json, dataDir, namedDataDir, isElsewhere, findNode: () => findNode(place), surroundings };
   };
+  const check = new ReadingCheck(surroundings);
+  const confirm = (warnings: readonly string[], isConfirmed = false): Promise<void> =>
+    check.confirm(warnings, { json: wantsJson(args), isConfirmed });
   const run = async (call: VerbCall): Promise<void> => {
+    // Whoever decodes a link wants to see what it says, however wrong that is.
+    await confirm(call.warnings, call.isConfirmed || call.name === 'decode');
     // The client is loaded only when it is needed, so that help answers at once.
     const { runVerb } = await import('./run.ts');
     await runVerb(call, settings());
@@ -89,8 +95,8 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
       `${exitStatusHelp}\n\nExamples:\n  $ runnel init           # make a node\n  $ runnel getinfo\n  $ runnel help open      # how to open a channel`,
     );
   addConnectionOptions(program);
-  const localVerbs = createLocalVerbs((verb, call) => verb.run({ ...call, ...settings() }));
-  const programVerbs = createProgramVerbs(surroundings);
+  const localVerbs = createLocalVerbs((verb, call) => verb.run({ ...call, ...settings(), confirm }));
+  const programVerbs = createProgramVerbs(surroundings, confirm);
   for (const verb of inGroups([...createVerbs(run), ...localVerbs, ...programVerbs])) {
     program.addCommand(verb.copyInheritedSettings(program));
     for (const inner of verb.commands) inner.copyInheritedSettings(program);
@@ -109,6 +115,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
   try {
     requireUtf8(args);
     await program.parseAsync(withFlagVerbs(withPriceJoined(args)), { from: 'user' });
+    check.finish();
     return exitStatus.done;
   } catch (error) {
     if (!(error instanceof CommanderError)) return reportFailure(error, settings());

@@ -1,6 +1,5 @@
 /** Reads the words of `runnel splice`. */
 import { InvalidArgumentError } from 'commander';
-import { amountIn } from '../common/input/bitcoin-address.ts';
 
 /** No amount is written like this. */
 const ADDRESS = /bitcoin:|[a-z0-9]{26}/i;
@@ -20,8 +19,7 @@ export function readSplice(
   const { amountSat: first, address: second, ...options } = given as Record<string, string | undefined>;
   const [amount, address] = first !== undefined && ADDRESS.test(first) ? [second, first] : [first, second];
   const input = { ...options, ...(address !== undefined && { address }) };
-  if (amount === undefined)
-    return given.all === true ? input : { ...input, amountSat: amountIn(address ?? '')?.toString() };
+  if (amount === undefined) return input;
   if (isAll(amount)) return { ...input, all: true };
   try {
     return { ...input, amountSat: readSat(amount) };

@@ -8,13 +8,13 @@ import type { VerbSpec } from '../api/method.ts';
 import { fieldOf, jsonFromText, type Field } from '../api/text-input.ts';
 import { parseSeconds } from '../common/durations.ts';
 import { feerateProblem, parseFeerate } from '../common/feerates.ts';
-import { readAmountMsat } from '../common/input/amounts.ts';
-import { amountIn } from '../common/input/bitcoin-address.ts';
+import { readAmountMsat, type OnAmbiguity } from '../common/input/amounts.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
 import { namesCurrency } from '../common/input/prices.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
+import { withLink } from './links.ts';
 import { addToList } from './list-option.ts';
 import { isAll, readSplice } from './splice-words.ts';
 import { parseTimeMs, TIME_FORMS } from './times.ts';
@@ -97,6 +97,8 @@ export interface VerbCall {
   readonly waiting: Waiting | undefined;
   /** The user wants to see the evidence for a failure. */
   readonly why?: boolean;
+  /** These sentences say how an ambiguous amount or a faulty link was read. */
+  readonly warnings: readonly string[];
   /** The user has answered any question with yes beforehand. */
   readonly isConfirmed: boolean;
 }
@@ -152,10 +154,17 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
     .map(([key, schema]) => ({ key, field: fieldOf(schema) }))
     .filter(({ field }) => field.type !== 'object');
   const takesPrice = (key: string): boolean => key === 'amountMsat' && 'price' in spec.input.shape;
+  const warnings: string[] = [];
+  const warn = (warning: string): void => void warnings.push(warning);
   const read = (key: string, field: Field) => (text: string) =>
     takesPrice(key) && namesCurrency(text)
       ? { price: text }
-      : (name === 'offer' && key === 'amountMsat' ? priceFromText : fromText)(field, spec.cli.flags?.[key] ?? '', text);
+      : (name === 'offer' && key === 'amountMsat' ? priceFromText : fromText)(
+          field,
+          spec.cli.flags?.[key] ?? '',
+          text,
+          ({ message }) => warn(message),
+        );
 
   for (const key of spec.cli.args) {
     const field = fields.find((candidate) => candidate.key === key)?.field;
@@ -225,7 +234,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       Object.assign(given, given.amountMsat, { amountMsat: undefined });
       names.set('price', '<amount>');
     }
-    const result = z.safeDecode(spec.input, (arrangers[name] ?? ((same) => same))(given));
+    const result = z.safeDecode(spec.input, withLink(name, arrangers[name]?.(given) ?? given, warn));
     if (!result.success) {
       const problems = result.error.issues.map(
         (issue) => `${names.get(String(issue.path[0])) ?? issue.path.join('.')}: ${issue.message}`,
@@ -236,6 +245,7 @@ function createVerb(name: VerbName, spec: VerbSpec, run: (call: VerbCall) => Pro
       name,
       input: result.data,
       waiting,
+      warnings,
       isConfirmed: yes === true,
       ...(isExplained && { why: true }),
       ...(typeof out === 'string' && { out }),
@@ -264,9 +274,7 @@ const arrangers: Partial<Record<VerbName, (given: Record<string, unknown>) => Re
 };
 
 function withdrawalInput(given: Record<string, unknown>): Record<string, unknown> {
-  if (isAll(given.amountSat)) return { ...given, amountSat: undefined, all: true };
-  if (given.all === true) return given;
-  return { ...given, amountSat: given.amountSat ?? amountIn(String(given.address))?.toString() };
+  return isAll(given.amountSat) ? { ...given, amountSat: undefined, all: true } : given;
 }
 
 function withChannels(given: Record<string, unknown>): Record<string, unknown> {
@@ -290,7 +298,7 @@ function splitAddress(given: Record<string, unknown>): Record<string, unknown> {
 }
 
 /** Reads a word of the command line as the JSON value that the field takes. Throws if an amount is malformed. */
-function fromText(field: Field, flags: string, text: string): unknown {
+function fromText(field: Field, flags: string, text: string, onAmbiguity?: OnAmbiguity): unknown {
   if (/<(time|seconds)>/.test(flags)) return parseSeconds(text) ?? text;
   if (field.timeEdge !== undefined) {
     const unixMs = parseTimeMs(text, field.timeEdge, Date.now());
@@ -301,7 +309,7 @@ function fromText(field: Field, flags: string, text: string): unknown {
   if (field.unit === 'sat/kw') return feerateFromText(text);
   const unit = field.unit === 'sat' || flags.includes('<sat>') ? 'sat' : 'msat';
   try {
-    const amountMsat = readAmountMsat(text, { unit, isWholeSat: field.unit === 'sat' });
+    const amountMsat = readAmountMsat(text, { unit, isWholeSat: field.unit === 'sat' }, onAmbiguity);
     return (field.unit === 'sat' ? toSatFloor(amountMsat) : amountMsat).toString();
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
@@ -310,9 +318,9 @@ function fromText(field: Field, flags: string, text: string): unknown {
 }
 
 /** Reads the amount of an offer. As in Core Lightning, `any` leaves it to the payer, so that a description can follow. */
-function priceFromText(field: Field, flags: string, text: string): unknown {
+function priceFromText(field: Field, flags: string, text: string, onAmbiguity?: OnAmbiguity): unknown {
   if (/^any$/i.test(text.trim())) return undefined;
-  if (/[0-9]/.test(text)) return fromText(field, flags, text);
+  if (/[0-9]/.test(text)) return fromText(field, flags, text, onAmbiguity);
   throw new InvalidArgumentError(
     'Expected an amount in sat, or `any` to let the payer choose. The description follows it.',
   );

@@ -71,6 +71,14 @@ describeInBrowser('spending from the dashboard', () => {
     expect(await paid()).toBe(before + 1);
   });
 
+  it('says how it reads 12.500, and names a link that contradicts itself', SLOW, async () => {
+    const To = `bitcoin:${ADDRESS}?amount=0.00002&lightning=${await invoiceOf(20_000_000n)}`;
+    await submits(visitor, 'Send', { To, 'Fee limit in sat': '12.500' });
+    await visitor.sees('the link contradicts itself: its amount says 2000 sat, and its invoice says 20000 sat');
+    await visitor.clicks('button', 'Back');
+    await visitor.sees('12.500 is read as 12.5 sat');
+  });
+
   it('pays a Lightning address what was shown, although it asks for more or replays an invoice', SLOW, async () => {
     const fields = { To: 'carol@example.com', 'Amount in sat': '1000' };
     const [honest, greedy] = [await invoiceOf(1_000_000n), await invoiceOf(90_000_000n)];

@@ -1,6 +1,8 @@
 /** Sends and lists probes: HTLCs that test whether a payment would arrive, without paying. */
 import { z } from 'zod';
 import { invoiceIn } from '../../common/input/invoice-text.ts';
+import { codeIn } from '../../common/input/payment-code.ts';
+import { splitLink } from '../../common/input/payment-link.ts';
 import {
   blockHeight,
   bolt11,
@@ -26,7 +28,7 @@ export const probeStatus = z.enum(['inFlight', 'arrived', 'failed']).meta({
 
 const target = z
   .string()
-  .overwrite(invoiceIn)
+  .overwrite((text) => (splitLink(text) ? codeIn(text, ['bolt11']) : invoiceIn(text)))
   .min(1, { error: 'expected a node id, an alias, or a BOLT 11 invoice, got nothing' })
   .max(7_089)
   .meta({ description: "Payee's node id, its first 4 or more digits, the alias, or a BOLT 11 invoice" });

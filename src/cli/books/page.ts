@@ -111,7 +111,7 @@ function cellMarkup(cell: BookCell, column: string | undefined): string {
 }
 
 /** Hidden zeros fill the decimals up to four, so that the points of a column stand below each other. */
-function amountMarkup(amountMsat: Msat): string {
+export function amountMarkup(amountMsat: Msat): string {
   const [whole = '', fraction] = formatMsat(amountMsat).split('.');
   const decimals = fraction === undefined ? '' : `.${fraction}`;
   return `<span data-fill="${'.0000'.slice(decimals.length)}">${grouped(whole)}${decimals}</span>`;

@@ -1,17 +1,16 @@
 import { Argument, Option } from 'commander';
 import { MAX_MSAT, toSatCeil, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import { readAmountMsat } from '../../common/input/amounts.ts';
+import { ambiguityOf, readAmountMsat } from '../../common/input/amounts.ts';
 import { harmless, json } from '../../common/text.ts';
 /** `runnel fetch` gets a URL, and pays for it if that is needed. */
 import { isWithoutTls } from '../../sdk/client/transport.ts';
 import type { PaidResponse, PayError, Payer, Payment } from '../../sdk/pay/payer.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
+import type { Confirm } from '../reading-check.ts';
 import { example, requestOf, urlOf, type RequestOptions } from './fetch-request.ts';
 import type { LocalVerb } from './local-verbs.ts';
-
-const SAT = { unit: 'sat', isWholeSat: false } as const;
 
 interface Options extends RequestOptions {
   readonly maxSat?: string;
@@ -34,7 +33,7 @@ export const fetchVerb: LocalVerb = {
     ),
     new Option('-d, --data <text>', 'Body of the request, or @ and the name of a file that has it'),
   ],
-  async run({ args: [place = ''], options, json: asJson, findNode, surroundings }) {
+  async run({ args: [place = ''], options, json: asJson, findNode, surroundings, confirm }) {
     const { maxSat, ...rest } = options as Options;
     const url = urlOf(place);
     const init = requestOf(rest);
@@ -55,12 +54,12 @@ export const fetchVerb: LocalVerb = {
       }
     };
     try {
-      if (maxSat !== undefined) return await get(readAmountMsat(maxSat, SAT));
+      if (maxSat !== undefined) return await get(await readLimit(maxSat, confirm));
       try {
         await get(0n);
       } catch (error) {
         if (!(error instanceof PayError) || error.code !== 'too_dear') throw error;
-        await get(await askFor(error, url, surroundings.ask));
+        await get(await askFor(error, url, surroundings.ask, confirm));
       }
     } catch (error) {
       if (error instanceof PayError) throw await notDone(error, surroundings);
@@ -70,8 +69,14 @@ export const fetchVerb: LocalVerb = {
   },
 };
 
+async function readLimit(text: string, confirm: Confirm): Promise<Msat> {
+  const ambiguity = ambiguityOf(text);
+  if (ambiguity !== undefined) await confirm([ambiguity]);
+  return readAmountMsat(text, { unit: 'sat', isWholeSat: false });
+}
+
 /** Asks a person whether to pay, and returns how much the request may cost. */
-async function askFor(error: PayError, { host }: URL, ask: Surroundings['ask']): Promise<Msat> {
+async function askFor(error: PayError, { host }: URL, ask: Surroundings['ask'], confirm: Confirm): Promise<Msat> {
   const { askedMsat, per } = error.details;
   const priceMsat = BigInt(String(askedMsat));
   const price = `${formatMsat(priceMsat)} sat`;
@@ -82,7 +87,7 @@ async function askFor(error: PayError, { host }: URL, ask: Surroundings['ask']):
     if (answer === undefined || answer.trim() === '') {
       throw declined(`that is the price of each ${String(per)}: say with --max-sat how much all of it may cost`);
     }
-    return readAmountMsat(answer, SAT);
+    return readLimit(answer, confirm);
   }
   const answer = await ask?.(`${host} asks for ${price}. Pay it? [y/N] `);
   if (/^y(es)?$/i.test(answer?.trim() ?? '')) return priceMsat;

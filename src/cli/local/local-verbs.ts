@@ -2,6 +2,7 @@ import { Argument, Command, Option } from 'commander';
 import type { ClientOptions } from '../../sdk/client/client.ts';
 import { completionVerb } from '../completion/completion.ts';
 import type { Surroundings } from '../main.ts';
+import type { Confirm } from '../reading-check.ts';
 import type { Verb } from '../verbs.ts';
 import { auditViewVerb } from './audit-page.ts';
 import { reportVerb } from './audit-report.ts';
@@ -52,6 +53,7 @@ export interface LocalVerb {
       readonly isElsewhere: boolean;
       readonly findNode: () => Promise<ClientOptions>;
       readonly surroundings: Surroundings;
+      readonly confirm: Confirm;
     },
   ): Promise<void>;
 }

@@ -1,17 +1,19 @@
 /** The verbs of `runnel` that start something: a node, a cluster or a chain. Each takes over the process. */
 import type { Command, Option } from 'commander';
+import { ambiguityOf } from '../../common/input/amounts.ts';
 import { createClusterCommand, optionsOf } from '../../devnet/cluster/options.ts';
 import { addClusterVerbs, refuseUnknownVerb } from '../../devnet/cluster/verbs/verbs.ts';
 import { createDemoVerbs } from '../../devnet/demo/demo-verbs.ts';
 import { createChainCommand } from '../../devnet/regtest/command.ts';
 import { textBelow } from '../help.ts';
 import type { Surroundings } from '../main.ts';
+import type { Confirm } from '../reading-check.ts';
 import { createDaemonCommand, flagsOf } from '../runneld-flags.ts';
 import { prepareV8 } from '../v8-settings.ts';
 import type { Verb } from '../verbs.ts';
 
 /** Makes the commands. What they run is loaded only when it is needed, so that help answers at once. */
-export function createProgramVerbs(surroundings: Pick<Surroundings, 'environment' | 'out'>): Verb[] {
+export function createProgramVerbs(surroundings: Pick<Surroundings, 'environment' | 'out'>, confirm?: Confirm): Verb[] {
   const daemon = createDaemonCommand().action(async () => {
     prepareV8();
     const { runDaemonProgram } = await import('../daemon-program.ts');
@@ -22,6 +24,11 @@ export function createProgramVerbs(surroundings: Pick<Surroundings, 'environment
     process.exit(await runClusterProgram(optionsOf(cluster)));
   });
   addClusterVerbs(cluster, surroundings);
+  // Of a cluster's amounts, only this one may have decimals of a sat.
+  cluster.hook('preAction', (_, verb) => {
+    const ambiguity = ambiguityOf(verb.opts<{ push?: string }>().push ?? '');
+    return ambiguity === undefined ? undefined : confirm?.([ambiguity]);
+  });
   return [
     { words: 'daemon', command: daemon },
     { words: 'cluster', command: cluster },

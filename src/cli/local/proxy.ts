@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { Option } from 'commander';
 import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
-import { readAmountMsat } from '../../common/input/amounts.ts';
+import { readAmountMsat, type OnAmbiguity } from '../../common/input/amounts.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { harmless, json } from '../../common/text.ts';
@@ -51,12 +51,14 @@ export const proxyVerb: LocalVerb = {
     new Option('--folder <path>', "Folder for the clients' credit (default: proxy in the data folder)"),
     storeOption("URL of a PostgreSQL database for the clients' credit, which several proxies share"),
   ],
-  async run({ options, json: asJson, dataDir, findNode, surroundings: { out, err } }) {
+  async run({ options, json: asJson, dataDir, findNode, surroundings: { out, err }, confirm }) {
     const given = options as unknown as Options;
     const listen = listenAddressOf(given.listen);
     const to = upstreamOf(given.to, listen);
     const proxies = proxiesOf(given.behindProxy);
-    const table = await tableOf(given);
+    const warnings: string[] = [];
+    const onAmbiguity: OnAmbiguity = ({ message }) => warnings.push(message);
+    const table = await tableOf(given, onAmbiguity);
     const { credit, name, store } = given;
     if (store !== undefined && given.folder !== undefined) {
       throw new UsageError('expected --folder or --store, got both: `runnel paywall import` moves a folder', example);
@@ -64,7 +66,8 @@ export const proxyVerb: LocalVerb = {
     const creditMsat =
       credit === undefined
         ? undefined
-        : flagged('--credit', () => readAmountMsat(credit, { unit: 'sat', isWholeSat: false }));
+        : flagged('--credit', () => readAmountMsat(credit, { unit: 'sat', isWholeSat: false }, onAmbiguity));
+    await confirm(warnings);
     const [{ paywall }, { PaidProxy }, { priceText }, { createClient }, { placeOf }] = await Promise.all([
       import('../../sdk/paywall/paywall.ts'),
       import('../../sdk/paywall/proxy/proxy.ts'),
@@ -164,12 +167,12 @@ function proxiesOf(given: Options['behindProxy']): number {
 }
 
 /** No route is free by an oversight: the flag or the file must say what all others cost. */
-async function tableOf({ price, prices }: Options): Promise<PriceTable> {
+async function tableOf({ price, prices }: Options, onAmbiguity: OnAmbiguity): Promise<PriceTable> {
   const [{ isForAll, PriceTable, readRules, ruleOf }, { readPrice }] = await Promise.all([
     import('../../sdk/paywall/proxy/price-table.ts'),
     import('../../sdk/paywall/proxy/price-text.ts'),
   ]);
-  const rules = prices === undefined ? [] : await readRules(prices);
+  const rules = prices === undefined ? [] : await readRules(prices, onAmbiguity);
   if (rules.some(isForAll)) {
     if (price === undefined) return new PriceTable(rules);
     throw new UsageError(`both --price and the line /* of ${prices} price all other routes: remove one`, example);
@@ -179,7 +182,7 @@ async function tableOf({ price, prices }: Options): Promise<PriceTable> {
       ...rules,
       ruleOf(
         '/*',
-        flagged('--price', () => readPrice(price)),
+        flagged('--price', () => readPrice(price, onAmbiguity)),
       ),
     ]);
   if (prices === undefined) throw new UsageError('expected --price or --prices, got neither', example);

@@ -87,6 +87,17 @@ export function readAmountMsat(text: string, field: AmountField, onAmbiguity?: O
   return amountMsat;
 }
 
+/** Says how a text for a field in sat is read, if it is ambiguous. Returns undefined for any other text. */
+export function ambiguityOf(text: string): string | undefined {
+  let found: string | undefined;
+  try {
+    readAmountMsat(text, { unit: 'sat', isWholeSat: false }, ({ message }) => (found = message));
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error;
+  }
+  return found;
+}
+
 function unitOf(text: string, field: AmountField): Unit {
   // `M` means million elsewhere, and `m` a thousandth. In capitals alone, as in MSAT, the letter has no meaning.
   if (/^M.*[a-z]/.test(text)) {

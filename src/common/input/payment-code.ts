@@ -7,6 +7,7 @@ import { WireError } from '../../../protocols/wire/errors.ts';
 import { rawTlvStream } from '../../../protocols/wire/tlv.ts';
 import { pastedWord, withoutInvisible } from './clean.ts';
 import { invoiceIn } from './invoice-text.ts';
+import { requiresMore, splitLink } from './payment-link.ts';
 
 /** Each kind has a form once it is cleaned, a name, and a verb that takes it. */
 const KINDS = {
@@ -51,20 +52,18 @@ export function codeIn(text: string, wanted: readonly CodeKind[]): string {
   const address = word.replace(/^(?:(₿)|⚡\ufe0f?)\s*/u, '$1').replace(/\.$/, '');
   if (/^₿?[!-~]+$/.test(address) && kindOf(address.toLowerCase()) === 'address') return address.toLowerCase();
   if (/^lnurlp:/i.test(word)) return `lnurlp${word.slice(6)}`;
+  const link = splitLink(word);
   // The texts of a link are for people, and a code that they quote is not the one to pay.
-  const codes = /^bitcoin:/i.test(word) ? text.replaceAll(/(?<=[?&])(?:message|label)=[^&\s]*/gi, '') : text;
+  const codes = link ? text.replaceAll(/(?<=[?&])(?:message|label)=[^&\s]*/gi, '') : text;
   const invoice = invoiceIn(codes);
-  const others = REQUIRES_MORE.test(word) ? [] : [...bolt12CodesIn(codes), ...lnurlsIn(codes)];
+  const others = requiresMore(link) ? [] : [...bolt12CodesIn(codes), ...lnurlsIn(codes)];
   const found = [...new Set([...others, invoice])].filter((code) => kindOf(code) !== undefined);
   const kind = wanted.find((each) => found.some((code) => kindOf(code) === each)) ?? kindOf(found[0] ?? '');
   const [code, another] = found.filter((each) => kindOf(each) === kind);
   // A link may list several offers of one payee.
-  if (code !== undefined && (another === undefined || /^bitcoin:/i.test(word))) return code;
+  if (code !== undefined && (another === undefined || link !== undefined)) return code;
   return /^ln[0-9a-z]+$/i.test(word) ? word.toLowerCase() : word;
 }
-
-/** BIP 321 forbids to use a link without understanding each of its `req-` parameters. */
-const REQUIRES_MORE = /^bitcoin:.*[?&]req-(?!lno=)/i;
 
 const lnurlsIn = (text: string): string[] =>
   withoutInvisible(text)

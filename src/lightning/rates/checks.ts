@@ -62,7 +62,10 @@ export function checkBounds(found: ExchangeRate, { bounds }: RateSettings): void
   const rate = scaled(found.rate);
   for (const { currency, lowest, highest } of bounds) {
     if (currency === found.currency && (rate < scaled(lowest) || rate > scaled(highest)))
-      throw new RateError('rate_out_of_bounds', `${claimOf(found)}, which is not from ${lowest} to ${highest}`);
+      throw new RateError(
+        'rate_out_of_bounds',
+        `${claimOf(found)}, which is not from ${unambiguous(lowest)} to ${unambiguous(highest)}`,
+      );
   }
 }
 

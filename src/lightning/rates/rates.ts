@@ -1,5 +1,6 @@
 import { harmless, shortened } from '../../../protocols/harmless-text.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
+import { formatRate } from '../../common/currencies.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
@@ -79,7 +80,7 @@ export class Rates {
   recall(currency: string, rate: string): ExchangeRate {
     const found = this.#store.find(currency, rate, this.#options.clock.now() - this.settings.maxAgeSeconds * 1_000);
     if (found !== undefined) return found;
-    throw new RateError('rate_unavailable', `${rate} ${currency} is no recent rate of this node`);
+    throw new RateError('rate_unavailable', `${formatRate({ rate, currency })} is no recent rate of this node`);
   }
 
   #begin(currency: string, allowsJump: boolean): Promise<ExchangeRate> {

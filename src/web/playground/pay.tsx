@@ -15,7 +15,7 @@ export const Pay = () => (
   <FormAction title="Make a payment" button="Pay …" class="primary" submit="Pay" act={pay}>
     <NodeChoice name="payer" label="Payer" at={0} />
     <NodeChoice name="payee" label="Payee" at={-1} />
-    <Field name="amountSat" label="Amount in sat" inputMode="decimal" value="50 000" required />
+    <Field name="amountSat" label="Amount in sat" inputMode="decimal" isAmount value="50 000" required />
   </FormAction>
 );
 

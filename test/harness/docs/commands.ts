@@ -53,7 +53,7 @@ export function commandsDocument(): string {
     ),
     '',
     'A channel is named by its id (the first digits suffice), its short channel id (`103x1x0`) or its funding outpoint.',
-    'Amounts are in sat, with up to three decimals where millisatoshis are possible; `1 000`, `1500msat` and `0.001btc` work too. `2.000` and `2,000` are refused, since people read them in two ways.',
+    'Amounts are in sat, with up to three decimals where millisatoshis are possible; `1 000`, `1.5k`, `1500msat` and `0.001btc` work too. `2.000` and `2,000` are refused, since people read them in two ways. `12.500` is 12.5 sat: the command asks first on a terminal, and warns elsewhere. Runnel writes such amounts as `12.5` or `1.4250`, and reads every amount that it prints.',
     '',
     'Each command has `--help` with an example, `--json` for scripts, and `--host <host:port>` for a node',
     '[on another machine](../operating/running-a-node.md#from-another-machine). `--datadir <path>` names another data folder than',

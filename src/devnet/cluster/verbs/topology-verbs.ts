@@ -24,7 +24,7 @@ const channelOptions = (): Option[] => [
 ];
 
 const termsOf = ({ push, private: isPrivate, policy }: Readonly<Record<string, unknown>>): object => ({
-  pushMsat: typeof push === 'string' && !/[a-z%]/i.test(push) ? `${push} sat` : push,
+  pushMsat: typeof push === 'string' && !/[a-z]{2}|%/i.test(push) ? `${push} sat` : push,
   private: isPrivate,
   policies: policy,
 });

@@ -2,6 +2,7 @@ import { METHODS } from 'node:http';
 import { unescape } from 'node:querystring';
 import { z } from 'zod';
 import { readDataFile } from '../../../adapters/files/data-file.ts';
+import type { OnAmbiguity } from '../../../common/input/amounts.ts';
 import { withoutInvisible } from '../../../common/input/clean.ts';
 import { InputError } from '../../../common/input/errors.ts';
 import { costOf, tariffOf, type Price, type Tariff } from '../prices.ts';
@@ -50,22 +51,25 @@ export function ruleOf(route: string, price: Price): Rule {
 
 const wrongRoute = (message: string): InputError => new InputError('invalid_file', message);
 
-const rulesSchema = z
-  .record(z.string(), z.unknown(), 'expected a line for each route, such as "GET /quote: 250 msat"')
-  .transform((lines, context) =>
-    Object.entries(lines).flatMap(([route, price]) => {
-      try {
-        return ruleOf(route, readPrice(typeof price === 'string' || typeof price === 'number' ? String(price) : ''));
-      } catch (error) {
-        if (!(error instanceof InputError)) throw error;
-        context.addIssue({ code: 'custom', path: [route], message: error.message });
-        return [];
-      }
-    }),
-  );
+const rulesSchema = (onAmbiguity: OnAmbiguity | undefined) =>
+  z
+    .record(z.string(), z.unknown(), 'expected a line for each route, such as "GET /quote: 250 msat"')
+    .transform((lines, context) =>
+      Object.entries(lines).flatMap(([route, price]) => {
+        try {
+          const text = typeof price === 'string' || typeof price === 'number' ? String(price) : '';
+          return ruleOf(route, readPrice(text, onAmbiguity));
+        } catch (error) {
+          if (!(error instanceof InputError)) throw error;
+          context.addIssue({ code: 'custom', path: [route], message: error.message });
+          return [];
+        }
+      }),
+    );
 
 /** Reads a file of prices by route. Throws `InputError`, which names the lines that are wrong. */
-export const readRules = (path: string): Promise<Rule[]> => readDataFile(path, rulesSchema);
+export const readRules = (path: string, onAmbiguity?: OnAmbiguity): Promise<Rule[]> =>
+  readDataFile(path, rulesSchema(onAmbiguity));
 
 /** Tells whether a rule covers all requests. */
 export const isForAll = ({ method, segments, isSubtree }: Rule): boolean =>

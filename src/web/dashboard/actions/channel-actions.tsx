@@ -68,6 +68,7 @@ export function OpenChannel(props: {
         name="pushSat"
         label="Give to the peer, in sat"
         inputMode="decimal"
+        isAmount
         hint="The peer keeps this amount. Leave it empty to give nothing."
       />
       <Check name="private">Do not announce it to the network</Check>

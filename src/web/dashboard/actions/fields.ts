@@ -2,9 +2,9 @@
 import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import { parseFeerate } from '../../../common/feerates.ts';
 import { readAmountMsat, type AmountField } from '../../../common/input/amounts.ts';
+import { termsOfLink, type Way } from '../../../common/input/link-terms.ts';
 import { namesCurrency } from '../../../common/input/prices.ts';
 import { ApiFailure } from '../api/failure.ts';
-import { uriAmountMsat } from '../lib/payee.ts';
 
 export type Fields = Readonly<Record<string, string>>;
 
@@ -48,10 +48,18 @@ export function feerateField(fields: Fields): number | undefined {
   throw new ApiFailure('invalid_input', 'expected a feerate in sat/vB, such as 2 or 2.5');
 }
 
-/** Fills an empty amount with that of the payee, if the payee is a `bitcoin:` URI that has one. */
-export function withUriAmount(fields: Fields, payee: string): Fields {
-  const amountMsat = optionalText(fields, 'amountSat') === undefined ? uriAmountMsat(payee) : undefined;
-  return amountMsat === undefined ? fields : { ...fields, amountSat: `${amountMsat}msat` };
+/** Makes a quote for a payee that may be a link. An empty amount is that of the link, and the quote names its faults. */
+export async function quoteOfLink<Quote extends { readonly warnings: readonly (string | undefined)[] }>(
+  fields: Fields,
+  payee: string,
+  way: Way,
+  quoteOf: (fields: Fields) => Promise<Quote>,
+): Promise<Quote> {
+  const isAmountOpen = optionalText(fields, 'amountSat') === undefined && fields.all === undefined;
+  const { amountMsat, warnings } = termsOfLink(payee, way, { isAmountOpen });
+  const isFilled = isAmountOpen && amountMsat !== undefined;
+  const quote = await quoteOf(isFilled ? { ...fields, amountSat: `${amountMsat}msat` } : fields);
+  return { ...quote, warnings: [...warnings.map((warning) => `Warning: ${warning}.`), ...quote.warnings] };
 }
 
 function amountOf(text = '', field: AmountField): Msat {

@@ -13,8 +13,8 @@ import {
   msatField,
   optionalMsat,
   optionalText,
+  quoteOfLink,
   satField,
-  withUriAmount,
   type Fields,
 } from './fields.ts';
 import { keysendQuote, paymentQuote, withdrawalQuote } from './quotes.ts';
@@ -44,7 +44,7 @@ export function Keysend({
         })
       }
     >
-      <Field name="amountSat" label="Amount in sat" inputMode="decimal" required />
+      <Field name="amountSat" label="Amount in sat" inputMode="decimal" isAmount required />
       <FeeLimit />
     </SpendAction>
   );
@@ -70,7 +70,7 @@ export function InvoiceAndPay(props: {
         return paymentQuote(payer, { invoice });
       }}
     >
-      <Field name="amountSat" label="Amount in sat" inputMode="decimal" required />
+      <Field name="amountSat" label="Amount in sat" inputMode="decimal" isAmount required />
       <Field name="description" label="Description" value="from the dashboard" />
     </SpendAction>
   );
@@ -86,17 +86,17 @@ export function Send({ client }: { readonly client: NodeClient }) {
 
 async function quoteOf(client: NodeClient, typed: Fields): Promise<Quote> {
   const to = typed.to?.trim() ?? '';
-  const fields = withUriAmount(typed, to);
-  if (isOnchain(to)) {
-    if (!may('withdraw')) throw new ApiFailure('right_missing', 'a token with limits cannot pay on chain');
-    return withdrawalQuote(client, { address: to, amountSat: satField(fields, 'amountSat') });
-  }
-  // The price of an invoice or offer counts before that of the URI around it, which may be rounded to whole sat.
-  const hasPrice =
-    fields !== typed && (await client.call('decode', { invoice: to }).catch(() => undefined))?.amountMsat !== undefined;
+  if (!isOnchain(to)) return quoteOfLink(typed, to, 'lightning', (fields) => lightningQuote(client, to, fields));
+  if (!may('withdraw')) throw new ApiFailure('right_missing', 'a token with limits cannot pay on chain');
+  return quoteOfLink(typed, to, 'chain', (fields) =>
+    withdrawalQuote(client, { address: to, amountSat: satField(fields, 'amountSat') }),
+  );
+}
+
+function lightningQuote(client: NodeClient, to: string, fields: Fields): Promise<Quote> {
   return paymentQuote(client, {
     invoice: to,
-    amountMsat: hasPrice ? undefined : optionalMsat(fields, 'amountSat'),
+    amountMsat: optionalMsat(fields, 'amountSat'),
     maxFeeMsat: feeLimitField(fields),
     payerNote: optionalText(fields, 'payerNote'),
     ...(optionalText(fields, 'quantity') && { quantity: countField(fields, 'quantity') }),
@@ -138,6 +138,7 @@ function SendFields({ client }: { readonly client: NodeClient }) {
         name="amountSat"
         label="Amount in sat"
         inputMode="decimal"
+        isAmount
         hint={amountMsat === undefined ? 'Only needed if the payee names none.' : asked}
       />
       {offer?.quantityMax !== undefined && (
@@ -162,6 +163,7 @@ const FeeLimit = () => (
     name="maxFeeSat"
     label="Fee limit in sat"
     inputMode="decimal"
+    isAmount
     hint="If empty: 1 % of the amount, and at least 5 sat."
   />
 );

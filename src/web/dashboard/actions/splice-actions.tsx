@@ -7,7 +7,7 @@ import { ApiFailure } from '../api/failure.ts';
 import type { Input, NodeClient, Output } from '../api/types.ts';
 import { satText } from '../lib/text.ts';
 import { Check, Field } from '../ui/action.tsx';
-import { feerateField, optionalText, satField, withUriAmount, type Fields } from './fields.ts';
+import { feerateField, optionalText, quoteOfLink, satField, type Fields } from './fields.ts';
 import { feeText, highFee } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 import { newKey, type Quote } from './spending.ts';
@@ -78,7 +78,7 @@ export function SpliceOut({ client, channel, peerName }: Props) {
   const isLeased = useSignal(false);
   const quote = async (fields: Fields): Promise<Quote> => {
     const address = optionalText(fields, 'address');
-    const terms = { address, ...termsOf(channel.channelId, withUriAmount(fields, address ?? '')) };
+    const terms = { address, ...termsOf(channel.channelId, fields) };
     const { estimate, totalSat, input, costs, warnings } = await estimated(client, 'spliceOut', terms);
     const { leaseWarning } = estimate;
     isLeased.value = leaseWarning !== undefined;
@@ -104,7 +104,7 @@ export function SpliceOut({ client, channel, peerName }: Props) {
       needs="spliceOut"
       title={`Take from the channel with ${peerName}`}
       button="Splice out …"
-      quote={quote}
+      quote={(fields) => quoteOfLink(fields, fields.address ?? '', 'chain', quote)}
     >
       <p>Our balance in the channel pays the amount and the fee. Payments go on while it waits for blocks.</p>
       <AmountOrAll all="Take all but the channel's reserve" />

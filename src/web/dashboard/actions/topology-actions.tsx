@@ -11,7 +11,7 @@ const FILE_NAME = 'topology.yaml';
 const termsOf = ({ capacitySat, pushMsat = '', private: isPrivate }: Readonly<Record<string, string>>) => ({
   capacitySat,
   // People think in sat here, as in the field above.
-  ...(pushMsat.trim() !== '' && { pushMsat: /[a-z%]/i.test(pushMsat) ? pushMsat : `${pushMsat} sat` }),
+  ...(pushMsat.trim() !== '' && { pushMsat: /[a-z]{2}|%/i.test(pushMsat) ? pushMsat : `${pushMsat} sat` }),
   private: isPrivate !== undefined,
 });
 
@@ -19,7 +19,13 @@ function ChannelTerms() {
   return (
     <>
       <Field name="capacitySat" label="Capacity, sat" value="1 000 000" required hint="The faucet pays for it" />
-      <Field name="pushMsat" label="On the other node's side" value="50%" hint="A share, or an amount in sat" />
+      <Field
+        isAmount
+        name="pushMsat"
+        label="On the other node's side"
+        value="50%"
+        hint="A share, or an amount in sat"
+      />
       <label class="check">
         <input type="checkbox" name="private" /> Private: other nodes do not hear of it
       </label>

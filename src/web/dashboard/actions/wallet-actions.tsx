@@ -12,7 +12,7 @@ import { Scannable } from '../ui/code.tsx';
 import { DialogButton, Result } from '../ui/dialog.tsx';
 import { Loaded } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
-import { feerateField, satField, withUriAmount } from './fields.ts';
+import { feerateField, quoteOfLink, satField } from './fields.ts';
 import { withdrawalQuote } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 
@@ -72,13 +72,15 @@ export function Withdraw({ client }: { readonly client: NodeClient }) {
       client={client}
       needs="withdraw"
       title="Withdraw"
-      quote={(fields) => {
-        const { address = '', all } = fields;
-        return withdrawalQuote(client, {
-          address,
-          feeratePerKw: feerateField(fields),
-          ...(all === undefined ? { amountSat: satField(withUriAmount(fields, address), 'amountSat') } : { all: true }),
-        });
+      quote={(typed) => {
+        const { address = '', all } = typed;
+        return quoteOfLink(typed, address, 'chain', (fields) =>
+          withdrawalQuote(client, {
+            address,
+            feeratePerKw: feerateField(fields),
+            ...(all === undefined ? { amountSat: satField(fields, 'amountSat') } : { all: true }),
+          }),
+        );
       }}
     >
       <Field name="address" label="Bitcoin address" required />

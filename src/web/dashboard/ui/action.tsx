@@ -2,10 +2,11 @@
 import { signal, useSignal, type ReadonlySignal, type Signal } from '@preact/signals';
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef } from 'preact/hooks';
+import { ambiguityOf } from '../../../common/input/amounts.ts';
 import { InputError } from '../../../common/input/errors.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { DialogButton, Result, useClose, type DialogProps } from './dialog.tsx';
-import { Problem } from './states.tsx';
+import { Problem, Warnings } from './states.tsx';
 import { toast } from './toasts.tsx';
 
 export interface Action {
@@ -189,9 +190,16 @@ export function Field(props: {
   readonly value?: string;
   readonly required?: boolean;
   readonly inputMode?: 'decimal' | 'numeric';
+  /** The field takes sat with decimals, and says at once how it reads a text such as `12.500`. */
+  readonly isAmount?: boolean;
   readonly onText?: (text: string) => void;
 }) {
   const id = `field-${props.name}`;
+  const ambiguity = useSignal<string | undefined>(undefined);
+  const onText = (text: string): void => {
+    if (props.isAmount === true) ambiguity.value = ambiguityOf(text)?.concat('.');
+    props.onText?.(text);
+  };
   return (
     <div class="field">
       <label for={id}>{props.label}</label>
@@ -201,7 +209,7 @@ export function Field(props: {
         defaultValue={props.value}
         required={props.required}
         inputMode={props.inputMode}
-        onInput={({ currentTarget }) => props.onText?.(currentTarget.value)}
+        onInput={({ currentTarget }) => onText(currentTarget.value)}
         autocomplete="off"
         autocapitalize="none"
         spellcheck={false}
@@ -211,6 +219,11 @@ export function Field(props: {
         <small id={`${id}-hint`} class="muted">
           {props.hint}
         </small>
+      )}
+      {ambiguity.value !== undefined && (
+        <div role="alert">
+          <Warnings texts={[ambiguity.value]} />
+        </div>
       )}
     </div>
   );

@@ -1,20 +1,28 @@
 import { expect, it } from 'vitest';
-import { isOnchain, uriAmountMsat } from '../../../../src/web/dashboard/lib/payee.ts';
-
-const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
+import { quoteOfLink, type Fields } from '../../../../src/web/dashboard/actions/fields.ts';
+import { isOnchain } from '../../../../src/web/dashboard/lib/payee.ts';
+import { ADDRESS, invoiceFor } from '../../common/input/link-samples.ts';
 
 it.each([
-  [` "${ADDRESS}" `, true, undefined],
-  ['1BvBMSEYstWetqTFn5Au4m4GFg7xJaNVN2', true, undefined],
-  [`bitcoin:${ADDRESS}?amount=1.000&label=lightning=x`, true, 100_000_000_000n],
-  [`BITCOIN:${ADDRESS}?AMOUNT=.00000001&LIGHTNING=LNBC1`, false, 1_000n],
-  [`bitcoin:${ADDRESS}?amount=0&lightning=`, true, undefined],
-  ['bitcoin:?lno=lno1abc&amount=2.', false, 200_000_000_000n],
-  ['bc1alice@example.com', false, undefined],
-])('reads the way and the amount of %s', (text, onchain, amountMsat) => {
-  expect([isOnchain(text), uriAmountMsat(text)]).toEqual([onchain, amountMsat]);
-});
+  [` "${ADDRESS}" `, true],
+  ['1BvBMSEYstWetqTFn5Au4m4GFg7xJaNVN2', true],
+  [`bitcoin:${ADDRESS}?amount=1.000&label=lightning=x`, true],
+  [`BITCOIN:${ADDRESS}?AMOUNT=.00000001&LIGHTNING=LNBC1`, false],
+  [`bitcoin:${ADDRESS}?amount=0&lightning=`, true],
+  ['bitcoin:?lno=lno1abc&amount=2.', false],
+  ['bc1alice@example.com', false],
+])('reads the way of %s', (text, onchain) => expect(isOnchain(text)).toBe(onchain));
 
-it.each(['1,5', '1e3', '-1', '1.000.000', '1&amount=2', '5sat'])('refuses a URI with the amount %s', (amount) => {
-  expect(() => uriAmountMsat(`bitcoin:${ADDRESS}?amount=${amount}`)).toThrow('expected one amount in BTC');
+const echo = async (facts: Fields) => ({ facts, warnings: [] });
+
+it.each([
+  ['', undefined, '21000000msat', []],
+  ['5', undefined, '5', []],
+  ['', 210_000_000n, '', [expect.stringContaining('the link contradicts itself')]],
+])('quotes a link with the typed amount "%s" and an invoice for %s msat', async (typed, asked, amountSat, warnings) => {
+  const link = `bitcoin:${ADDRESS}?amount=0.00021&lightning=${invoiceFor(asked)}`;
+  expect(await quoteOfLink({ amountSat: typed }, link, 'lightning', echo)).toMatchObject({
+    facts: { amountSat },
+    warnings,
+  });
 });

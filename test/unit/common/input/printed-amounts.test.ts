@@ -1,0 +1,118 @@
+/** Whatever Runnel prints as an amount or a price looks like no other number, and is read back as the same. */
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import '../../../harness/property-seed.ts';
+import { MAX_MSAT, type Msat } from '../../../../protocols/units.ts';
+import { amountMarkup } from '../../../../src/cli/books/page.ts';
+import { formatMsat } from '../../../../src/common/amounts.ts';
+import * as currencies from '../../../../src/common/currencies.ts';
+import { ambiguityOf, readAmountMsat } from '../../../../src/common/input/amounts.ts';
+import { namesCurrency, readFiatPrice, readRate } from '../../../../src/common/input/prices.ts';
+import { formatGroupedMsat, formatWholeSat } from '../../../../src/common/short-amounts.ts';
+import { readAmountSetting } from '../../../../src/daemon/config/amount-setting.ts';
+import { amount } from '../../../../src/devnet/topology/fields.ts';
+import { tariffOf, type Price } from '../../../../src/sdk/paywall/prices.ts';
+import { priceText, readPrice } from '../../../../src/sdk/paywall/proxy/price-text.ts';
+import { localPrice } from '../../../../src/web/checkout/local-price.ts';
+import { amountOrPrice, satField } from '../../../../src/web/dashboard/actions/fields.ts';
+import { satText } from '../../../../src/web/dashboard/lib/text.ts';
+import { shortSat } from '../../../../src/web/dashboard/views/mesh/labels.ts';
+
+const { CURRENCY_CODES, decimalText, formatPrice, formatRate, priceOfMinorUnits, scaled } = currencies;
+
+const THOUSANDS = /(?<![0-9.,]|[0-9]\s)[1-9][0-9]{0,2}\.[0-9]{3}(?![0-9.,])/;
+/** Each number of digits is equally likely, and so are trailing zeros. */
+const numbers = (maxDigits: number) =>
+  fc
+    .tuple(fc.integer({ min: 1, max: maxDigits }), fc.integer({ min: 0, max: 4 }))
+    .chain(([digits, zeros]) =>
+      fc.bigInt(1n, 10n ** BigInt(Math.max(1, digits - zeros)) - 1n).map((head) => head * 10n ** BigInt(zeros)),
+    );
+const amounts = fc.oneof(fc.bigInt(1_000n, 999_999n), numbers(18), fc.constant(MAX_MSAT));
+
+describe('an amount', () => {
+  const whole = (amountMsat: Msat): Msat => (amountMsat / 1_000n) * 1_000n;
+  const threeDigits = (amountMsat: Msat): Msat =>
+    BigInt(String(amountMsat).replace(/(?<=^...).+/, (rest) => '0'.repeat(rest.length)));
+  /** Each printer has the amount that its text means, since some round down. */
+  const printers: [name: string, print: (amountMsat: Msat) => string, meant?: (amountMsat: Msat) => Msat][] = [
+    ['a table', formatMsat],
+    ['a message in sat', (each) => `${formatMsat(each)} sat`],
+    ['a message in msat', (each) => `${each} msat`],
+    ["the buyer's page", formatGroupedMsat],
+    ['the dashboard', satText],
+    ["the books' page", (each) => amountMarkup(each).replaceAll(/<[^>]*>/g, '')],
+    ['an overview', formatWholeSat, whole],
+    ['the picture of a mesh', shortSat, (each) => threeDigits(whole(each))],
+  ];
+
+  it.each(printers)('in %s is read as the same everywhere', (_, print, meant = (same) => same) => {
+    const property = fc.property(amounts, (amountMsat) => {
+      const [text, meantMsat] = [print(amountMsat), meant(amountMsat)];
+      fc.pre(meantMsat > 0n);
+      const withUnit = text.endsWith('sat') ? text : `${text} sat`;
+      expect([THOUSANDS.test(text), ambiguityOf(text), namesCurrency(withUnit)]).toEqual([false, undefined, false]);
+      const read = [
+        readAmountMsat(text, { unit: 'sat', isWholeSat: false }),
+        readAmountMsat(withUnit, { unit: 'msat', isWholeSat: false }),
+        amountOrPrice({ amount: text }).amountMsat,
+        readAmountSetting('limit_msat', withUnit).digits,
+        amount('msat', 0n, MAX_MSAT).parse(withUnit),
+        tariffOf(readPrice(withUnit)).rateMsat,
+      ];
+      expect(read.map(String)).toEqual(read.map(() => String(meantMsat)));
+      if (meantMsat % 1_000n !== 0n) return;
+      const onChain = [
+        satField({ text }, 'text'),
+        readAmountSetting('limit_sat', text).digits,
+        amount('sat').parse(text),
+      ];
+      expect(onChain.map(String)).toEqual(onChain.map(() => String(meantMsat / 1_000n)));
+    });
+    fc.assert(property, { numRuns: 200 });
+  });
+
+  it.each(['msat', 'maxMsat', 'msatPerSecond', 'msatPerByte'])('as the price %s of a route is the same', (kind) => {
+    const property = fc.property(amounts, (amountMsat) => {
+      const price = { [kind]: amountMsat } as unknown as Price;
+      expect(priceText(price)).not.toMatch(THOUSANDS);
+      expect([readPrice(priceText(price)), readPrice(priceText(price, { isForJson: true }))]).toEqual([price, price]);
+    });
+    fc.assert(property);
+  });
+});
+
+describe('in each currency', () => {
+  const LOCALES = ['en-US', 'de-DE', 'fr-FR', 'de-CH', 'es-CL', 'hi-IN', 'ja-JP', 'pt-BR', 'sv-SE', 'ar-EG'];
+
+  it('a price is read as the same, also as a buyer sees it in any country', () => {
+    for (const currency of CURRENCY_CODES) {
+      const property = fc.property(numbers(12), fc.constantFrom(...LOCALES), (minorUnits, locale) => {
+        const price = priceOfMinorUnits(minorUnits, currency)!;
+        for (const text of [formatPrice(price), localPrice(price, locale)]) {
+          expect(text).not.toMatch(THOUSANDS);
+          expect([namesCurrency(text), readFiatPrice(text)]).toEqual([true, price]);
+        }
+      });
+      fc.assert(property, {
+        numRuns: 12,
+        examples: [
+          [1_425n, 'en-US'],
+          [1_425n, 'de-DE'],
+        ],
+      });
+    }
+  });
+
+  it('a rate and a fraction of a cent are read as the same', () => {
+    for (const currency of CURRENCY_CODES) {
+      const property = fc.property(numbers(18), (value) => {
+        const price = { amount: decimalText(value, currency), currency };
+        const [rate, route] = [formatRate({ rate: price.amount, currency }), priceText({ price: formatPrice(price) })];
+        expect(`${rate}, ${route}`).not.toMatch(THOUSANDS);
+        expect([readRate(rate), tariffOf(readPrice(route)).price]).toEqual([price, price]);
+      });
+      fc.assert(property, { numRuns: 15, examples: [[scaled('1.425')], [scaled('12.5')]] });
+    }
+  });
+});
