@@ -119,6 +119,7 @@ export const eventSchemas = {
     paymentHash,
     label: label.optional(),
     status: invoiceStatus,
+    paidMsat: msat.optional(),
     receivedMsat: msat.optional(),
     records,
     message: keysendMessage,

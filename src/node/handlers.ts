@@ -20,9 +20,11 @@ import type { PeerHandlers } from '../lightning/peers/peer.ts';
 import type { StreamListener } from '../services/stream-channels/streams.ts';
 import { streamEvent } from './api/trade/stream-views.ts';
 import type { BlockHandlers } from './chain/chain-follower.ts';
+import { losesBalance } from './chain/trusted-fundings.ts';
 import { lacksAlias, newAlias } from './channels/aliases.ts';
 import { SpliceAllowance } from './channels/splice-allowance.ts';
 import { closeToCold } from './cold/payouts.ts';
+import { lostChannelEntry } from './feed/feed-events.ts';
 import { PeerRouter } from './network/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -73,6 +75,9 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     releaseFunding: (channelIndex) => funding.release(channelIndex),
     announce: (channel, shortChannelId, theirs) => announcements.publish(channel, shortChannelId, theirs),
     revoking: (channel) => parts.towers.revoked.revoking(channel),
+    abandoning({ data }) {
+      if (losesBalance(data)) parts.moneyFeed.add(() => lostChannelEntry(data));
+    },
     changed(channel, before, htlcs) {
       answers.changed(channel);
       pauses.changed(channel);

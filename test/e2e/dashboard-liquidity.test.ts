@@ -65,7 +65,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     for (const name of ['provider', 'shop']) await mesh.kill(name);
     for (const name of ['provider', 'shop']) await mesh.restart(name);
     expect(await mesh.node('alice').pay({ invoice })).toMatchObject({ status: 'succeeded' });
-    await visitor.sees(/after [\d\s]+ sat for the new channel/);
+    await visitor.sees(/of which you spent [\d\s]+ sat on the new channel/);
     await visitor.clicks('button', 'Done');
     await visitor.goTo('#/@shop/overview');
     await visitor.page.getByText(/If all peers cheat now, you can lose at most/).click();

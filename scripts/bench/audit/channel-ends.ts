@@ -155,6 +155,7 @@ export class ChannelEnd {
       releaseFunding: nothing,
       announce: nothing,
       revoking: nothing,
+      abandoning: () => {},
       changed: nothing,
     };
   }

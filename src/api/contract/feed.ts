@@ -1,6 +1,6 @@
 /** Describes the events about money that the node keeps, and the method that reads them. */
 import { z } from 'zod';
-import { count, integer, msat, outpoint, sat } from '../fields.ts';
+import { channelId, count, integer, msat, nodeId, outpoint, sat, txid } from '../fields.ts';
 import { method } from '../method.ts';
 import { exampleInvoice, invoice } from './invoices.ts';
 import { payment } from './payments.ts';
@@ -34,6 +34,15 @@ export const feedEvent = z
       }),
     ),
     event(['order.expired'], invoice.extend({ orderId: z.string().meta({ description: 'Id of the order' }) })),
+    event(
+      ['channel.lost'],
+      z.object({
+        channelId,
+        nodeId,
+        fundingTxid: txid,
+        lostMsat: msat.meta({ description: 'Balance that this node had in the channel' }),
+      }),
+    ),
   ])
   .meta({ id: 'FeedEvent' });
 
@@ -49,10 +58,10 @@ export const feedTypes: readonly FeedType[] = feedEvent.options.flatMap(({ shape
 export const feedType = z.enum(feedTypes, { error: `expected some of ${feedTypes.join(', ')}` });
 export const chosenTypes = z
   .array(feedType)
-  .min(1, { error: 'expected at least one type; leave the list out for all but order.expired' })
+  .min(1, { error: 'expected at least one type; leave the list out for all but order.expired and channel.lost' })
   .max(64)
   .optional()
-  .meta({ description: `Only these types (default: all but order.expired): ${feedTypes.join(', ')}` });
+  .meta({ description: `Only these types (default: all but order.expired and channel.lost): ${feedTypes.join(', ')}` });
 
 export const feedMethods = {
   feed: method({
@@ -91,7 +100,13 @@ export const feedMethods = {
             id: EXAMPLE_EVENT_ID,
             type: 'invoice.paid',
             timestamp: '2026-11-18T11:07:40.000Z',
-            data: { ...exampleInvoice, status: 'paid', paidAt: 1_795_000_060, receivedMsat: '1000000' },
+            data: {
+              ...exampleInvoice,
+              status: 'paid',
+              paidAt: 1_795_000_060,
+              paidMsat: '1000000',
+              receivedMsat: '1000000',
+            },
           },
         ],
         next: EXAMPLE_EVENT_ID,

@@ -4,7 +4,7 @@ import { channelId, channelRef, count, msat, paymentHash, shortChannelId, u64, u
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { CHANNEL, HASH, SCID, SECRET } from './examples.ts';
-import { history, pageEnd } from './lists.ts';
+import { history, pageEnd, paidWithin } from './lists.ts';
 
 const forwardStatus = z.enum(['inFlight', 'settled', 'failed', 'lost']).meta({
   id: 'ForwardStatus',
@@ -52,13 +52,14 @@ export const forwardsMethods = {
       status: forwardStatus.optional().meta({ description: 'Only forwards with this status' }),
       channel: channelRef.optional().meta({ description: 'Only forwards that came in or went out over this channel' }),
       ...history,
+      ...paidWithin,
     }),
     output: z.object({
       total: count,
       feeMsat: msat.meta({ description: 'Fees earned by all forwards so far' }),
       limitedFeeMsat: msat.optional().meta({
         description:
-          'Fees earned within `since`, `until` and `channel`, if one of them is given. Absent after the first page, ' +
+          'Fees earned within the times and the `channel` asked for, if one of them is given. Absent after the first page, ' +
           'and if `status` is another one than `settled`',
       }),
       lostMsat: msat.meta({ description: 'Amount lost by all forwards so far: see the status `lost`' }),

@@ -61,6 +61,7 @@ export const holdInvoicesMethods = {
         status: 'paid',
         hold: true,
         paidAt: 1_795_000_100,
+        paidMsat: '1000000',
         receivedMsat: '1000000',
         preimage: PREIMAGE,
       },

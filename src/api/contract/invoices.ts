@@ -19,7 +19,7 @@ import { method } from '../method.ts';
 import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
 import { jitPurchase } from './liquidity.ts';
-import { history, pageEnd } from './lists.ts';
+import { history, pageEnd, paidWithin } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';
 import { keysendMessage, records } from './records.ts';
@@ -58,10 +58,11 @@ export const invoice = z
       description: 'Block height at which the node cancels the invoice by itself, unless it is settled before',
     }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional(), paidAt: unixSeconds.optional() }),
-    receivedMsat: msat.optional(),
+    paidMsat: msat.optional().meta({ description: 'What the payer has paid. Compare this with the price' }),
+    receivedMsat: msat.optional().meta({ description: 'What has arrived: `paidMsat` less `liquidityFeeMsat`' }),
     liquidityFeeMsat: msat
       .optional()
-      .meta({ description: 'What a provider deducted for a channel; the payer has paid this and `receivedMsat`' }),
+      .meta({ description: 'What a provider deducted for a channel, at the cost of this node' }),
     refundedMsat: msat.optional().meta({
       description: 'What refunds have taken of it, fees included; a refund in flight counts with its highest fee',
     }),
@@ -157,6 +158,7 @@ export const invoicesMethods = {
       channel: channelRef.optional().meta({ description: 'Only invoices that were paid over this channel' }),
       offer: codeRef('offer').optional().meta({ description: 'Only invoices of this offer: its id, or its code' }),
       ...history,
+      ...paidWithin,
     }),
     output: z.object({ total: count, invoices: z.array(invoice), ...pageEnd }),
     cli: {

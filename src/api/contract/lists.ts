@@ -21,6 +21,12 @@ export const history = {
   cursor: cursor.optional().meta({ description: 'Continue an earlier answer: its `next`' }),
 };
 
+/** Chooses payments by the time at which they count in the books. */
+export const paidWithin = {
+  paidSince: since.optional().meta({ description: 'Only entries that were paid at this time or later' }),
+  paidUntil: until.optional().meta({ description: 'Only entries that were paid at this time or earlier' }),
+};
+
 /** The end of a page. */
 export const pageEnd = {
   next: cursor.optional().meta({ description: '`cursor` of the next page; absent on the last page' }),

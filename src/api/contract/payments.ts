@@ -20,7 +20,7 @@ import { method } from '../method.ts';
 import { ALICE, BOB, HASH, INVOICE, PREIMAGE, SCID } from './examples.ts';
 import { keyFlag, paymentKey } from './idempotency.ts';
 import { label } from './labels.ts';
-import { history, pageEnd } from './lists.ts';
+import { history, pageEnd, paidWithin } from './lists.ts';
 import { payerFlags, payerTerms, requestFacts } from './offer-fields.ts';
 import { purchaseTerms } from './purchase-terms.ts';
 import { recordsToSend } from './records.ts';
@@ -292,9 +292,10 @@ export const paymentsMethods = {
         description: 'Only payments that this channel carried, and failed ones that tried it',
       }),
       ...history,
+      ...paidWithin,
     }),
     output: z.object({ total: count, payments: z.array(payment), ...pageEnd }),
-    cli: { args: [], example: 'runnel payments --status succeeded --since 2026-12-01 --until 2026-12-31' },
+    cli: { args: [], example: 'runnel payments --paid-since 2026-12-01 --paid-until 2026-12-31' },
     example: { input: { status: 'succeeded' }, output: { total: 1, payments: [examplePayment] } },
   }),
   payment: method({

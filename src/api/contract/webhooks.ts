@@ -27,7 +27,10 @@ const webhook = z
   .object({
     id,
     url: z.string(),
-    types: z.array(feedType).optional().meta({ description: 'Absent if it gets all types but order.expired' }),
+    types: z
+      .array(feedType)
+      .optional()
+      .meta({ description: 'Absent if it gets all types but order.expired and channel.lost' }),
     delivered: count.meta({ description: 'Number of events that the receiver has acknowledged' }),
     waiting: count.meta({ description: 'Number of events that wait; of those not tried yet, the next 100,000 count' }),
     lastError: z.string().optional().meta({ description: 'Latest failure; absent once no event waits for a retry' }),

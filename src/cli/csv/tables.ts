@@ -2,6 +2,7 @@
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { successText } from '../../api/success-text.ts';
 import { localTime } from '../../common/local-time.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import type { Client, Input, Output } from '../../sdk/client/client.ts';
 import type { CsvCell } from './csv.ts';
 import type { CsvVerb } from './verbs.ts';
@@ -104,6 +105,8 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         rate: ({ price }) => price?.rate,
         rate_source: ({ price }) => price?.source,
         rate_time: ({ price }) => isoOfSeconds(price?.ratedAt),
+        paid_msat: paidMsatOf,
+        liquidity_fee_msat: ({ liquidityFeeMsat }) => liquidityFeeMsat,
         message: ({ message }) => message,
       },
     ),

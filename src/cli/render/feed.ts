@@ -2,6 +2,7 @@
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import { successText } from '../../api/success-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import { cut, harmless, list, time } from '../../common/text.ts';
 import type { FeedEvent, Output } from '../../sdk/client/client.ts';
 
@@ -10,20 +11,22 @@ type Webhook = Output<'deletewebhook'>;
 /** The columns have fixed widths, since `--follow` prints one line at a time. */
 export function renderFeedEvent({ id, type, timestamp, data }: FeedEvent): string {
   const when = time(Math.floor(Date.parse(timestamp) / 1_000));
-  const [hash, note = ''] =
-    'txid' in data
-      ? [data.txid, data.kind]
-      : [data.paymentHash, ('attempts' in data ? successText(data) : data.message) ?? data.description];
+  const [hash, note = ''] = subjectOf(data);
   const amount = `${formatMsat(amountOf(data))} sat`.padStart(15);
-  return [id, when, type.padEnd(17), amount, hash.slice(0, 12), cut(harmless(data.label ?? note), 30)]
-    .join('  ')
-    .trimEnd();
+  return [id, when, type.padEnd(17), amount, hash.slice(0, 12), cut(harmless(note), 30)].join('  ').trimEnd();
+}
+
+function subjectOf(data: FeedEvent['data']): [hash: string, note: string | undefined] {
+  if ('lostMsat' in data) return [data.channelId, undefined];
+  if ('txid' in data) return [data.txid, data.label ?? data.kind];
+  return [data.paymentHash, data.label ?? ('attempts' in data ? successText(data) : data.message) ?? data.description];
 }
 
 function amountOf(data: FeedEvent['data']): Msat {
+  if ('lostMsat' in data) return data.lostMsat;
   if ('txid' in data) return toMsat(data.inSat + data.outSat);
   if ('attempts' in data) return data.amountMsat;
-  return 'reversedMsat' in data ? data.reversedMsat : (data.receivedMsat ?? data.heldMsat ?? data.amountMsat ?? 0n);
+  return 'reversedMsat' in data ? data.reversedMsat : (paidMsatOf(data) ?? data.heldMsat ?? data.amountMsat ?? 0n);
 }
 
 export const renderFeed = ({ events }: Output<'feed'>): string =>
@@ -32,7 +35,7 @@ export const renderFeed = ({ events }: Output<'feed'>): string =>
 const factsOf = ({ id, url, types }: Webhook) => ({
   webhook: id,
   url,
-  types: types?.join(', ') ?? 'all but order.expired',
+  types: types?.join(', ') ?? 'all but order.expired and channel.lost',
 });
 
 export const renderNewWebhook = (webhook: Output<'createwebhook'>): string =>

@@ -4,6 +4,7 @@ import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { successText } from '../../api/success-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { renderRate } from './rates.ts';
@@ -45,6 +46,9 @@ const recordLines = ({ message, records }: Output<'settleinvoice'>) => ({
   records: records?.map(({ type, hex, text }) => `${type}: ${text ?? hex}`),
 });
 
+const satOf = (amountMsat: Msat | undefined): string | undefined =>
+  amountMsat === undefined ? undefined : formatMsat(amountMsat);
+
 export function renderInvoice(invoice: Output<'settleinvoice'>): string {
   return list({
     invoice: invoice.invoice,
@@ -60,6 +64,8 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
     hold: invoice.hold && 'the node holds the payment until you settle or cancel the invoice',
     blind: invoice.blind && hidingText(invoice),
     temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
+    'paid (sat)': invoice.liquidityFeeMsat && satOf(paidMsatOf(invoice)),
+    'channel price (sat)': satOf(invoice.liquidityFeeMsat),
     'received (sat)': invoice.receivedMsat && formatMsat(invoice.receivedMsat),
     'given back (sat)': invoice.refundedMsat && formatMsat(invoice.refundedMsat),
     'held (sat)': invoice.heldMsat && formatMsat(invoice.heldMsat),
@@ -77,12 +83,14 @@ export function renderOrder(order: Output<'order'>): string {
 
 export function renderInvoices({ invoices, total }: Output<'invoices'>): string {
   const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
+  const hasFees = invoices.some(({ liquidityFeeMsat }) => liquidityFeeMsat !== undefined);
   const hasPrices = invoices.some(({ price }) => price !== undefined);
   const rows = invoices.map((invoice) => [
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
     invoice.cancelHeight === undefined ? invoice.status : `${invoice.status} until block ${invoice.cancelHeight}`,
     anyOr(invoice.amountMsat),
-    invoice.receivedMsat === undefined ? undefined : formatMsat(invoice.receivedMsat),
+    ...(hasFees ? [satOf(paidMsatOf(invoice)), satOf(invoice.liquidityFeeMsat)] : []),
+    satOf(invoice.receivedMsat),
     time(invoice.createdAt),
     // The description may hold a payer's comment, which the owner reads by naming the invoice.
     cut(
@@ -96,7 +104,16 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     invoice.payerKey?.slice(0, SHORT_DIGITS),
     invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
   ]);
-  const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  const titles = [
+    'PAYMENT HASH',
+    'STATUS',
+    'SAT',
+    ...(hasFees ? ['PAID', 'CHANNEL PRICE'] : []),
+    'RECEIVED',
+    'CREATED',
+    'DESCRIPTION',
+    'LABEL',
+  ];
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');

@@ -30,6 +30,8 @@ export interface ChannelWorld {
   announce(channel: LiveChannel, shortChannelId: bigint, remote: AnnouncementSignatures): void;
   /** Unlike the others this is called within the turn, just before the channel gets a `revoke_and_ack`. */
   revoking(channel: LiveChannel): void;
+  /** This is called within the turn too, when the node gives a channel up. */
+  abandoning(channel: LiveChannel): void;
   /**
    * Called for each channel that a turn touched, with its state before the turn and the HTLCs that moved.
    */
@@ -89,6 +91,9 @@ export class ChannelOutbox {
         return;
       case 'releaseFunding':
         turn.afterCommit(() => world.releaseFunding(index));
+        return;
+      case 'channelAbandoned':
+        world.abandoning(channel);
         return;
       case 'broadcastFunding':
         turn.afterCommit(() => world.broadcastFunding(effect.transaction));

@@ -3,7 +3,7 @@ import type { CircuitState } from '../../../machines/forwarding/forwarding.machi
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
-import { all, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
+import { all, paidWithin, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
 import type { ForwardRecord, ForwardStatus, Page } from './records.ts';
 import { HOUR_MS } from './totals-schema.ts';
 
@@ -136,8 +136,13 @@ export class CircuitStore {
   }
 
   /** Returns the fees that a channel earned within some time, or all channels. */
-  earnedWithin(limits: Pick<Page, 'sinceMs' | 'untilMs' | 'channelIndex'>): Msat {
-    const conditions: Condition[] = [["state = 'settled'"], ...over(limits), ...within(limits)];
+  earnedWithin(limits: Page): Msat {
+    const conditions: Condition[] = [
+      ["state = 'settled'"],
+      ...over(limits),
+      ...within(limits),
+      ...paidWithin('circuits', limits),
+    ];
     const earned = this.#database.get<{ fee_msat: Msat | null }>(
       `SELECT SUM(incoming_msat - outgoing_msat) AS fee_msat FROM circuits WHERE ${all(conditions)}`,
       ...parametersOf(conditions),

@@ -43,7 +43,7 @@ export function readPage<Row extends object>(
   { limit = DEFAULT_PAGE_LIMIT, offset = 0, cursor, ...times }: Page,
   totals?: Totals,
 ): PageOfRows<Row> {
-  const filters = [...conditions, ...within(times)];
+  const filters = [...conditions, ...within(times), ...paidWithin(table, times)];
   const column = positions[table];
   const isWhole = totals !== undefined && filters.length === conditions.length;
   const countAll = (): number => (isWhole ? totalOf(database, totals, filters) : count(database, table, filters));
@@ -67,6 +67,24 @@ export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>):
   if (sinceMs !== undefined) conditions.push(['created_ms >= ?', sinceMs]);
   if (untilMs !== undefined) conditions.push(['created_ms <= ?', untilMs]);
   return conditions;
+}
+
+/** The condition under which a row has moved money, and the column with the time at which the books count it. */
+const PAID: Partial<Record<keyof typeof positions, readonly [condition: string, column: string]>> = {
+  payments: ["state = 'succeeded'", 'finished_ms'],
+  invoices: ['paid_ms IS NOT NULL', 'paid_ms'],
+  circuits: ["state IN ('settled', 'lost')", 'finished_ms'],
+};
+
+/** Returns the conditions for the time at which a row was paid. */
+export function paidWithin(
+  table: keyof typeof positions,
+  { paidSinceMs, paidUntilMs }: Pick<Page, 'paidSinceMs' | 'paidUntilMs'>,
+): Condition[] {
+  const paid = PAID[table];
+  if (paid === undefined || (paidSinceMs ?? paidUntilMs) === undefined) return [];
+  const [condition, column] = paid;
+  return [[`${condition} AND ${column} BETWEEN ? AND ?`, paidSinceMs ?? 0, paidUntilMs ?? Number.MAX_SAFE_INTEGER]];
 }
 
 function totalOf(database: Database, totals: Totals, filters: readonly Condition[]): number {

@@ -138,7 +138,7 @@ export class PaymentsReader {
   }
 
   /** Returns what a channel has earned by forwarding within some time, or all channels. */
-  earnedWithin(limits: Pick<Page, 'sinceMs' | 'untilMs' | 'channelIndex'>): Msat {
+  earnedWithin(limits: Page): Msat {
     return this.stores.circuits.earnedWithin(limits);
   }
 

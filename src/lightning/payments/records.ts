@@ -118,7 +118,7 @@ export interface InvoiceRecord {
   readonly paidAtMs: number | undefined;
   readonly receivedMsat: Msat | undefined;
   /**
-   * Refunds have taken this much of the amount received, fees included. A refund in flight counts with its highest fee.
+   * Refunds have taken this much of what the payer paid, fees included. A refund in flight counts with its highest fee.
    */
   readonly refundedMsat?: Msat;
   /** Undefined until the invoice is paid. */
@@ -210,6 +210,9 @@ export interface Page {
   readonly sinceMs?: number;
   /** Leaves out entries that were made after this time. */
   readonly untilMs?: number;
+  /** Leave out entries that were not paid within these times. Only payments, invoices and forwards are paid. */
+  readonly paidSinceMs?: number;
+  readonly paidUntilMs?: number;
   /** Leaves out entries that have no HTLC in this channel. */
   readonly channelIndex?: number;
 }

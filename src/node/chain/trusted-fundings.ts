@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
 import { negotiated } from '../../../machines/channel/context.ts';
-import type { Funding } from '../../../machines/channel/data.ts';
+import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
@@ -65,7 +65,7 @@ export class TrustedFundings {
       const message = `channel ${nameOf(channel)}: its funding is in no block${mempool}, so it takes no payments`;
       alarms.raise('funding_missing', key, { message, channelIndex: index });
     }
-    if (lifecycle === 'abandoned' && data.localReady && !data.isOpener && data.toLocalMsat > 0n) {
+    if (lifecycle === 'abandoned' && losesBalance(data)) {
       const message = `channel ${nameOf(channel)}: ${data.failure && failureWords(data.failure)}; our balance of ${data.toLocalMsat} msat is lost`;
       alarms.raise('funding_lost', key, { message });
     }
@@ -99,6 +99,10 @@ export class TrustedFundings {
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
   }
 }
+
+/** Tells whether this node loses money when it gives the channel up. Only a peer's zero-conf channel can have some. */
+export const losesBalance = (data: ChannelData): data is ChannelData & { readonly funding: Funding } =>
+  data.isZeroConf === true && data.localReady && !data.isOpener && data.funding !== undefined && data.toLocalMsat > 0n;
 
 /** Tells whether a block or the mempool has the channel's funding output, with its amount and script. */
 export async function hasFunding(chain: Pick<Chain, 'unspentOutput'>, { data }: LiveChannel): Promise<boolean> {

@@ -1,16 +1,21 @@
 /** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
-import { bytesOf } from '../../../protocols/hex.ts';
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
+import { bytesOf, displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { FeedEvent, FeedType } from '../../api/contract/feed.ts';
 import type { BlockMovement } from '../../bitcoin/wallet/wallet.ts';
+import { paidMsatOf, type ReceivedAmounts } from '../../common/paid-amount.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { MoneyChange } from '../../lightning/payments/money-changes.ts';
-import type { FeedEntry, NewEntry } from '../../services/feed/money-feed.ts';
+import { CHANNEL_LOST, type FeedEntry, type NewEntry } from '../../services/feed/money-feed.ts';
 import { invoiceView, paymentView, seconds } from '../api/payments/payment-views.ts';
 import type { NodeNames } from '../api/reads.ts';
 import { transactionViews, type TransactionsApiParts } from '../api/transactions-api.ts';
 
-type PaymentParts = NodeNames & { readonly payments: Pick<PaymentHub, 'getInvoice' | 'getPayment'> };
+type PaymentParts = NodeNames & {
+  readonly payments: Pick<PaymentHub, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat'>;
+};
 export type FeedEventParts = PaymentParts & TransactionsApiParts;
 
 /**
@@ -29,6 +34,17 @@ export function paymentEntry(
       : invoiceView(payments.getInvoice(subject));
   const snapshot = encodeJson(type === 'invoice.reversed' ? { reversedMsat: amountMsat, ...view } : view);
   return { type, subject, tokenId, snapshot };
+}
+
+export function lostChannelEntry(data: ChannelData & { readonly funding: Funding }): NewEntry {
+  const fundingTxid = displayTxid(data.funding.txid);
+  const lost = {
+    channelId: hexOf(channelIdOf(data)),
+    nodeId: hexOf(data.remoteNodeId),
+    fundingTxid,
+    lostMsat: data.toLocalMsat,
+  };
+  return { type: CHANNEL_LOST, subject: bytesOf(fundingTxid), snapshot: encodeJson(lost) };
 }
 
 export function walletEntry(movement: BlockMovement, isReversed: boolean): NewEntry {
@@ -54,9 +70,16 @@ export function feedEvents(node: FeedEventParts): (entries: readonly FeedEntry[]
 }
 
 function paymentData(node: PaymentParts, { type, subject, snapshot, amountMsat, timeMs }: FeedEntry): unknown {
-  if (snapshot !== undefined) return decodeJson(snapshot);
+  if (snapshot !== undefined) return withPaid(decodeJson(snapshot) as ReceivedAmounts);
   if (type === 'payment.succeeded') return paymentView(node.payments.getPayment(subject), node);
   // The chain may have taken the payment back since. That is an event of its own, and must not count twice.
   const view = invoiceView(node.payments.getInvoice(subject));
-  return { ...view, status: 'paid', receivedMsat: amountMsat, paidAt: view.paidAt ?? seconds(timeMs) };
+  const liquidityFeeMsat = node.payments.liquidityFeeMsat(subject);
+  const amounts = { receivedMsat: amountMsat, ...(liquidityFeeMsat > 0n && { liquidityFeeMsat }) };
+  return withPaid({ ...view, ...amounts, status: 'paid', paidAt: view.paidAt ?? seconds(timeMs) });
+}
+
+/** Adds what the payer had paid at the time of an event. The copies that earlier versions stored lack it. */
+function withPaid<Data extends ReceivedAmounts>(data: Data): Data {
+  return data.receivedMsat === undefined ? data : { ...data, paidMsat: paidMsatOf(data) };
 }

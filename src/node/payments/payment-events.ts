@@ -4,6 +4,7 @@ import type { NodeEvent } from '../../api/events.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve } from '../../bitcoin/wallet/types.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import type { PurchaseRecord } from '../../lightning/payments/http-records/purchases.ts';
 import type {
   JamNotice,
@@ -65,7 +66,7 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
         paymentHash: hexOf(paymentHash),
         ...(label !== undefined && { label }),
         status,
-        ...(receivedMsat !== undefined && { receivedMsat }),
+        ...(receivedMsat !== undefined && { paidMsat: paidMsatOf(notice.invoice), receivedMsat }),
         ...recordsView(customRecords),
         ...requestFactsOf(notice.invoice.invoice),
         ...(held && { heldMsat: held.amountMsat, cancelHeight: held.cancelHeight }),

@@ -6,7 +6,7 @@ import type { Methods } from './client-methods.ts';
 export interface FollowOptions<Type extends FeedType = FeedType> {
   /** The id of the last event that the caller has handled. Without it, the feed begins with its first event. */
   readonly after?: number | undefined;
-  /** Without a list, all types come but `order.expired`. */
+  /** Without a list, all types come but `order.expired` and `channel.lost`. */
   readonly types?: readonly Type[] | undefined;
   /** Ends the loop, without an error. */
   readonly signal?: AbortSignal | undefined;
@@ -14,7 +14,7 @@ export interface FollowOptions<Type extends FeedType = FeedType> {
   readonly retries?: number;
 }
 
-export type Follow = <Type extends FeedType = Exclude<FeedType, 'order.expired'>>(
+export type Follow = <Type extends FeedType = Exclude<FeedType, 'order.expired' | 'channel.lost'>>(
   options?: FollowOptions<Type>,
 ) => AsyncGenerator<FeedEvent & { type: Type }, void>;
 

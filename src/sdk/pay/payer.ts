@@ -1,3 +1,4 @@
+/** Pay for HTTP requests: `import { payer } from 'runnel/pay'`. Runs in Node.js and in browsers. */
 import type { Msat } from '../../../protocols/units.ts';
 import { CreditPayer, type HostCredit } from './credit-payer.ts';
 import { wrongOption } from './errors.ts';
@@ -6,7 +7,6 @@ import type { PayerOptions } from './options.ts';
 import { PaidFetch } from './paid-fetch.ts';
 import type { PaidResponse } from './payment.ts';
 import { LivePlayer, type Player, type PlayOptions } from './play/player.ts';
-/** Pay for HTTP requests: `import { payer } from 'runnel/pay'`. Runs in Node.js and in browsers. */
 import type { Refunded } from './refund.ts';
 import { Channels } from './stream/channels.ts';
 import { dayBudgetOf, limitsOf, termsOf, type Limits } from './terms.ts';

@@ -20,7 +20,7 @@ export interface FeedEntry extends NewEntry {
 }
 
 export interface FeedFilter {
-  /** Undefined stands for all types but `ORDER_EXPIRED`. */
+  /** Undefined stands for all types but `ORDER_EXPIRED` and `CHANNEL_LOST`. */
   readonly types?: readonly string[] | undefined;
   /** Leaves out the payments that this token has not made. */
   readonly payerTokenId?: number | undefined;
@@ -62,15 +62,18 @@ const MAX_COUNTED = 100_000;
  */
 export const ORDER_EXPIRED = 'order.expired';
 export const EXPIRIES_KEPT = 50_000;
+/** A reader that names no types may take each event for a payment or a transaction, so it does not get this one. */
+export const CHANNEL_LOST = 'channel.lost';
 
 const COLUMNS = 'id, time_ms, type, subject, token_id, amount_msat, snapshot';
 const BOTH_TABLES = `(SELECT ${COLUMNS} FROM feed_events UNION ALL SELECT ${COLUMNS} FROM feed_expiries)`;
 
 export const hasType = ({ types }: FeedFilter, type: string): boolean =>
-  types?.includes(type) ?? type !== ORDER_EXPIRED;
+  types?.includes(type) ?? (type !== ORDER_EXPIRED && type !== CHANNEL_LOST);
 const rowsFor = (filter: FeedFilter): string => (hasType(filter, ORDER_EXPIRED) ? BOTH_TABLES : 'feed_events');
 
-const MATCHES = `(? IS NULL OR instr(?, '"' || type || '"')) AND (? IS NULL OR token_id = ? OR type NOT LIKE 'payment.%')`;
+const MATCHES = `IIF(? IS NULL, type <> '${CHANNEL_LOST}', instr(?, '"' || type || '"'))
+  AND (? IS NULL OR token_id = ? OR type NOT LIKE 'payment.%')`;
 
 function parametersOf({ types, payerTokenId }: FeedFilter): SqlParameter[] {
   const list = types && JSON.stringify(types);

@@ -2,7 +2,7 @@ import type { Database } from '../../common/storage/database.ts';
 import type { WebhookMessage, WebhookTarget } from './webhook-sender.ts';
 
 export interface NewWebhook extends WebhookTarget {
-  /** Undefined stands for all types but `ORDER_EXPIRED`, also those of later versions. */
+  /** Undefined stands for all types but `ORDER_EXPIRED` and `CHANNEL_LOST`, also those of later versions. */
   readonly types: readonly string[] | undefined;
   readonly createdMs: number;
   /** Events after this id have not become deliveries yet. */

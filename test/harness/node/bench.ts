@@ -294,6 +294,7 @@ export class Bench {
       releaseFunding: (channelIndex) => void this.left.push(`release ${channelIndex}`),
       announce: () => this.#leave('announce'),
       revoking: () => {},
+      abandoning: () => {},
       changed: (channel) => {
         this.opener.changed(channel);
         this.accepter.changed(channel);

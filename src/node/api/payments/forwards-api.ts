@@ -25,8 +25,9 @@ export function forwardsApi(
       const { earnedMsat: feeMsat, lostMsat } = node.payments.forwardTotals();
       const channelAt = channelReader(node);
       const views = forwards.map((forward) => forwardView(forward, channelAt));
-      const { sinceMs, untilMs, channelIndex, cursor } = page;
-      const isLimited = (sinceMs ?? untilMs ?? channelIndex) !== undefined && cursor === undefined;
+      const { sinceMs, untilMs, paidSinceMs, paidUntilMs, channelIndex, cursor } = page;
+      const isLimited =
+        (sinceMs ?? untilMs ?? paidSinceMs ?? paidUntilMs ?? channelIndex) !== undefined && cursor === undefined;
       const mayHaveEarned = status === undefined || status === 'settled';
       return {
         total,

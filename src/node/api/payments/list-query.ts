@@ -6,7 +6,7 @@ import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
 import { defined } from './payment-views.ts';
 
-type Asked = Pick<Input<'payments'>, 'since' | 'until' | 'channel' | 'limit' | 'offset' | 'cursor'>;
+type Asked = Omit<Input<'payments'>, 'status'>;
 
 /**
  * Returns what `caller` asks of a list. Throws `ApiError` if the channel is unknown, or if the caller may not read: the
@@ -14,10 +14,19 @@ type Asked = Pick<Input<'payments'>, 'since' | 'until' | 'channel' | 'limit' | '
  */
 export function pageOf(
   node: OwnChannels & NodeNames,
-  { since, until, channel, limit, offset, cursor }: Asked,
+  { since, until, paidSince, paidUntil, channel, limit, offset, cursor }: Asked,
   caller: Token | undefined,
 ): Page {
   if (channel !== undefined) requireRight(caller, ['read'], 'a choice by channel');
   const channelIndex = channel === undefined ? undefined : findChannel(node, channel).snapshot.data.channelIndex;
-  return defined({ sinceMs: since, untilMs: until, channelIndex, limit, offset, cursor });
+  return defined({
+    sinceMs: since,
+    untilMs: until,
+    paidSinceMs: paidSince,
+    paidUntilMs: paidUntil,
+    channelIndex,
+    limit,
+    offset,
+    cursor,
+  });
 }

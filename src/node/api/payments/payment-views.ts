@@ -3,6 +3,7 @@ import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
+import { paidMsatOf } from '../../../common/paid-amount.ts';
 import type { AttemptRecord, InvoiceRecord, PaymentRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
 import { aliasOf, nodeName } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
@@ -58,7 +59,7 @@ export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
     createdAt: seconds(createdAtMs),
     ...(expiresAtMs !== undefined && { expiresAt: seconds(expiresAtMs) }),
     ...(paidAtMs !== undefined && { paidAt: seconds(paidAtMs) }),
-    ...(receivedMsat !== undefined && { receivedMsat }),
+    ...(receivedMsat !== undefined && { paidMsat: paidMsatOf(invoice), receivedMsat }),
     ...(invoice.liquidityFeeMsat !== undefined && { liquidityFeeMsat: invoice.liquidityFeeMsat }),
     ...(refundedMsat !== undefined && { refundedMsat }),
     ...(preimage && { preimage: hexOf(preimage) }),

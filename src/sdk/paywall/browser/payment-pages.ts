@@ -1,7 +1,7 @@
+/** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import { formatPrice } from '../../../common/currencies.ts';
-/** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { formatGroupedMsat } from '../../../common/short-amounts.ts';

@@ -103,16 +103,16 @@ export function LiveInvoice(props: {
     (event) => event.type === 'invoice' && event.paymentHash === paymentHash,
     REFRESH_MS,
   );
-  const { status: reported, hold, receivedMsat, liquidityFeeMsat } = loader.data.value?.invoices[0] ?? props.invoice;
+  const { status: reported, hold, paidMsat, liquidityFeeMsat } = loader.data.value?.invoices[0] ?? props.invoice;
   // An ordinary invoice is accepted from its first part on, and the payer may never send the rest.
   const status = reported === 'accepted' && hold !== true ? 'open' : reported;
-  const shownMsat = status === 'paid' ? receivedMsat : amountMsat;
+  const shownMsat = status === 'paid' ? paidMsat : amountMsat;
   return (
     <>
       <div class="asked">
         <p class="sum">{shownMsat === undefined ? 'Any amount' : <Sat msat={msatOf(shownMsat)} />}</p>
         {liquidityFeeMsat !== undefined && (
-          <p class="muted">after {satText(msatOf(liquidityFeeMsat))} for the new channel</p>
+          <p class="muted">of which you spent {satText(msatOf(liquidityFeeMsat))} on the new channel</p>
         )}
         {price !== undefined && (
           <p class="muted">

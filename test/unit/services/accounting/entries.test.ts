@@ -77,6 +77,30 @@ describe('the books', () => {
     expect([after.isBalanced, netsOf(after).payment]).toEqual([true, -5_000_123n]);
   });
 
+  it('agree with the lists on the period in which a payment was made', async () => {
+    const { mesh, host } = await hostedMesh('lists', { channels: LINE });
+    const [alice, bob, carol] = [mesh.node('alice'), mesh.node('bob'), mesh.node('carol')];
+    await carol.invoice({ amountMsat: 1_000n });
+    const { invoice, paymentHash } = await carol.holdinvoice({ amountMsat: 70_000_000n });
+    const paying = alice.pay({ invoice });
+    await expect.poll(async () => (await carol.invoices({ paymentHash })).invoices[0]?.status).toBe('accepted');
+    const edgeMs = host.simulation.clock.now() + 1_000;
+    await mesh.wait(2_000);
+    await carol.settleinvoice({ paymentHash });
+    await paying;
+    await mesh.wait(1_000);
+    const totals = async (period: { paidSince?: number; paidUntil?: number; until?: number }) =>
+      [await alice.payments(period), await bob.forwards(period), await carol.invoices(period)].map(
+        ({ total }) => total,
+      );
+    expect(await totals({ until: edgeMs })).toEqual([1, 1, 2]);
+    expect(await totals({ paidUntil: edgeMs })).toEqual([0, 0, 0]);
+    expect(await totals({ paidSince: edgeMs })).toEqual([1, 1, 1]);
+    const { forwardFee } = netsOf(await bob.books({ since: edgeMs }));
+    expect(await bob.forwards({ paidSince: edgeMs })).toMatchObject({ limitedFeeMsat: forwardFee });
+    expect(await bob.forwards({ paidUntil: edgeMs })).toMatchObject({ limitedFeeMsat: 0n });
+  });
+
   it('show a remainder if the payments are not what the journal says', async () => {
     const { mesh, host } = await hostedMesh('remainder', { channels: PAIR });
     await pay(mesh.node('alice'), mesh.node('bob'), 250_001n);

@@ -1,4 +1,7 @@
 import { expect, it } from 'vitest';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import { encodeJson } from '../../../../protocols/json.ts';
+import { feedEvents } from '../../../../src/node/feed/feed-events.ts';
 import { bookFaults, entriesOf, netsOf, summaryOf } from '../../../harness/books/books.ts';
 import { lie, withholdFundings } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
@@ -26,6 +29,11 @@ it('books the prices of channels as fees of the buyer, and as income of the prov
   );
   expect(earned.filter(({ kind }) => kind === 'forwardFee' || kind === 'receipt')).toHaveLength(1);
   expect(await bookFaults(mesh, 3)).toEqual([]);
+
+  // Earlier versions stored the copy in an event without `paidMsat`.
+  const snapshot = encodeJson({ reversedMsat: 1n, receivedMsat: 5n, liquidityFeeMsat: 2n });
+  const stored = { id: 1, timeMs: 0, type: 'invoice.reversed', subject: bytesOf(first.paymentHash), snapshot };
+  expect(feedEvents(shop.node)([stored])).toMatchObject([{ data: { receivedMsat: 5n, paidMsat: 7n } }]);
 }, 60_000);
 
 it('books the balance of a channel whose funding never came as a loss, when the node gives it up', async () => {
@@ -47,5 +55,9 @@ it('books the balance of a channel whose funding never came as a loss, when the 
   expect(netsOf(whole)).toEqual({ receipt: 200_000_000n, liquidityFee: -priceMsat, fundingLost: -receivedMsat });
   expect(whole).toMatchObject({ closingMsat: 0n, isBalanced: true });
   expect(await summaryOf(mesh, shop, { until })).toMatchObject({ closingMsat: receivedMsat, isBalanced: true });
+  expect((await mesh.outcome(street.api.feed({}))).events).toMatchObject([{ type: 'invoice.paid' }]);
+  expect((await mesh.outcome(street.api.feed({ types: ['channel.lost'] }))).events).toMatchObject([
+    { data: { channelId: whole.accounts[1]!.account, nodeId: provider.nodeId, lostMsat: receivedMsat } },
+  ]);
   expect(await bookFaults(mesh, 6)).toEqual([]);
 }, 60_000);

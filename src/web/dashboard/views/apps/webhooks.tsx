@@ -49,7 +49,7 @@ function NewWebhook({ client }: { readonly client: NodeClient }) {
       <Field
         name="types"
         label="Events"
-        hint="Such as invoice.paid, with commas between them. If empty: all but order.expired."
+        hint="Such as invoice.paid, with commas between them. If empty: all but order.expired and channel.lost."
       />
     </FormAction>
   );
@@ -63,7 +63,7 @@ function Row({ client, of }: { readonly client: NodeClient; readonly of: Output<
         {harmless(url)}
       </th>
       <td class="long" title={types?.join(', ')}>
-        {types?.join(', ') ?? 'all but order.expired'}
+        {types?.join(', ') ?? 'all but order.expired and channel.lost'}
       </td>
       <td class="number">{delivered}</td>
       <td class="number">{waiting}</td>

@@ -51,30 +51,28 @@ export function RecentInvoices({ invoices }: { readonly invoices: Output<'invoic
         <p class="muted">None yet.</p>
       ) : (
         <Table label="Recent invoices" head={['When', 'Invoice', { number: 'Amount, sat' }, 'Status']}>
-          {invoices.map(
-            ({ paymentHash, createdAt, amountMsat, receivedMsat, status, description, invoice, message }) => (
-              <tr key={paymentHash}>
-                <td>
-                  <Ago timeMs={createdAt * 1_000} />
-                </td>
-                <th scope="row" class="long">
-                  {invoice === undefined && description === undefined
-                    ? described(message ? `keysend: ${message}` : 'keysend', paymentHash)
-                    : described(description, paymentHash)}
-                </th>
-                <td class="number">
-                  {(receivedMsat ?? amountMsat) === undefined ? (
-                    'any'
-                  ) : (
-                    <Sat msat={msatOf(receivedMsat ?? amountMsat)} unit={false} />
-                  )}
-                </td>
-                <td>
-                  <Status status={status} />
-                </td>
-              </tr>
-            ),
-          )}
+          {invoices.map(({ paymentHash, createdAt, amountMsat, paidMsat, status, description, invoice, message }) => (
+            <tr key={paymentHash}>
+              <td>
+                <Ago timeMs={createdAt * 1_000} />
+              </td>
+              <th scope="row" class="long">
+                {invoice === undefined && description === undefined
+                  ? described(message ? `keysend: ${message}` : 'keysend', paymentHash)
+                  : described(description, paymentHash)}
+              </th>
+              <td class="number">
+                {(paidMsat ?? amountMsat) === undefined ? (
+                  'any'
+                ) : (
+                  <Sat msat={msatOf(paidMsat ?? amountMsat)} unit={false} />
+                )}
+              </td>
+              <td>
+                <Status status={status} />
+              </td>
+            </tr>
+          ))}
         </Table>
       )}
     </Panel>

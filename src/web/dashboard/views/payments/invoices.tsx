@@ -24,7 +24,7 @@ export function Invoices() {
         'Payment hash',
         'What for',
         { number: 'Asked, sat' },
-        { number: 'Received, sat' },
+        { number: 'Paid, sat' },
         'Status',
         'Invoice',
         'Messages',
@@ -40,7 +40,7 @@ export function Invoices() {
 
 function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices'>['invoices'][number] }) {
   const { client, of } = props;
-  const { paymentHash, createdAt, description, label, invoice, amountMsat, receivedMsat, status } = of;
+  const { paymentHash, createdAt, description, label, invoice, amountMsat, paidMsat, status } = of;
   return (
     <tr>
       <td>
@@ -56,7 +56,7 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
         note={of.payerNote ?? of.message}
       />
       <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} unit={false} />}</td>
-      <td class="number">{receivedMsat !== undefined && <Sat msat={msatOf(receivedMsat)} unit={false} />}</td>
+      <td class="number">{paidMsat !== undefined && <Sat msat={msatOf(paidMsat)} unit={false} />}</td>
       <td>
         <Status status={status} />
         <HeldPayment client={client} invoice={of} />

@@ -4,6 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { sumOf } from '../../../../../protocols/units.ts';
+import { tables } from '../../../../../src/cli/csv/tables.ts';
+import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
 import type { TestNode } from '../../../../../src/devnet/testing/testing.ts';
 import { payer } from '../../../../../src/sdk/pay/payer.ts';
 import { meshFor, pay } from '../../../../harness/mesh/test-meshes.ts';
@@ -72,13 +74,21 @@ it("counts all of a refund that bought the payer's channel, and names the price"
   });
 }, 60_000);
 
-it('tells a wallet app the whole payment, and refunds no more than that', async () => {
+it('tells wallet apps, the feed and the lists the whole payment, and refunds no more than that', async () => {
   const [mesh, relay] = [await newShop(), await startRelay()];
   const [alice, shop] = [mesh.node('alice'), mesh.node('shop')];
   const app = rawApp((await shop.createnwc({ relays: [relay.url] })).uri, relay);
   const { invoice, payment_hash: paymentHash } = (await app.call('make_invoice', { amount: 20_000_000 })).result;
   expect((await alice.pay({ invoice })).status).toBe('succeeded');
-  const { liquidityFeeMsat } = (await shop.invoices({ paymentHash })).invoices[0]!;
+  const paid = (await shop.invoices({ paymentHash })).invoices[0]!;
+  const { liquidityFeeMsat } = paid;
+  const amounts = { paidMsat: 20_000_000n, liquidityFeeMsat, receivedMsat: 20_000_000n - liquidityFeeMsat! };
+  expect(paid).toMatchObject(amounts);
+  expect((await shop.feed({ types: ['invoice.paid'] })).events).toMatchObject([{ data: amounts }]);
+  expect(renderInvoice(paid)).toMatch(/paid \(sat\) +20,?000\n/);
+  const table = tables.invoices({});
+  const [line] = (await table.read(shop, {})).lines;
+  expect(line![table.titles.indexOf('paid_msat')]).toBe(20_000_000n);
   expect((await app.call('lookup_invoice', { payment_hash: paymentHash })).result).toMatchObject({
     state: 'settled',
     amount: 20_000_000,
