@@ -19,7 +19,12 @@ import { Arrivals } from './wallet-actions.tsx';
 type Invoice = Output<'invoices'>['invoices'][number];
 
 export const AmountOrPrice = () => (
-  <Field name="amount" label="Amount" hint="In sat, or a price such as 2.50usd. If empty, the payer chooses." />
+  <Field
+    name="amount"
+    label="Amount"
+    isAmount
+    hint="In sat, or a price such as 2.50usd. If empty, the payer chooses."
+  />
 );
 
 export function Receive({ client }: { readonly client: NodeClient }) {
