@@ -51,7 +51,7 @@ it("a new shop's first sale is paid in full, costs what the docs say, and leaves
   );
   const [port] = await freePorts(1);
   const origin = `http://127.0.0.1:${port}`;
-  const env = { ...process.env, PATH: `${bin}:${process.env.PATH}`, PORT: String(port) };
+  const env = { ...process.env, PATH: `${bin}:${process.env.PATH}`, PORT: String(port), TMPDIR: folder };
   const ask = async (line: string) =>
     JSON.parse((await promisify(execFile)('bash', ['-c', `${line} --json`], { env })).stdout);
 
