@@ -39,8 +39,21 @@ export function breaksPeerReserve(
   return leftMsat < 0n;
 }
 
-/** Returns the largest HTLC that the peer can offer now and that this node would not fail for the reserve. */
+/** Returns the channel on one funding with the highest reserve that the peer may keep there: the opening's, or the new one. */
+function withKeptReserve(each: NegotiatedChannel): NegotiatedChannel {
+  const openingSat = each.formerFundings?.[0]?.localReserveSatoshis;
+  const channelReserveSatoshis =
+    openingSat === undefined
+      ? each.local.channelReserveSatoshis
+      : maxOf(openingSat, reserveFor(each.fundingSatoshis, each));
+  return { ...each, splices: undefined, local: { ...each.local, channelReserveSatoshis } };
+}
+
+/** Returns the largest HTLC that the peer can offer now, whichever reserve it keeps, and that this node would not fail. */
 export function receivableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelPolicy): Msat {
-  const offerableMsat = spendableMsat(channel, htlcs, 'remote');
-  return minOf(offerableMsat, maxOf(spareMsat(channel, htlcs, policy) ?? offerableMsat, 0n));
+  const leftMsat = spareMsat(channel, htlcs, policy);
+  if (leftMsat === undefined) return spendableMsat(channel, htlcs, 'remote');
+  return onEachFunding(channel)
+    .map((each) => spendableMsat(withKeptReserve(each), htlcs, 'remote'))
+    .reduce(minOf, maxOf(leftMsat, 0n));
 }

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ELSEWHERE } from '../../../../src/devnet/testing/simulated/splices.ts';
 import { pairOf } from '../../../harness/dishonest/splicing.ts';
 import { channelOf } from '../../../harness/endings/endings.ts';
-import { lock, splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
+import { lock, splice, SPLICE_IN, spliceOutTo } from '../../../harness/endings/splices.ts';
 import { apiOf, pays } from '../../../harness/opening/trio.ts';
 
 describe('the peer in a channel of 5,030,000 sat', { timeout: 120_000 }, () => {
@@ -21,16 +22,31 @@ describe('the peer in a channel of 5,030,000 sat', { timeout: 120_000 }, () => {
     expect(channelOf(owner, peer).data.toRemoteMsat / 1_000n).toBeGreaterThanOrEqual(50_300n);
   });
 
-  it('can pay down to its reserve after a splice, as the node says, and keeps its channel when it tries more', async () => {
+  it('can pay down to its reserve after a splice, and keeps its channel when it tries more', async () => {
     const { mesh, owner, peer } = await pairOf('reserve', { capacitySat: 30_000n, pushSat: 0n });
     await splice(mesh, peer, owner, { ...SPLICE_IN, amountSat: 5_000_000n });
     await lock(mesh, owner, peer);
     Object.assign(channelOf(peer, owner).data.remote!, { channelReserveSatoshis: 354n });
-    expect((await apiOf(owner).overview({})).receivableMsat).toBe(4_979_700_000n);
     expect(await pays(mesh, peer, owner, 4_979_700_001n)).toBe('failed');
     expect(await pays(mesh, peer, owner, 4_979_700_000n)).toBe('succeeded');
   });
 });
+
+it.each([
+  ['in', SPLICE_IN],
+  ['out', spliceOutTo(ELSEWHERE)],
+])(
+  'says that it can receive what an honest peer can send after a splice %s',
+  { timeout: 120_000 },
+  async (_, order) => {
+    const { mesh, owner, peer } = await pairOf('kept reserve');
+    await splice(mesh, peer, owner, order);
+    await lock(mesh, owner, peer);
+    const { receivableMsat } = await apiOf(owner).overview({});
+    expect(receivableMsat).toBe((await apiOf(peer).overview({})).spendableMsat);
+    expect(await pays(mesh, peer, owner, receivableMsat)).toBe('succeeded');
+  },
+);
 
 describe('an invoice above the limit of a channel that the peer splices', { timeout: 120_000 }, () => {
   it('has a warning, although another channel could receive it', async () => {
