@@ -35,6 +35,7 @@ export interface TrustedFundingsOptions {
  */
 export class TrustedFundings {
   readonly #options: TrustedFundingsOptions;
+  readonly #absent = new WeakSet<LiveChannel>();
 
   constructor(options: TrustedFundingsOptions) {
     this.#options = options;
@@ -48,6 +49,11 @@ export class TrustedFundings {
       return isWaiting && funding !== undefined ? [this.#look(channel, funding, height)] : [];
     });
     await Promise.all(waiting);
+  }
+
+  /** Tells whether the mempool lacked the funding after the last block, also if its opener still has time to broadcast it. */
+  isAbsent(channel: LiveChannel): boolean {
+    return !channel.isConfirmed && this.#absent.has(channel);
   }
 
   /** Must be called when a turn that changed the channel is on disk. */
@@ -93,6 +99,8 @@ export class TrustedFundings {
       return;
     }
     const isThere = await hasFunding(chain, channel);
+    if (isThere) this.#absent.delete(channel);
+    else this.#absent.add(channel);
     // The output of a channel that ends is also gone if the mempool holds the transaction that spends it.
     const mayBeSpent = channel.lifecycle === 'failed' || channel.lifecycle === 'closing';
     if (isThere) submit(index, { type: 'fundingSeen' });

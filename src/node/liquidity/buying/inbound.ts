@@ -1,13 +1,22 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
-import { MAX_MSAT, minOf, toMsat, type Msat } from '../../../../protocols/units.ts';
+import { MAX_MSAT, minOf, type Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { InvoiceRequest } from '../../../lightning/payments/invoice-maker.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
 import { reasonOf, unavailable } from './errors.ts';
 import type { JitInvoices, Reserved } from './jit-invoices.ts';
 import type { Menus, Range } from './menus.ts';
-import { BUY, hindered, lacking, overbooked, tooSmall, untilSplice, withoutCoins, type Obstacle } from './obstacles.ts';
+import {
+  BUY,
+  hindered,
+  lacking,
+  overbooked,
+  refusedByOne,
+  tooSmall,
+  withoutCoins,
+  type Obstacle,
+} from './obstacles.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Rooms } from './room.ts';
 import type { Trust } from './trust.ts';
@@ -101,10 +110,8 @@ export class Inbound {
     const remedy = this.#remedyFor(paymentHash);
     const obstacle = this.obstacleTo(askedMsat, remedy);
     if (obstacle !== undefined || askedMsat === undefined) return obstacle;
-    // The payee does not choose the channel, and a payer does not try another one after this refusal.
-    const isLarge = askedMsat > toMsat(this.#parts.reserve.maxUnbackedSat);
-    if (isLarge && this.#rooms.find().hindrances.includes('splice'))
-      return { kind: 'possible', reason: untilSplice(this.#parts) };
+    const refusal = this.#rooms.refusalOf(askedMsat);
+    if (refusal !== undefined) return refusedByOne(this.#parts, refusal, this.#trust.leftMsat());
     const lackMsat = this.#rooms.overbookedMsat(askedMsat, paymentHash);
     return lackMsat === 0n ? undefined : overbooked(lackMsat, remedy);
   }

@@ -2,7 +2,7 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { BuyerParts } from './parts.ts';
-import type { Hindrance, Room } from './room.ts';
+import type { Hindrance, Refusal, Room } from './room.ts';
 
 export interface Obstacle {
   /**
@@ -29,8 +29,23 @@ const ADVICE: Readonly<Record<Hindrance, string>> = {
   risk: 'see in `runnel balance --risk` which limit is reached, and raise it or wait',
 };
 
-export const untilSplice = ({ reserve }: BuyerParts): string =>
+const untilSplice = ({ reserve }: BuyerParts): string =>
   `until a splice has its confirmations, since channel.max_unbacked_sat allows only ${reserve.maxUnbackedSat} sat in that channel`;
+
+const untilConfirmed = (trustLeftMsat: Msat): string =>
+  `until the new channel confirms, since liquidity.max_trusted_sat allows only ${formatMsat(trustLeftMsat)} sat more`;
+
+/** The channels have the room, but the payment may come over one that refuses it. */
+export function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat): Obstacle {
+  const reasons: Readonly<Record<Refusal, string>> = {
+    unbought: 'if it comes over a new channel that nobody has paid for, which takes only a payment that buys it',
+    funding: 'if it comes over a new channel whose funding is neither in a block nor in the mempool',
+    splice: untilSplice(parts),
+    trust: untilConfirmed(trustLeftMsat),
+    risk: 'if it comes over a channel in which the limits on money at risk allow less',
+  };
+  return { kind: 'possible', reason: reasons[refusal] };
+}
 
 export const withoutCoins = ({ reserve }: BuyerParts): Obstacle => ({
   kind: 'lasting',
@@ -74,7 +89,7 @@ export function hindered(parts: BuyerParts, room: Room, trustLeftMsat: Msat): Ob
     new: shortOf(room, 'A new channel with enough room is about to confirm'),
     busy: shortOf(room, 'Payments in flight take the rest'),
     splice: untilSplice(parts),
-    trust: `until the new channel confirms, since liquidity.max_trusted_sat allows only ${formatMsat(trustLeftMsat)} sat more`,
+    trust: untilConfirmed(trustLeftMsat),
     risk: shortOf(room, 'The limits on money at risk allow no more'),
   };
   return { kind: 'passing', reason: reasons[hindrance], advice: ADVICE[hindrance] };

@@ -13,7 +13,7 @@ import type { BuyingSettings } from './settings.ts';
 export interface BuyerParts
   extends
     Pick<ChannelParts, 'channels'>,
-    Pick<ChainParts, 'feed' | 'alarms' | 'reserve'>,
+    Pick<ChainParts, 'feed' | 'alarms' | 'reserve' | 'trustedFundings'>,
     Pick<NetworkParts, 'peers' | 'chosenPeers' | 'gossip' | 'graph' | 'updates' | 'waking'>,
     Pick<NodeOptions, 'database' | 'clock' | 'chain' | 'channelPolicy' | 'logger'> {
   readonly nodeId: NodeId;

@@ -30,6 +30,9 @@ const NO_HTLCS = new HtlcTable();
 /** These keep a channel from receiving what its peer holds. */
 export type Hindrance = 'chain' | 'offline' | 'new' | 'busy' | 'splice' | 'trust' | 'risk';
 
+/** For these a channel fails an HTLC that its peer can offer. */
+export type Refusal = 'unbought' | 'funding' | 'splice' | 'trust' | 'risk';
+
 export interface Room {
   /** A payment of up to this amount arrives now. */
   readonly nowMsat: Msat;
@@ -92,6 +95,19 @@ export class Rooms {
     };
   }
 
+  /**
+   * Says why one of the channels would fail its part of a payment, whatever room the others have. The payee does not
+   * choose the channel: the payer does, or a peer that has several. And a payer may give up after the payee's refusal.
+   */
+  refusalOf(amountMsat: Msat): Refusal | undefined {
+    for (const channel of this.#parts.channels.all()) {
+      const isReached = channel.lifecycle === 'normal' && channel.value.connection === 'online';
+      const refusal = isReached ? this.#refusalBy(channel, minOf(amountMsat, this.#idleMsat(channel))) : undefined;
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
+  }
+
   /** Returns how much of an amount the channels could not receive if the open invoices, other than `own`, were paid first. */
   overbookedMsat(amountMsat: Msat, own?: Uint8Array): Msat {
     const aheadMsat = PAYMENTS_AHEAD * amountMsat;
@@ -141,6 +157,18 @@ export class Rooms {
     // The amount on trust has a limit for all channels together, which is the one to name if it is lower.
     if (!this.#trust.isOnTrust(channel) || riskMsat < this.#trust.leftMsat()) limit('risk', riskMsat);
     return { channel, nowMsat, soonMsat: idleMsat, leastMsat, hindrance, heldBackMsat: idleMsat - nowMsat };
+  }
+
+  #refusalBy(channel: LiveChannel, partMsat: Msat): Refusal | undefined {
+    if (partMsat === 0n) return undefined;
+    if (!channel.isFunded) return 'funding';
+    if (this.#trust.isOnTrust(channel)) {
+      if (this.#trust.isUnbought(channel)) return 'unbought';
+      if (this.#parts.trustedFundings.isAbsent(channel)) return 'funding';
+      if (this.#trust.leftMsat() < partMsat) return 'trust';
+    }
+    const { nowMsat, hindrance } = this.#shareOf(channel);
+    return nowMsat < partMsat && (hindrance === 'splice' || hindrance === 'risk') ? hindrance : undefined;
   }
 
   #idleMsat({ data }: LiveChannel): Msat {

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import { hasFeature } from '../../../../../protocols/wire/features.ts';
 import { nodeApi } from '../../../../../src/node/api/node-api.ts';
+import { lie, withholdFundings } from '../../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../../harness/liquidity/shop.ts';
 import { mineOnly } from '../../../../harness/mesh/adversity.ts';
 
@@ -125,6 +126,34 @@ describe('open invoices', { timeout: 120_000 }, () => {
     ];
     expect([second.inboundWarning, third.unpayable]).toEqual([undefined, undefined]);
     expect(third.inboundWarning).toMatch(/may fail if other open invoices are paid first/);
+  });
+});
+
+describe('an invoice for which the channels have room', { timeout: 120_000 }, () => {
+  it('has a warning if it may come over a new channel that may not take so much on trust', async () => {
+    const street = await openShop();
+    for (const amountSat of [200_000n, 200_000n, 240_000n]) await street.pay(await street.invoice(amountSat));
+    const [small, large] = [await street.invoice(5_000n), await street.invoice(20_000n)];
+    expect([small.inboundWarning, large.unpayable]).toEqual([undefined, undefined]);
+    expect(large.inboundWarning).toMatch(/may fail until the new channel confirms/);
+  });
+
+  it('has a warning from the first block after which the mempool lacks the funding of a new channel', async () => {
+    const street = await Street.create();
+    withholdFundings(street.provider);
+    lie(street.provider, /"client_trusts_lsp":false/, '"client_trusts_lsp":true');
+    expect(await street.pay(await street.invoice(50_000n))).toEqual(['succeeded']);
+    await street.mine(1);
+    expect((await street.invoice(5_000n)).inboundWarning).toMatch(/may fail if .* funding is neither in a block/);
+  });
+
+  it('has a warning while a provider has a channel that nobody has paid for', async () => {
+    const street = await openShop();
+    for (const amountSat of [200_000n, 200_000n]) await street.pay(await street.invoice(amountSat));
+    const { invoice: target = '' } = await street.invoice(100_000n);
+    await street.mesh.outcome(nodeApi(street.customer.node).probe({ target }));
+    await street.mesh.runFor(2_000);
+    expect((await street.invoice(1_000n)).inboundWarning).toMatch(/may fail if .* nobody has paid for/);
   });
 });
 
