@@ -5,7 +5,7 @@
 import type { Deed } from './moves.ts';
 
 /** Nodes do these by themselves, so no move asks for them. */
-type Automatic = 'jitSale' | 'orderedSale' | 'inboundRule' | 'coldMove' | 'towerPenalty' | 'lightNode';
+type Automatic = 'jitSale' | 'orderedSale' | 'inboundRule' | 'coldMove' | 'towerPenalty' | 'lightNode' | 'requestPaid';
 
 export type Effect = Deed['kind'] | Automatic;
 export type Effects = Record<Effect, number>;
@@ -43,6 +43,11 @@ export const noEffects = (): Effects => ({
   order: 0,
   invoice: 0,
   holdInvoice: 0,
+  saleByInvoice: 0,
+  saleByOrder: 0,
+  saleByApp: 0,
+  cart: 0,
+  saleByCart: 0,
   probe: 0,
   decide: 0,
   buy: 0,
@@ -73,4 +78,5 @@ export const noEffects = (): Effects => ({
   coldMove: 0,
   towerPenalty: 0,
   lightNode: 0,
+  requestPaid: 0,
 });

@@ -46,7 +46,11 @@ export interface MemoryHub {
    * of its messages in flight still arrive, as with `cut`. Messages to it are lost.
    */
   crash(nodeId: NodeId): void;
+  /** Shows a listener each message as it arrives, until the returned function is called. */
+  overhear(listener: Listener): () => void;
 }
+
+type Listener = (from: NodeId, to: NodeId, message: Uint8Array) => void;
 
 /** A gossip message is remembered for this time, as in gossipsub. */
 const GOSSIP_SEEN_MS = 120_000;
@@ -63,6 +67,10 @@ export function createMemoryHub(options: MemoryHubOptions): MemoryHub {
     unplug: (nodeId) => hub.unplug(nodeId),
     resume: () => hub.resume(),
     crash: (nodeId) => hub.crash(nodeId),
+    overhear(listener) {
+      hub.listeners.add(listener);
+      return () => void hub.listeners.delete(listener);
+    },
   };
 }
 
@@ -70,6 +78,7 @@ class Hub implements LinkTiming {
   readonly clock: Clock;
   readonly nodes = new Map<NodeId, MemoryNetwork>();
   readonly cuts = new Set<string>();
+  readonly listeners = new Set<Listener>();
   readonly #unplugged = new Set<NodeId>();
   readonly #options: MemoryHubOptions;
 
@@ -195,7 +204,10 @@ class MemoryNetwork implements Network, LinkOwner {
       if (message.length > MAX_BOLT_MESSAGE_BYTES) return end.link.break('bad_outgoing_message');
       const copy = message.slice();
       const peer = end.peer;
-      end.outgoing.send(copy.length, () => peer.handlers?.onMessage(this.nodeId, copy));
+      end.outgoing.send(copy.length, () => {
+        for (const listener of this.#hub.listeners) listener(this.nodeId, nodeId, copy);
+        return peer.handlers?.onMessage(this.nodeId, copy);
+      });
     }
     if (end.outgoing.queuedBytes > MAX_QUEUED_BYTES) end.link.break('outgoing_queue_full');
   }

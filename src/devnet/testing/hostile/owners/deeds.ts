@@ -15,6 +15,15 @@ export type TradeDeed = { readonly owner: OwnerName } & (
       readonly count: number;
       readonly again?: boolean | undefined;
     }
+  /** An honest payer tries one request at once. The least and the most are those that the node states. */
+  | {
+      readonly kind: 'saleByInvoice' | 'saleByOrder' | 'saleByApp';
+      readonly payer: Party;
+      readonly sat: number | 'least' | 'most';
+    }
+  /** A buyer orders without paying. Later it asks for the same order again, and pays. */
+  | { readonly kind: 'cart'; readonly cart: number; readonly sat: number }
+  | { readonly kind: 'saleByCart'; readonly cart: number; readonly sat: number; readonly payer: Party }
   | { readonly kind: 'decide'; readonly settle: boolean }
   /** The payer pays the order if the owner's channels cannot. */
   | { readonly kind: 'buy'; readonly provider: OwnerName; readonly sat: number; readonly payer: Party }

@@ -30,9 +30,9 @@ export class Owners {
 
   constructor(stage: Stage) {
     this.#stage = stage;
-    this.trade = new Trade(stage);
     this.commands = new Commands(stage);
     this.app = new WalletApp(stage);
+    this.trade = new Trade(stage, this.app);
     this.#tricks = stage.owners.map((owner) => new Tricks(owner, stage));
     const { self, member } = stage.owner(VICTIM);
     if (member.appBudgetSat !== undefined) self.options = { ...self.options, nostr: this.app };
@@ -67,6 +67,11 @@ export class Owners {
       case 'order':
       case 'invoice':
       case 'holdInvoice':
+      case 'saleByInvoice':
+      case 'saleByOrder':
+      case 'saleByApp':
+      case 'cart':
+      case 'saleByCart':
       case 'probe':
       case 'decide':
       case 'buy':
@@ -129,6 +134,7 @@ export class Owners {
         if (kind === 'order' && isAutomatic && feePaidMsat > 0n) note('inboundRule');
       if (member.cold !== undefined && node.wallet.cold.receivedSat() > 0n) note('coldMove');
     }
+    for (const { isPaid } of this.trade.trials) if (isPaid) note('requestPaid');
     for (const txid of this.#tower?.broadcasts ?? []) if (blocks.find(txid) !== undefined) note('towerPenalty');
   }
 

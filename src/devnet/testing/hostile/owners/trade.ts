@@ -1,51 +1,118 @@
 /** Does the moves by which whole nodes ask for money, are paid, and buy channels. */
+import { hexOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
-import { toMsat, type Msat } from '../../../../../protocols/units.ts';
+import { maxOf, minOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
 import type { NodeApi } from '../../../../api/contract.ts';
 import type { Party, TradeDeed } from './deeds.ts';
 import type { Owner } from './owner.ts';
+import { meansMsat } from './payers.ts';
 import type { Stage } from './stage.ts';
+import type { WalletApp } from './wallet-app.ts';
+import { Witness, type Handout, type Trial } from './witness.ts';
 
 /** A payment that nobody holds has ended after this time, also if a channel is opened for it. */
 const PAYMENT_MS = 2_000;
 
 type Request = Extract<TradeDeed, { count: number }>;
+type Sale = Extract<TradeDeed, { kind: `sale${string}` }>;
 
 export class Trade {
   /** The payment hashes of the orders, by their labels. */
   readonly orders = new Map<string, Set<string>>();
+  readonly trials: Trial[] = [];
   readonly #stage: Stage;
+  readonly #app: WalletApp;
   #numRequests = 0;
 
-  constructor(stage: Stage) {
+  constructor(stage: Stage, app: WalletApp) {
     this.#stage = stage;
+    this.#app = app;
   }
 
   do(move: TradeDeed): Promise<void> {
     const owner = this.#stage.owner(move.owner);
     if (move.kind === 'decide') return this.#decide(owner, move.settle);
-    return move.kind === 'buy' ? this.#buy(owner, move) : this.#sell(owner, move);
+    if (move.kind === 'buy') return this.#buy(owner, move);
+    if (move.kind === 'cart') return this.#fillCart(owner, move);
+    return 'count' in move ? this.#sell(owner, move) : this.#sellOne(owner, move);
   }
 
   async #sell(shop: Owner, move: Request): Promise<void> {
     const { kind, payer, sat, count, again } = move;
-    const { mesh, note } = this.#stage;
     const labels = Array.from({ length: count }, () => `${kind} ${(this.#numRequests += 1)}`);
     for (let round = again === true ? 2 : 1; round > 0; round--) {
       const amountMsat = toMsat(BigInt(sat));
-      const made = await shop.ask((api) =>
-        Promise.all(labels.map((label) => this.#request(api, kind, amountMsat, label))),
-      );
+      const ask = () =>
+        shop.ask((api) => Promise.all(labels.map((label) => this.#request(api, kind, amountMsat, label))));
+      const made = kind === 'probe' ? await ask() : await this.#askAndPay(shop, payer, kind, ask);
       if (made === undefined) return;
       if (kind === 'probe') return this.#probe(payer, made[0]?.invoice ?? '');
+      const listed = await shop.ask((api) => api.invoices({ paymentHash: made[0]?.paymentHash }));
+      if (listed?.invoices[0]?.status === (kind === 'holdInvoice' ? 'accepted' : 'paid')) this.#stage.note(kind);
+    }
+  }
+
+  async #fillCart(shop: Owner, { cart, sat }: Extract<TradeDeed, { kind: 'cart' }>): Promise<void> {
+    const made = await shop.ask((api) => this.#request(api, 'order', toMsat(BigInt(sat)), `cart ${cart}`));
+    if (made !== undefined) this.#stage.note('cart');
+  }
+
+  async #sellOne(shop: Owner, move: Sale): Promise<void> {
+    const { kind, sat } = move;
+    const payer = this.#payerOf(shop, move);
+    const amountMsat = await this.#amountOf(shop, payer, sat);
+    if (amountMsat === undefined) return;
+    const label = move.kind === 'saleByCart' ? `cart ${move.cart}` : `${kind} ${(this.#numRequests += 1)}`;
+    const numBefore = this.trials.length;
+    const made = await this.#askAndPay(shop, payer, kind, async () => {
+      const handout = await (kind === 'saleByApp'
+        ? this.#app.makeInvoice(amountMsat)
+        : shop.ask((api) => this.#request(api, kind === 'saleByInvoice' ? 'invoice' : 'order', amountMsat, label)));
+      return handout && [handout];
+    });
+    if (this.trials[numBefore]?.isPaid === true) return this.#stage.note(kind);
+    // An invoice that stays open would give the next ones a warning, and so keep them from being judged.
+    const invoice = made?.[0]?.invoice;
+    if (invoice === undefined) return;
+    await shop.ask((api) => api.cancelinvoice({ paymentHash: hexOf(decodeInvoice(invoice).paymentHash) }));
+  }
+
+  /** Another party buys if the one that was drawn cannot pay. */
+  #payerOf(shop: Owner, { payer, sat }: Sale): Party {
+    const { neighbours, owners } = this.#stage;
+    const wantedMsat = toMsat(typeof sat === 'number' ? BigInt(sat) : 1n);
+    const parties = [payer, ...[...neighbours, ...owners].map(({ name }) => name)];
+    return parties.find((name) => name !== shop.name && meansMsat(this.#stage, name, shop) >= wantedMsat) ?? payer;
+  }
+
+  /** The most is cut to what the payer has. */
+  async #amountOf(shop: Owner, payer: Party, sat: Sale['sat']): Promise<Msat | undefined> {
+    if (typeof sat === 'number') return toMsat(BigInt(sat));
+    const { channels, purchase } = (await shop.ask((api) => api.receivable({}))) ?? {};
+    const range = channels ?? purchase;
+    if (range === undefined) return undefined;
+    return sat === 'least' ? range.minMsat : maxOf(1n, minOf(range.maxMsat, meansMsat(this.#stage, payer, shop)));
+  }
+
+  /** The payer tries each request at once, also one with a warning. */
+  async #askAndPay<Made extends Handout>(
+    shop: Owner,
+    payer: Party,
+    way: string,
+    ask: () => Promise<Made[] | undefined>,
+  ): Promise<Made[] | undefined> {
+    const witness = new Witness(this.#stage, shop, payer);
+    const made = await ask();
+    if (made !== undefined) {
+      for (const each of made) witness.note(each);
       await this.#pay(
         payer,
         made.map(({ invoice = '' }) => invoice),
       );
-      await mesh.runFor(PAYMENT_MS);
-      const listed = await shop.ask((api) => api.invoices({ paymentHash: made[0]?.paymentHash }));
-      if (listed?.invoices[0]?.status === (kind === 'holdInvoice' ? 'accepted' : 'paid')) note(kind);
+      await this.#stage.mesh.runFor(PAYMENT_MS);
     }
+    this.trials.push(...witness.end(way));
+    return made;
   }
 
   async #request(
@@ -53,7 +120,7 @@ export class Trade {
     kind: Request['kind'],
     amountMsat: Msat,
     label: string,
-  ): Promise<{ readonly invoice?: string | undefined; readonly paymentHash: string }> {
+  ): Promise<Handout & { readonly paymentHash: string }> {
     if (kind !== 'order') return kind === 'holdInvoice' ? api.holdinvoice({ amountMsat }) : api.invoice({ amountMsat });
     const order = await api.order({ amountMsat, label });
     this.orders.set(label, (this.orders.get(label) ?? new Set<string>()).add(order.paymentHash));

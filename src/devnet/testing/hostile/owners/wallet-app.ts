@@ -3,6 +3,7 @@ import * as nip44 from 'nostr-tools/nip44';
 import { finalizeEvent, type NostrEvent } from 'nostr-tools/pure';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
+import type { Msat } from '../../../../../protocols/units.ts';
 import type { Clock } from '../../../../common/runtime/clock.ts';
 import { KINDS, secondsOf } from '../../../../node/nwc/envelope.ts';
 import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../../node/nwc/transport.ts';
@@ -11,6 +12,7 @@ import type { Payment } from '../payments.ts';
 import type { AppDeed } from './deeds.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
+import type { Handout } from './witness.ts';
 
 const DELAY_MS = 5;
 const ANSWER_MS = 1_000;
@@ -24,7 +26,7 @@ export class WalletApp implements NostrTransport {
   readonly #requests: NostrEvent[] = [];
   #keys: { readonly secret: Uint8Array; readonly wallet: string; readonly conversation: Uint8Array } | undefined;
   #deliver: ((request: NostrEvent) => void) | undefined;
-  #numAnswers = 0;
+  readonly #answers: NostrEvent[] = [];
 
   constructor(stage: Stage) {
     this.clock = stage.mesh.clock;
@@ -44,7 +46,7 @@ export class WalletApp implements NostrTransport {
     soon(() => handlers.onOpen());
     const send = (text: string): void => {
       const [type, subject, filter] = JSON.parse(text) as [string, NostrEvent, { kinds?: number[] }?];
-      if (type === 'EVENT' && subject.kind === KINDS.response) this.#numAnswers += 1;
+      if (type === 'EVENT' && subject.kind === KINDS.response) this.#answers.push(subject);
       if (type === 'EVENT') say('OK', subject.id, true, '');
       if (filter?.kinds?.includes(KINDS.request) === true) {
         this.#deliver = (request) => say('EVENT', subject, request);
@@ -66,30 +68,49 @@ export class WalletApp implements NostrTransport {
 
   async do(move: AppDeed): Promise<void> {
     const { mesh, note } = this.#stage;
-    const numBefore = this.#numAnswers;
+    const numBefore = this.#answers.length;
     const asked = move.kind === 'appPay' ? Array.from({ length: move.count }, () => this.#keysend(move)) : [];
     for (const request of this.#requests.slice(-asked.length)) this.#deliver?.(request);
     await mesh.runFor(ANSWER_MS);
     if (move.kind === 'replay' ? numBefore > 0 : asked.some(({ outgoing }) => outgoing !== undefined)) note(move.kind);
   }
 
+  /** Resolves with undefined if the node refuses, or does not answer. */
+  async makeInvoice(amountMsat: Msat): Promise<Handout | undefined> {
+    const { clock } = this.#stage.mesh;
+    const request = this.#request('make_invoice', { amount: Number(amountMsat) });
+    this.#deliver?.(request);
+    const answer = (): NostrEvent | undefined => this.#answers.find(({ tags }) => tags.flat().includes(request.id));
+    await clock.run({ untilMs: clock.now() + ANSWER_MS, until: () => answer() !== undefined });
+    const content = answer()?.content;
+    if (content === undefined || this.#keys === undefined) return undefined;
+    const { result } = JSON.parse(nip44.decrypt(content, this.#keys.conversation)) as {
+      result?: { invoice: string; warning?: string } | null;
+    };
+    return result ? { invoice: result.invoice, inboundWarning: result.warning } : undefined;
+  }
+
   #keysend(move: Extract<AppDeed, { kind: 'appPay' }>): Payment {
     const { payments, neighbours } = this.#stage;
-    if (this.#keys === undefined) throw new Error('expected a wallet app that is connected');
-    const { secret, wallet, conversation } = this.#keys;
     const preimage = this.#random.bytes(32);
     const pubkey = neighbours.find(({ name }) => name === move.to)?.nodeId;
-    const params = { pubkey, amount: 1_000 * move.sat, preimage: hexOf(preimage) };
-    const json = JSON.stringify({ method: 'pay_keysend', params });
-    const content = nip44.encrypt(json, conversation, this.#random.bytes(32));
+    this.#request('pay_keysend', { pubkey, amount: 1_000 * move.sat, preimage: hexOf(preimage) });
+    const payment = payments.expectSend(sha256(preimage), move);
+    this.payments.push(payment);
+    return payment;
+  }
+
+  #request(method: string, params: object): NostrEvent {
+    if (this.#keys === undefined) throw new Error('expected a wallet app that is connected');
+    const { secret, wallet, conversation } = this.#keys;
+    const content = nip44.encrypt(JSON.stringify({ method, params }), conversation, this.#random.bytes(32));
     const tags = [
       ['p', wallet],
       ['encryption', 'nip44_v2'],
     ];
     const template = { kind: KINDS.request, created_at: secondsOf(this.clock.now()), tags, content };
-    this.#requests.push(finalizeEvent(template, secret));
-    const payment = payments.expectSend(sha256(preimage), move);
-    this.payments.push(payment);
-    return payment;
+    const request = finalizeEvent(template, secret);
+    this.#requests.push(request);
+    return request;
   }
 }

@@ -10,6 +10,7 @@ import { feeFaults } from './fees.ts';
 import { NeighbourLosses } from './neighbour-losses.ts';
 import { OwnerLosses } from './owner-losses.ts';
 import { recordFaults } from './records.ts';
+import { requestFaults } from './requests.ts';
 
 export interface Verdict {
   readonly faults: readonly string[];
@@ -66,6 +67,7 @@ export function judge(evidence: Evidence): Verdict {
     ),
     ...budgetFaults(evidence, losses, (payment) => near.isPaid(payment)),
     ...recordFaults(evidence),
+    ...requestFaults(evidence),
     ...(owner.node.channels.hasFrozen ? [`a channel of ${name} is frozen`] : []),
   ];
   const outcome = lostSat === 0n ? 'nothing but fees is lost' : `${lostSat} sat are lost within the documented bounds`;

@@ -1,0 +1,28 @@
+/** Tells what the parties of a life could pay, by their own books. */
+import { spendableMsat } from '../../../../../machines/channel/balances.ts';
+import { negotiated } from '../../../../../machines/channel/context.ts';
+import { maxOf, type Msat, type NodeId } from '../../../../../protocols/units.ts';
+import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
+import { VICTIM } from '../layouts.ts';
+import type { Party } from './deeds.ts';
+import type { Owner } from './owner.ts';
+import type { Stage } from './stage.ts';
+
+export const sendableOver = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
+
+/** A neighbour takes no notice of an `error`, so only the whole node knows whether their channel is still open. */
+export const isOpenWith = (owner: Owner, peer: NodeId): boolean =>
+  owner.self.isUp && owner.node.channels.ofPeer(peer).some(({ lifecycle }) => lifecycle === 'normal');
+
+/** Returns the largest HTLC that an honest party can offer to a whole node now, over a channel between the two. */
+export function directMsat({ neighbours, owners }: Stage, payer: Party, payee: Owner): Msat {
+  const neighbour = neighbours.find(({ name, answers, isUsable }) => name === payer && answers && isUsable);
+  if (neighbour !== undefined) return isOpenWith(payee, neighbour.nodeId) ? neighbour.spendableMsat : 0n;
+  const owner = owners.find(({ name, member, self }) => name === payer && member.isHonest && self.isUp);
+  const usable = owner?.node.channels.ofPeer(payee.nodeId).filter(({ isUsable }) => isUsable) ?? [];
+  return usable.map(sendableOver).reduce(maxOf, 0n);
+}
+
+/** Returns about what an honest party can pay to a whole node, directly or through the victim, who takes a fee. */
+export const meansMsat = (stage: Stage, payer: Party, payee: Owner): Msat =>
+  directMsat(stage, payer, payee) || (directMsat(stage, payer, stage.owner(VICTIM)) * 99n) / 100n;
