@@ -72,8 +72,7 @@ export class Rooms {
   find(wantedMsat: Msat = MAX_MSAT, hinted?: ReadonlySet<bigint>): Room {
     const shares: Share[] = [];
     for (const channel of this.#parts.channels.all()) {
-      const isOpen = channel.lifecycle === 'normal' || channel.lifecycle === 'confirming';
-      if (!isOpen || this.#trust.isUnbought(channel)) continue;
+      if (!this.#isOpen(channel)) continue;
       const share = this.#shareOf(channel);
       const isEnough = share.nowMsat >= wantedMsat && share.leastMsat <= wantedMsat;
       if (isEnough && isAnnounced(channel) && !this.#trust.isOnTrust(channel)) return { hindrances: [], ...share };
@@ -108,6 +107,15 @@ export class Rooms {
     return undefined;
   }
 
+  /** Tells whether a channel has room on which the node does not count, since it takes no payments. */
+  hasDeadChannel(): boolean {
+    return [...this.#parts.channels.all()].some((channel) => {
+      if (!this.#isOpen(channel)) return false;
+      const { soonMsat, heldBackMsat } = this.#shareOf(channel);
+      return soonMsat === 0n && heldBackMsat > 0n;
+    });
+  }
+
   /** Returns how much of an amount the channels could not receive if the open invoices, other than `own`, were paid first. */
   overbookedMsat(amountMsat: Msat, own?: Uint8Array): Msat {
     const aheadMsat = PAYMENTS_AHEAD * amountMsat;
@@ -132,6 +140,10 @@ export class Rooms {
     const sumMsat = sumOf(await Promise.all(rooms));
     if (sumMsat > 0n && !isPatient()) this.#strangersHeight = feed.height;
     return sumMsat;
+  }
+
+  #isOpen(channel: LiveChannel): boolean {
+    return (channel.lifecycle === 'normal' || channel.lifecycle === 'confirming') && !this.#trust.isUnbought(channel);
   }
 
   #shareOf(channel: LiveChannel): Share {

@@ -38,21 +38,28 @@ export class TopUp {
       feed,
       channelPolicy,
     } = this.#parts;
-    const lackMsat = toMsat(keepInboundSat) - this.#rooms.find(toMsat(keepInboundSat)).soonMsat;
+    const keepMsat = toMsat(keepInboundSat);
+    const { nowMsat, soonMsat } = this.#rooms.find(keepMsat);
+    const lackMsat = keepMsat - soonMsat;
+    const orders = this.#purchases.all().filter(({ kind }) => kind === 'order');
+    // An order for another wallet costs nothing until that pays, so it must not hold the rule up.
+    const awaited = orders.find(
+      (order) => isPending(order) && order.state !== 'overdue' && (order.isAutomatic || order.state !== 'ordered'),
+    );
     if (lackMsat <= 0n || (await this.#rooms.strangersMsat()) >= lackMsat) {
       this.#failures = 0;
-      return alarms.clear('inbound_low', 'rule');
+      // The rule orders in time while payments use a channel up, but it cannot when one stops working.
+      const isLate = awaited !== undefined && nowMsat < keepMsat && this.#rooms.hasDeadChannel();
+      if (!isLate) return alarms.clear('inbound_low', 'rule');
+      return alarms.raise('inbound_low', 'rule', {
+        message: `the node can receive less than ${keepInboundSat} sat until the channel that it has ordered confirms, since another one takes no payments`,
+      });
     }
-    const orders = this.#purchases.all().filter(({ kind }) => kind === 'order');
     if (clock.now() < this.#nextMs) return;
     const raise = (reason: string): void =>
       alarms.raise('inbound_low', 'rule', {
         message: `the node can receive less than ${keepInboundSat} sat, and could not buy a channel: ${reason}`,
       });
-    // An order for another wallet costs nothing until that pays, so it must not hold the rule up.
-    const awaited = orders.find(
-      (order) => isPending(order) && order.state !== 'overdue' && (order.isAutomatic || order.state !== 'ordered'),
-    );
     if (awaited !== undefined) {
       const waitedBlocks = feed.height + DELIVERY_BLOCKS - (awaited.dueHeight ?? Infinity);
       if (waitedBlocks >= 2 * WAITING_BLOCKS) raise(`the one that it ordered ${waitedBlocks} blocks ago is not ready`);

@@ -204,10 +204,13 @@ describe('a channel that carries nothing', { timeout: 120_000 }, () => {
     return street;
   }
 
-  /** The rule's channel confirms, and a sale goes over it. */
+  /** The owner has the alarm until the rule's channel confirms, and a sale goes over it. */
   async function expectSale(street: Street): Promise<void> {
     await street.mesh.runFor(2 * MINUTE_MS);
+    expect(lowAlarm(street)?.message).toContain('another one takes no payments');
     await street.mine(3);
+    await street.mesh.runFor(15_000);
+    expect(lowAlarm(street)).toBeUndefined();
     expect(await street.pay(await street.invoice(50_000n))).toEqual(['succeeded']);
   }
 
