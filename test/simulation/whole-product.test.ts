@@ -12,8 +12,11 @@ const LIVES = effort('RUNNEL_WHOLE_LIVES', { quick: 6, thorough: 300 });
 /** In these lives the rarer moves take effect. `runnel simulate hostile --seed <n>` prints the effects of a seed. */
 const RARE_MOVES = [590, 738, 1_588, 1_731, 1_915, 1_934];
 const SEEDS = [...new Set([...Array.from({ length: LIVES }, (_, index) => index + 1), ...RARE_MOVES])];
-/** These lives of `hostile-sales` have each kind of sale. In the first one a peer keeps a higher reserve after a splice. */
-const SALES = [39, 126, 129];
+/**
+ * These lives of `hostile-sales` have each kind of sale. In the first one a peer keeps a higher reserve after a splice. In
+ * the last one a penalty must be broadcast while the commitment of another channel is withheld.
+ */
+const SALES = [39, 126, 129, 148];
 
 describe('the hostile world with all features', { timeout: 240_000 }, () => {
   const totals: Record<string, number> = noEffects();
@@ -26,9 +29,7 @@ describe('the hostile world with all features', { timeout: 240_000 }, () => {
 
   it.each(SEEDS)('takes nothing from an honest node in life %d', (seed) => expectNoFault(wholeLifeOf(seed)));
 
-  it.each(SALES)('pays each request without a warning in life %d with sales', (seed) =>
-    expectNoFault(sellingLifeOf(seed)),
-  );
+  it.each(SALES)('has no fault in life %d with sales', (seed) => expectNoFault(sellingLifeOf(seed)));
 
   it('has seen each move take effect in these lives', () => {
     expect(Object.keys(totals).filter((kind) => totals[kind] === 0)).toEqual([]);

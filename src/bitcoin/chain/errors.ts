@@ -18,6 +18,9 @@ export class ChainUnavailableError extends RunnelError {
   }
 }
 
+/** Thrown when the node itself keeps a transaction from the chain, which takes all others. */
+export class WithheldError extends ChainUnavailableError {}
+
 /** Thrown when bitcoind answers, but refuses this node's user and password. */
 export class ChainLoginError extends ChainUnavailableError {}
 

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Logger } from '../../common/logging.ts';
 import type { Chain, LightBackend } from '../chain/chain.ts';
-import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../chain/errors.ts';
+import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle, WithheldError } from '../chain/errors.ts';
 
 /** The chain's latest refusal of a transaction. */
 export interface Rejection {
@@ -78,7 +78,8 @@ export class Broadcaster {
       else this.#judge(light, offers, await this.#chain.floorFeeratePerKw(), height);
       return true;
     } catch (error) {
-      if (error instanceof ChainUnavailableError) return false;
+      // A commitment that is withheld must not hold up the claims of other channels, which have deadlines.
+      if (error instanceof ChainUnavailableError) return error instanceof WithheldError;
       this.#reject(offers, error, height);
       return true;
     }

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { NodeApi } from '../../api/contract.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
-import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { ChainUnavailableError, WithheldError } from '../../bitcoin/chain/errors.ts';
 import { GateClosedError, type Gate } from '../../common/runtime/gate.ts';
 /** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
 import { answerWithin } from '../../common/runtime/patience.ts';
@@ -62,7 +62,7 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
 function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
   const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {
     if (transactions.some(isWithheld))
-      return Promise.reject(new ChainUnavailableError('this commitment may be old: see the alarm state_unconfirmed'));
+      return Promise.reject(new WithheldError('this commitment may be old: see the alarm state_unconfirmed'));
     if (gate.isOpen) return send();
     return gate.through(send).catch((error: unknown) => {
       throw error instanceof GateClosedError ? new ChainUnavailableError(error.message) : error;
