@@ -79,7 +79,9 @@ it("a new shop's first sale is paid in full, costs what the docs say, and leaves
     const { status, paymentHash } = await ask(`alice pay ${invoice}`);
     expect(status).toBe('succeeded');
     await patiently(() => expect(said).toMatch(new RegExp(`^ship ${paymentHash}.* 5000000\\b`, 'm')));
-    return (await ask('shop invoices')).invoices.find((each: any) => each.paymentHash === paymentHash);
+    return (await ask('shop invoices')).invoices.find(
+      (each: { paymentHash: string }) => each.paymentHash === paymentHash,
+    );
   }
   const { liquidityFeeMsat } = await sell('/readme');
   expect(page).toContain(`costs ${grouped(liquidityFeeMsat)} sat`);
