@@ -4,7 +4,7 @@ import { MAX_MSAT, minOf, type Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { InvoiceRequest } from '../../../lightning/payments/invoice-maker.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
-import { reasonOf, unavailable } from './errors.ts';
+import { NOT_NEEDED, reasonOf, unavailable } from './errors.ts';
 import type { JitInvoices, Reserved } from './jit-invoices.ts';
 import type { Menus, Range } from './menus.ts';
 import {
@@ -70,8 +70,10 @@ export class Inbound {
 
   /** Makes an invoice. Its payment buys a channel if the node needs one for it, and may buy one. */
   createInvoice(request: InvoiceRequest & { readonly label?: string }): Promise<InvoiceRecord> {
-    const lackMsat = this.#mayBuy ? this.#rooms.overbookedMsat(request.amountMsat ?? 1n) : 0n;
-    return lackMsat === 0n ? this.#parts.payments.createInvoice(request) : this.#createBuying(request, lackMsat);
+    const lackMsat = (): Msat => this.#rooms.overbookedMsat(request.amountMsat ?? 1n);
+    return !this.#mayBuy || lackMsat() === 0n
+      ? this.#parts.payments.createInvoice(request)
+      : this.#createBuying(request, lackMsat);
   }
 
   /**
@@ -95,13 +97,9 @@ export class Inbound {
   /** Says why an invoice that was made earlier cannot be paid now. */
   obstacleOf(invoice: InvoiceRecord): Obstacle | undefined {
     if (invoice.status !== 'open') return undefined;
-    const { paymentHash, amountMsat } = invoice;
-    if (!this.#jit.buys(paymentHash))
-      return this.obstacleTo(amountMsat, this.#remedyFor(paymentHash), this.#hintsOf(invoice));
-    const problem = this.#jit.problemOf(paymentHash, amountMsat);
-    return problem === undefined
-      ? undefined
-      : { kind: 'passing', reason: `now, since it needs a channel and ${problem}` };
+    const obstacle = this.#obstacleByHints(invoice);
+    // Its own payment takes room before the invoice hears of it, and would fail if the invoice lost its purchase now.
+    return obstacle !== undefined && this.#rooms.isArriving(invoice.paymentHash) ? undefined : obstacle;
   }
 
   /** Says why an invoice that was just made cannot be paid, or may not be. */
@@ -130,15 +128,25 @@ export class Inbound {
     return this.#parts.settings.maxPriceSat > 0n;
   }
 
+  #obstacleByHints(invoice: InvoiceRecord): Obstacle | undefined {
+    const { paymentHash, amountMsat } = invoice;
+    if (!this.#jit.buys(paymentHash))
+      return this.obstacleTo(amountMsat, this.#remedyFor(paymentHash), this.#hintsOf(invoice));
+    const problem = this.#jit.problemOf(paymentHash, amountMsat);
+    return problem === undefined
+      ? undefined
+      : { kind: 'passing', reason: `now, since it needs a channel and ${problem}` };
+  }
+
   async #rewrite(invoice: InvoiceRecord): Promise<InvoiceRecord> {
     const { payments, clock } = this.#parts;
     const { paymentHash, amountMsat, expiresAtMs = 0 } = invoice;
     if (this.obstacleTo(amountMsat) === undefined)
       return payments.rewriteInvoice(paymentHash, undefined, () => this.#jit.forget(paymentHash));
-    const lackMsat = (amountMsat ?? 1n) - this.#rooms.find().soonMsat;
+    const lackMsat = (): Msat => (amountMsat ?? 1n) - this.#rooms.find().soonMsat;
     const last = this.#refusals.get(hexOf(paymentHash));
     const isTooEarly = last !== undefined && clock.now() < last.atMs + RETRY_MS;
-    if (lackMsat <= 0n || !canBuy(invoice) || !this.#mayBuy || isTooEarly) return invoice;
+    if (!canBuy(invoice) || !this.#mayBuy || isTooEarly || lackMsat() <= 0n) return invoice;
     this.#refuse(paymentHash, last?.reason ?? 'the providers have not answered yet');
     const request = { ...(amountMsat && { amountMsat }), expirySeconds: (expiresAtMs - clock.now()) / 1_000 };
     const reserved = await this.#reserve(request, lackMsat).catch(reasonOf);
@@ -159,7 +167,10 @@ export class Inbound {
     this.#alarm.note({ amountMsat, obstacle, isCured });
   }
 
-  async #createBuying(request: InvoiceRequest & { readonly label?: string }, lackMsat: Msat): Promise<InvoiceRecord> {
+  async #createBuying(
+    request: InvoiceRequest & { readonly label?: string },
+    lackMsat: () => Msat,
+  ): Promise<InvoiceRecord> {
     const { payments } = this.#parts;
     const reserved = await this.#reserve(request, lackMsat).catch(reasonOf);
     if (typeof reserved === 'string')
@@ -167,9 +178,14 @@ export class Inbound {
     return payments.createInvoice({ ...request, jit: reserved.hint }, reserved.add);
   }
 
-  async #reserve(request: InvoiceRequest, lackMsat: Msat): Promise<Reserved> {
-    if ((await this.#rooms.strangersMsat()) >= lackMsat) throw unavailable('one with enough room is about to confirm');
-    return this.#jit.reserve(request);
+  async #reserve(request: InvoiceRequest, lackMsat: () => Msat): Promise<Reserved> {
+    const strangersMsat = await this.#rooms.strangersMsat();
+    if (strangersMsat > 0n && strangersMsat >= lackMsat())
+      throw unavailable('one with enough room is about to confirm');
+    const reserved = await this.#jit.reserve(request);
+    // To ask a provider that was away connects the node to it, and so brings its channel back.
+    if (lackMsat() <= 0n) throw unavailable(NOT_NEEDED);
+    return reserved;
   }
 
   #refuse(paymentHash: Uint8Array, reason: string): void {

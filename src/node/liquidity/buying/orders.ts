@@ -5,7 +5,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import type { LspsResult } from '../../../../protocols/lsps/methods.ts';
 import { sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import { BuyingError } from './errors.ts';
+import { BuyingError, NOT_NEEDED, unavailable } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
 import { ANSWER_MS, NO_PROVIDER, type Providers } from './providers.ts';
 import { costOf, DAY_MS, type Purchases } from './purchases.ts';
@@ -25,6 +25,8 @@ export interface OrderRequest {
   /** The token with limits whose budget pays. */
   readonly tokenId?: number | undefined;
   readonly isAutomatic?: boolean;
+  /** Is asked once more before the payment. To ask a provider that was away brings its channel back. */
+  readonly isNeeded?: () => boolean;
 }
 
 /** Orders channels (bLIP 51), and asks the provider about payments that this node cannot see. */
@@ -60,6 +62,7 @@ export class Orders {
     } as const;
     const price = `${this.#providers.name(provider)} asks ${formatMsat(order.priceMsat)} sat`;
     return desk.command(() => {
+      if (request.isNeeded?.() === false) throw unavailable(NOT_NEEDED);
       const overLimit = isAutomatic ? this.#purchases.overLimit(terms) : undefined;
       if (overLimit !== undefined || order.priceMsat > toMsat(maxPriceSat))
         throw new BuyingError('liquidity_too_expensive', overLimit ?? `${price}, and the limit is ${maxPriceSat} sat`, {

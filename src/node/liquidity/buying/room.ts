@@ -1,4 +1,5 @@
 /** Says how much the node's channels can receive, by the rules that decide on each HTLC when it comes. */
+import { equals } from 'uint8arrays';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { isNearExposureLimit } from '../../../../machines/channel/fee-exposure.ts';
 import { inboundIdOf } from '../../../../machines/channel/short-ids.ts';
@@ -105,6 +106,17 @@ export class Rooms {
       if (refusal !== undefined) return refusal;
     }
     return undefined;
+  }
+
+  /** Tells whether a peer has offered an HTLC with this hash, on which the node has not decided yet. */
+  isArriving(paymentHash: Uint8Array): boolean {
+    for (const { htlcs, lifecycle } of this.#parts.channels.all()) {
+      if (htlcs.size === 0 || lifecycle !== 'normal') continue;
+      for (const { details, removal } of htlcs.rows())
+        if (details.direction === 'received' && removal === undefined && equals(details.paymentHash, paymentHash))
+          return true;
+    }
+    return false;
   }
 
   /** Tells whether a channel has room on which the node does not count, since it takes no payments. */

@@ -73,9 +73,12 @@ export class TopUp {
       keepInboundSat + toSatCeil(lackMsat),
       maxOf(LEAST_CHANNEL_SAT, channelPolicy.minFundingSatoshis),
     );
+    const amountSat = minOf(wantedSat, channelPolicy.maxFundingSatoshis);
+    const isNeeded = (): boolean => this.#rooms.find(keepMsat).soonMsat < keepMsat;
     try {
-      await this.#orders.place({ amountSat: minOf(wantedSat, channelPolicy.maxFundingSatoshis), isAutomatic: true });
+      await this.#orders.place({ amountSat, isAutomatic: true, isNeeded });
     } catch (error) {
+      if (!isNeeded()) return;
       this.#nextMs = clock.now() + Math.min(FIRST_PAUSE_MS * 2 ** this.#failures++, PAUSE_MS);
       raise(reasonOf(error));
     }

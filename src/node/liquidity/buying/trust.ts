@@ -141,9 +141,10 @@ export class Trust implements JitGate {
     if (purchase === undefined || !this.#isSold(purchase, channelIndex)) return 0n;
     const priceMsat = priceFor(purchase, totalMsat);
     if (purchase.state === 'receiving') return purchase.channelIndex === channelIndex ? priceMsat : 0n;
+    // An order that another wallet has paid has no `feePaidMsat`.
     const isPaidFor = this.#purchases
       .ofChannel(channelIndex)
-      .some(({ state, feePaidMsat }) => state === 'receiving' || feePaidMsat > 0n);
+      .some(({ kind, state, feePaidMsat }) => kind === 'order' || state === 'receiving' || feePaidMsat > 0n);
     return isPaidFor || this.#purchases.overLimit({ kind: 'jit', priceMsat }) !== undefined ? 0n : priceMsat;
   }
 
