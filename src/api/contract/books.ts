@@ -151,7 +151,8 @@ export const booksMethods = {
           amountMsat: amount('Positive if it came into the account, negative if it left'),
           ...party,
           reference: hash32.meta({
-            description: 'Txid if the entry has a `blockHeight` or is `fundingLost`, otherwise the payment hash',
+            description:
+              'Txid if the entry has a `blockHeight` or is `channelOpen` or `fundingLost`, otherwise the payment hash',
           }),
           blockHeight: blockHeight.optional(),
           description: z.string().optional(),

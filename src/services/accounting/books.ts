@@ -8,6 +8,7 @@ import type { StreamStore } from '../stream-channels/stream-store.ts';
 import type { Stream } from '../stream-channels/stream.ts';
 import { bookedChannel, fundingEntries, type BookedChannel } from './booked-channel.ts';
 import { withColdEntries } from './cold-entries.ts';
+import { earlyFunding, withWalletSide } from './early-fundings.ts';
 import { Ending } from './ending.ts';
 import { isBy, type BookEntry, type ChainEntry } from './entry.ts';
 import { HtlcBookings } from './htlc-bookings.ts';
@@ -52,6 +53,8 @@ export class Books {
   readonly cutoff: Cutoff;
   readonly channels = new Map<number, BookedChannel>();
   readonly endings = new Map<number, Ending>();
+  /** These fundings count before their blocks, by the accounts of their channels. */
+  readonly earlyFundings = new Map<string, BookEntry>();
   readonly streams: readonly Stream[];
   readonly transactions: WalletTransactions;
   readonly #paidToCold: ReadonlyMap<DisplayTxid, Sat>;
@@ -79,7 +82,9 @@ export class Books {
       entries.push(...books.#addChannel(index));
       await letOthersWork();
     }
-    await books.#date(withColdEntries(await withWalletEntries(entries, books.transactions), books.#paidToCold));
+    await books.#addEarlyFundings();
+    const joined = await withWalletEntries(entries, books.transactions, books.earlyFundings);
+    await books.#date(withColdEntries(joined, books.#paidToCold));
     books.#lostFundings = await lostFundings(store, books.#bookings, books.channels, cutoff.timeMs);
     return books;
   }
@@ -93,10 +98,12 @@ export class Books {
       lightningEndMs < lastMs ? lightningEndMs : endMs,
       (this.#onChain[first + PAGE_ROWS]?.timeMs ?? Infinity) + 1,
     );
+    const isInPage = ({ timeMs }: BookEntry): boolean => fromMs <= timeMs && timeMs < pageEndMs;
     const entries = [
       ...this.#onChain.slice(first, this.#firstOnChain(pageEndMs)),
+      ...[...this.earlyFundings.values()].filter(isInPage).flatMap(withWalletSide),
       ...(await this.#lightning.within(fromMs, Math.min(pageEndMs, lastMs))),
-      ...[...this.#lostFundings.values()].filter(({ timeMs }) => fromMs <= timeMs && timeMs < pageEndMs),
+      ...[...this.#lostFundings.values()].filter(isInPage),
     ];
     return {
       entries: entries.filter(({ amountMsat }) => amountMsat !== 0n).sort((a, b) => a.timeMs - b.timeMs),
@@ -137,6 +144,24 @@ export class Books {
     if (ending !== undefined && ending.close.blockHeight <= height)
       return ending.heldMsat(height) + splicedMsat - ending.shareMsat;
     return isBy(height, funded?.blockHeight) ? splicedMsat : splicedMsat - firstMsat;
+  }
+
+  /** Returns what has moved from the wallet to a channel before a time, although no block up to `height` has that. */
+  earlyMsat({ account, funded }: BookedChannel, timeMs: number, height: number): Msat {
+    const early = this.earlyFundings.get(account);
+    return early === undefined || early.timeMs >= timeMs || isBy(height, funded?.blockHeight) ? 0n : early.amountMsat;
+  }
+
+  async #addEarlyFundings(): Promise<void> {
+    for (const channel of this.channels.values()) {
+      const early = earlyFunding(this.sources.channelStore, channel, this.transactions);
+      if (early === undefined || early.timeMs >= this.cutoff.timeMs) continue;
+      const height = channel.funded?.blockHeight ?? Infinity;
+      // The time in a block's header may be before the opening.
+      if (height > this.cutoff.height || early.timeMs < (await this.#blockTimeMs(height)))
+        this.earlyFundings.set(channel.account, early);
+      await letOthersWork();
+    }
   }
 
   #addChannel(index: number): ChainEntry[] {

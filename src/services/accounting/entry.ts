@@ -49,7 +49,7 @@ export interface BookEntry {
   readonly amountMsat: Msat;
   /** A node id, or the shop or server of a stream channel. Deposits and withdrawals have none. */
   readonly counterparty?: string | undefined;
-  /** The payment hash, or the txid of an entry with a `blockHeight` or of a lost funding. */
+  /** The payment hash, or the txid of an entry with a `blockHeight` or of a funding. */
   readonly reference: string;
   readonly blockHeight?: number | undefined;
   readonly description?: string | undefined;

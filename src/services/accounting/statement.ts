@@ -1,7 +1,7 @@
 /** Adds up the entries of a period, and holds them against the balances at its two ends. */
 import { RunnelError } from '../../../protocols/errors.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { paidMsat } from '../stream-channels/money.ts';
 import type { Stream } from '../stream-channels/stream.ts';
@@ -64,8 +64,9 @@ export async function statementOf(books: Books, period: Period): Promise<Stateme
   return { accounts: accounts.filter(isShown), byCounterparty };
 }
 
-function addIfOffChain(byAccount: Map<string, Msat>, { account, amountMsat, blockHeight }: BookEntry): void {
-  if (blockHeight === undefined) byAccount.set(account, (byAccount.get(account) ?? 0n) + amountMsat);
+function addIfOffChain(byAccount: Map<string, Msat>, { account, kind, amountMsat, blockHeight }: BookEntry): void {
+  if (blockHeight === undefined && kind !== 'channelOpen')
+    byAccount.set(account, (byAccount.get(account) ?? 0n) + amountMsat);
 }
 
 const UNASSIGNED_BALANCES: Balances = {
@@ -77,19 +78,19 @@ const UNASSIGNED_BALANCES: Balances = {
   notes: ['The node no longer knows the channels of these entries. Those channels have the opposite remainder.'],
 };
 
-function walletBalances(
-  { sources, transactions, cutoff }: Books,
-  { endMs }: Period,
-  [opening, closing]: Heights,
-): Balances {
+function walletBalances(books: Books, { fromMs, endMs }: Period, [opening, closing]: Heights): Balances {
+  const { sources, transactions, cutoff, channels } = books;
   const { history } = sources.wallet;
+  const balanceMsat = (timeMs: number, height: number): Msat =>
+    toMsat(history.coinsSatAt(height)) -
+    sumOf([...channels.values()].map((each) => books.earlyMsat(each, timeMs, height)));
   const waiting = [...transactions.values()].filter(({ blockHeight }) => blockHeight === undefined).length;
   const note = `Transactions count once a block holds them. ${waiting} of them still ${waiting === 1 ? 'waits' : 'wait'}.`;
   return {
     account: WALLET,
     type: 'wallet',
-    openingMsat: toMsat(history.coinsSatAt(opening)),
-    closingMsat: toMsat(history.coinsSatAt(closing)),
+    openingMsat: balanceMsat(fromMs, opening),
+    closingMsat: balanceMsat(endMs, closing),
     isChecked: true,
     notes: waiting > 0 && endMs >= cutoff.timeMs ? [note] : [],
   };
@@ -133,8 +134,10 @@ async function channelBalances(
       type: 'channel',
       shortChannelId: data.shortChannelId === undefined ? undefined : formatScid(data.shortChannelId),
       counterparty: peer,
-      openingMsat: books.balanceMsat(channel, openingMsat, heights[0]),
-      closingMsat: books.balanceMsat(channel, closingMsat, heights[1]),
+      openingMsat:
+        books.balanceMsat(channel, openingMsat, heights[0]) + books.earlyMsat(channel, period.fromMs, heights[0]),
+      closingMsat:
+        books.balanceMsat(channel, closingMsat, heights[1]) + books.earlyMsat(channel, period.endMs, heights[1]),
       isChecked: opening !== undefined && closing !== undefined && !data.isRecovered,
       notes: channelNotes(books, channel, heights, [opening, closing]),
     };
@@ -164,8 +167,8 @@ async function sharesFromToday(books: Books, timeMs: number): Promise<Map<number
 }
 
 function channelNotes(
-  { endings }: Books,
-  { data, funded, firstMsat, isPushKnown }: BookedChannel,
+  { endings, earlyFundings }: Books,
+  { account, data, funded, firstMsat, isPushKnown }: BookedChannel,
   [opening, closing]: Heights,
   shares: readonly [Share | undefined, Share | undefined],
 ): string[] {
@@ -185,7 +188,9 @@ function channelNotes(
       : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} sat that were on their way out.`;
   });
   if (!isBy(closing, funded?.blockHeight) && shares[1] !== undefined && shares[1].shareMsat < firstMsat)
-    notes.push('The channel has paid before a block held its funding, so it is below zero until that block.');
+    notes.push(
+      `The channel has paid before a block held its funding, so ${earlyFundings.has(account) ? 'that counts from the opening' : 'it is below zero until that block'}.`,
+    );
   if (data.foundSplices !== undefined)
     notes.push(
       'The node has lost splices of this channel. What they and later payments moved is a remainder at its close.',

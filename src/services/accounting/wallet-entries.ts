@@ -2,7 +2,7 @@
 import { sumOf, toMsat, toSatFloor, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import type { Movement, WalletHistory } from '../../bitcoin/wallet/history.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
-import { WALLET, type ChainEntry, type EntryKind } from './entry.ts';
+import { WALLET, type BookEntry, type ChainEntry, type EntryKind } from './entry.ts';
 
 /** The wallet's transactions, oldest first. */
 export type WalletTransactions = ReadonlyMap<DisplayTxid, Movement>;
@@ -41,11 +41,12 @@ function withoutWallet(entry: ChainEntry): ChainEntry {
 
 /**
  * Returns the entries of channels together with those of the wallet. What an account gains stands before the entries
- * that move it on, so that no running balance falls below zero.
+ * that move it on, so that no running balance falls below zero. `early` has what has moved to a channel before its block.
  */
 export async function withWalletEntries(
   ofChannels: readonly ChainEntry[],
   wallet: WalletTransactions,
+  early: ReadonlyMap<string, BookEntry>,
 ): Promise<ChainEntry[]> {
   const transfers = new Map<DisplayTxid, Map<string, ChainEntry>>();
   const others: ChainEntry[] = [];
@@ -59,7 +60,7 @@ export async function withWalletEntries(
   }
   const joined: ChainEntry[][] = [];
   for (const movement of wallet.values()) {
-    joined.push(entriesOf(movement, [...(transfers.get(movement.txid)?.values() ?? [])]));
+    joined.push(entriesOf(movement, [...(transfers.get(movement.txid)?.values() ?? [])], early));
     if (joined.length % PAGE === 0) await letOthersWork();
   }
   return [...others.filter(isGain), ...joined.flat(), ...others.filter((entry) => !isGain(entry))];
@@ -69,7 +70,11 @@ export async function withWalletEntries(
  * Books one transaction, so that the wallet's entries add up to what it gained. The channels that the transaction
  * serves bear its fee in equal parts.
  */
-function entriesOf(movement: Movement, transfers: readonly ChainEntry[]): ChainEntry[] {
+function entriesOf(
+  movement: Movement,
+  transfers: readonly ChainEntry[],
+  early: ReadonlyMap<string, BookEntry>,
+): ChainEntry[] {
   const { txid: reference, blockHeight, receivedSat, spentSat, feeSat, label } = movement;
   if (blockHeight === undefined) return [];
   const common = { account: WALLET, reference, blockHeight, label };
@@ -82,7 +87,8 @@ function entriesOf(movement: Movement, transfers: readonly ChainEntry[]): ChainE
   if (transfers.length === 0) return [outside, { kind: 'walletFee', amountMsat: -feeMsat, ...common }];
   const moved = transfers.flatMap((transfer, index): ChainEntry[] => {
     const partMsat = partOf(feeMsat, index, transfers.length);
-    const amountMsat = transfer.amountMsat + partMsat;
+    const earlyMsat = transfer.kind === 'channelOpen' ? (early.get(transfer.account)?.amountMsat ?? 0n) : 0n;
+    const amountMsat = transfer.amountMsat + partMsat - earlyMsat;
     return [
       { ...transfer, ...common, amountMsat: -amountMsat },
       { ...transfer, label, amountMsat },

@@ -36,6 +36,28 @@ it('books the prices of channels as fees of the buyer, and as income of the prov
   expect(feedEvents(shop.node)([stored])).toMatchObject([{ data: { receivedMsat: 5n, paidMsat: 7n } }]);
 }, 60_000);
 
+it("takes a provider's funding out of its wallet when the channel first pays, before any block", async () => {
+  const street = await Street.create();
+  const { mesh, shop, provider } = street;
+  const before = await summaryOf(mesh, provider);
+  const sale = await street.invoice(100_000n);
+  expect(await street.pay(sale)).toEqual(['succeeded']);
+  const until = mesh.clock.now();
+  const expected = [before.accounts[0]!.closingMsat - 500_000_000n, 500_000_000n - street.receivedMsat(sale)!];
+  const balances = async () => {
+    const { accounts } = await summaryOf(mesh, provider, { until });
+    return [accounts[0], accounts.find(({ counterparty }) => counterparty === shop.nodeId)].map(
+      (each) => each?.closingMsat,
+    );
+  };
+  expect(await balances()).toEqual(expected);
+  expect(await bookFaults(mesh, 3)).toEqual([]);
+  await mesh.runFor(60_000);
+  await street.mine(3);
+  expect(await balances()).toEqual(expected);
+  expect(await bookFaults(mesh, 6)).toEqual([]);
+}, 60_000);
+
 it('books the balance of a channel whose funding never came as a loss, when the node gives it up', async () => {
   const street = await Street.create();
   const { mesh, shop, provider } = street;
