@@ -1,10 +1,11 @@
 /** Renders the feed and webhooks for people. */
 import { toMsat, type Msat } from '../../../protocols/units.ts';
+import type { FeedEvent } from '../../api/contract/feed.ts';
 import { successText } from '../../api/success-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
 import { cut, harmless, list, time } from '../../common/text.ts';
-import type { FeedEvent, Output } from '../../sdk/client/client.ts';
+import type { Output } from '../../sdk/client/client.ts';
 
 type Webhook = Output<'deletewebhook'>;
 

@@ -89,7 +89,6 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
     invoice.cancelHeight === undefined ? invoice.status : `${invoice.status} until block ${invoice.cancelHeight}`,
     anyOr(invoice.amountMsat),
-    ...(hasFees ? [satOf(paidMsatOf(invoice)), satOf(invoice.liquidityFeeMsat)] : []),
     satOf(invoice.receivedMsat),
     time(invoice.createdAt),
     // The description may hold a payer's comment, which the owner reads by naming the invoice.
@@ -99,23 +98,20 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     ),
     invoice.label,
     ...(hasPrices ? [invoice.price && formatPrice(invoice.price)] : []),
-    invoice.offerId?.slice(0, SHORT_DIGITS),
-    invoice.quantity,
-    invoice.payerKey?.slice(0, SHORT_DIGITS),
-    invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
+    ...(hasRequests
+      ? [
+          invoice.offerId?.slice(0, SHORT_DIGITS),
+          invoice.quantity,
+          invoice.payerKey?.slice(0, SHORT_DIGITS),
+          invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
+        ]
+      : []),
+    ...(hasFees ? [satOf(paidMsatOf(invoice)), satOf(invoice.liquidityFeeMsat)] : []),
   ]);
-  const titles = [
-    'PAYMENT HASH',
-    'STATUS',
-    'SAT',
-    ...(hasFees ? ['PAID', 'CHANNEL PRICE'] : []),
-    'RECEIVED',
-    'CREATED',
-    'DESCRIPTION',
-    'LABEL',
-  ];
+  const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
+  if (hasFees) titles.push('PAID', 'CHANNEL PRICE');
   const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');
   const [only] = invoices.length === 1 ? invoices : [];
   return withTotal(only?.records === undefined ? lines : `${lines}\n\n${list(recordLines(only))}`, rows.length, total);

@@ -14,7 +14,7 @@ import { checkOptions, type PaywallOptions } from '../paywall/options.ts';
 import { orderRouter } from './order-routes.ts';
 import { publicRoutes, type PublicRoutes } from './public-routes.ts';
 
-export type { WebhookPayload } from '../../api/contract/feed.ts';
+export type { WebhookPayload } from '../client/feed-types.ts';
 export { PaywallError } from '../paywall/errors.ts';
 export { lightningAddress, type LightningAddressOptions } from './lightning-address.ts';
 export type { PublicRoutes } from './public-routes.ts';

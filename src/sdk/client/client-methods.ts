@@ -3,15 +3,18 @@ import { safeDecode, safeEncode } from '../../api/compiled.ts';
 import { contract, methodNames, type Input, type MethodName, type Output } from '../../api/contract.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
 import type { MethodSpec } from '../../api/method.ts';
+import type { ReadFeed } from './feed-types.ts';
 
 export type Methods = {
   /**
    * Calls a method of the API. Amounts are bigint. Rejects with `ApiError`, or with its subclass `ConnectionError` if
    * no node answers.
    */
-  [Name in MethodName]: Record<string, never> extends Input<Name>
-    ? (input?: Input<Name>, signal?: AbortSignal) => Promise<Output<Name>>
-    : (input: Input<Name>, signal?: AbortSignal) => Promise<Output<Name>>;
+  [Name in MethodName]: Name extends 'feed'
+    ? ReadFeed
+    : Record<string, never> extends Input<Name>
+      ? (input?: Input<Name>, signal?: AbortSignal) => Promise<Output<Name>>
+      : (input: Input<Name>, signal?: AbortSignal) => Promise<Output<Name>>;
 };
 
 /** Carries the input of a call to the node and its output back, both as JSON. */

@@ -15,7 +15,7 @@ export { findApi } from '../../adapters/files/access.ts';
 export type { Calls, EventSubscription } from './streams.ts';
 export type { Input, MethodName, Output } from '../../api/contract.ts';
 export type { Decoded } from '../../api/contract/decode.ts';
-export type { FeedEvent, FeedType, WebhookPayload } from '../../api/contract/feed.ts';
+export type { FeedEvent, FeedType, WebhookPayload } from './feed-types.ts';
 export type { DaemonAddress, FailoverOptions } from './failover-options.ts';
 export type { FollowOptions } from './follow-feed.ts';
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/errors.ts';

@@ -1,9 +1,9 @@
 import { pause } from '../../adapters/process/timers.ts';
-import type { FeedEvent, FeedType } from '../../api/contract/feed.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Methods } from './client-methods.ts';
+import type { AnyFeedType, FeedEvent, FeedType } from './feed-types.ts';
 
-export interface FollowOptions<Type extends FeedType = FeedType> {
+export interface FollowOptions<Type extends AnyFeedType = FeedType> {
   /** The id of the last event that the caller has handled. Without it, the feed begins with its first event. */
   readonly after?: number | undefined;
   /** Without a list, all types come but `order.expired` and `channel.lost`. */
@@ -14,9 +14,9 @@ export interface FollowOptions<Type extends FeedType = FeedType> {
   readonly retries?: number;
 }
 
-export type Follow = <Type extends FeedType = Exclude<FeedType, 'order.expired' | 'channel.lost'>>(
+export type Follow = <Type extends AnyFeedType = FeedType>(
   options?: FollowOptions<Type>,
-) => AsyncGenerator<FeedEvent & { type: Type }, void>;
+) => AsyncGenerator<FeedEvent<AnyFeedType> & { type: Type }, void>;
 
 /** Proxies often end a request that is silent for 30 or 60 seconds. */
 const WAIT_SECONDS = 25;
@@ -28,10 +28,12 @@ const mayPass = (error: unknown): boolean =>
 
 /** Adds `follow` to the methods of a client. */
 export function withFollow(methods: Methods, defaultRetries = 300): Methods & { follow: Follow } {
-  async function* follow({ after = 0, types, signal, retries = defaultRetries }: FollowOptions = {}): AsyncGenerator<
-    FeedEvent,
-    void
-  > {
+  async function* follow({
+    after = 0,
+    types,
+    signal,
+    retries = defaultRetries,
+  }: FollowOptions<AnyFeedType> = {}): AsyncGenerator<FeedEvent<AnyFeedType>, void> {
     const isAborted = (): boolean => signal?.aborted === true;
     for (let next = after, failures = 0; !isAborted();) {
       try {

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { sumOf } from '../../../../../protocols/units.ts';
 import { tables } from '../../../../../src/cli/csv/tables.ts';
-import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
+import { renderInvoice, renderInvoices } from '../../../../../src/cli/render/payments.ts';
 import type { TestNode } from '../../../../../src/devnet/testing/testing.ts';
 import { payer } from '../../../../../src/sdk/pay/payer.ts';
 import { meshFor, pay } from '../../../../harness/mesh/test-meshes.ts';
@@ -86,6 +86,10 @@ it('tells wallet apps, the feed and the lists the whole payment, and refunds no 
   expect(paid).toMatchObject(amounts);
   expect((await shop.feed({ types: ['invoice.paid'] })).events).toMatchObject([{ data: amounts }]);
   expect(renderInvoice(paid)).toMatch(/paid \(sat\) +20,?000\n/);
+  // Scripts find the columns of earlier versions in their places.
+  expect(renderInvoices({ total: 1, invoices: [paid] })).toMatch(
+    /^PAYMENT HASH +STATUS +SAT +RECEIVED +CREATED +DESCRIPTION +LABEL +PAID +CHANNEL PRICE\n.* 20000 +\d+$/,
+  );
   const table = tables.invoices({});
   const [line] = (await table.read(shop, {})).lines;
   expect(line![table.titles.indexOf('paid_msat')]).toBe(20_000_000n);
