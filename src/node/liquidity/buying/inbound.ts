@@ -2,6 +2,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { MAX_MSAT, minOf, type Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
+import { answerWithin } from '../../../common/runtime/patience.ts';
 import type { InvoiceRequest } from '../../../lightning/payments/invoice-maker.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
 import { NOT_NEEDED, reasonOf, unavailable } from './errors.ts';
@@ -24,6 +25,9 @@ import { UnpayableAlarm } from './unpayable-alarm.ts';
 
 /** An open page asks once a second, and must not cause a question to the providers as often. */
 const RETRY_MS = 10_000;
+/** A request that the channels can serve waits only so long for the providers. */
+const PATIENCE_MS = 3_000;
+const NO_ANSWER = 'the providers have not answered yet';
 const REMEMBERED_INVOICES = 4_096;
 
 /** A payment arrives now if its amount lies in one of these ranges. */
@@ -65,7 +69,7 @@ export class Inbound {
     const channels = maxMsat < leastMsat ? undefined : { minMsat: leastMsat, maxMsat };
     if (!this.#mayBuy) return { channels, purchase: 'liquidity.max_price_sat is not set' };
     const aboveMsat = soonMsat + (await this.#rooms.strangersMsat());
-    return { channels, purchase: await this.#menus.range(aboveMsat).catch(reasonOf) };
+    return { channels, purchase: await this.#answer(this.#menus.range(aboveMsat), channels !== undefined) };
   }
 
   /** Makes an invoice. Its payment buys a channel if the node needs one for it, and may buy one. */
@@ -147,7 +151,7 @@ export class Inbound {
     const last = this.#refusals.get(hexOf(paymentHash));
     const isTooEarly = last !== undefined && clock.now() < last.atMs + RETRY_MS;
     if (!canBuy(invoice) || !this.#mayBuy || isTooEarly || lackMsat() <= 0n) return invoice;
-    this.#refuse(paymentHash, last?.reason ?? 'the providers have not answered yet');
+    this.#refuse(paymentHash, last?.reason ?? NO_ANSWER);
     const request = { ...(amountMsat && { amountMsat }), expirySeconds: (expiresAtMs - clock.now()) / 1_000 };
     const reserved = await this.#reserve(request, lackMsat).catch(reasonOf);
     if (typeof reserved !== 'string') return payments.rewriteInvoice(paymentHash, reserved.hint, reserved.add);
@@ -172,7 +176,8 @@ export class Inbound {
     lackMsat: () => Msat,
   ): Promise<InvoiceRecord> {
     const { payments } = this.#parts;
-    const reserved = await this.#reserve(request, lackMsat).catch(reasonOf);
+    const isPayable = this.obstacleTo(request.amountMsat) === undefined;
+    const reserved = await this.#answer(this.#reserve(request, lackMsat), isPayable);
     if (typeof reserved === 'string')
       return payments.createInvoice(request, ({ paymentHash }) => this.#refuse(paymentHash, reserved));
     return payments.createInvoice({ ...request, jit: reserved.hint }, reserved.add);
@@ -186,6 +191,12 @@ export class Inbound {
     // To ask a provider that was away connects the node to it, and so brings its channel back.
     if (lackMsat() <= 0n) throw unavailable(NOT_NEEDED);
     return reserved;
+  }
+
+  /** Returns what the providers have answered, or why there is no answer. */
+  async #answer<T>(asked: Promise<T>, isDispensable: boolean): Promise<T | string> {
+    const answer = asked.catch(reasonOf);
+    return isDispensable ? ((await answerWithin(this.#parts.clock, PATIENCE_MS, answer)) ?? NO_ANSWER) : answer;
   }
 
   #refuse(paymentHash: Uint8Array, reason: string): void {

@@ -82,6 +82,21 @@ describe('a provider that is back after half an hour when the shop asks for its 
   });
 });
 
+it('lets a silent provider delay no request that the channels can take', async () => {
+  const street = await openShop(240_000n);
+  const { mesh, api, provider } = street;
+  await street.pay(await street.invoice(100_000n));
+  await order(street, 100_000n);
+  await mesh.runFor(2 * MINUTE_MS);
+  provider.loses = (type) => type === 'lsps';
+  const asked = Promise.all([api.receivable({}), api.order({ amountMsat: 100_000_000n })]);
+  await mesh.runFor(4_000);
+  expect(await Promise.race([asked, 'no answer'])).toMatchObject([
+    { maxMsat: 150_000_000n },
+    { inboundWarning: expect.stringContaining('may fail if other open invoices are paid first') },
+  ]);
+}, 120_000);
+
 it('lets no provider deduct for a channel whose order another wallet has paid', async () => {
   const street = await Street.create();
   const open = await street.invoice(50_000n);
