@@ -31,7 +31,7 @@ export function renderOverview(overview: Overview): string {
         'capacity of channels': overview.capacitySat,
         'wallet, confirmed': onchain.confirmedSat,
         'wallet, unconfirmed': onchain.unconfirmedSat,
-        'kept for force close fees': onchain.reservedForFeesSat,
+        'needed for force close fees': onchain.reservedForFeesSat,
       }),
     ),
     section(

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { render } from '../../../src/cli/render/render.ts';
 import { renderBalance } from '../../../src/cli/render/wallet.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 
@@ -9,4 +10,10 @@ it('`runnel balance` does not say that the wallet keeps coins for fees that it l
   expect(shown(30_000n)).toMatch(/of it kept for fees +30000\n/);
   expect(shown(0n)).toMatch(/needed for fees +30000\n/);
   expect(shown(0n)).not.toMatch(/kept for fees/i);
+});
+
+it('`runnel overview` calls the coins for fees needed, since the wallet may lack them', () => {
+  const example = exampleOutput('overview');
+  const onchain = { ...example.onchain, confirmedSat: 0n, reservedForFeesSat: 30_000n };
+  expect(render('overview', { ...example, onchain })).toMatch(/needed for force close fees +30000\n/);
 });

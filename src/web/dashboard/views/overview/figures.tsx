@@ -26,7 +26,7 @@ export function Figures({ overview }: { readonly overview: Output<'overview'> })
       <Figure title="On chain" main={<Sat msat={satToMsat(onchain.confirmedSat)} />}>
         <dl class="pairs">
           <Pair name="unconfirmed" value={<Sat msat={satToMsat(onchain.unconfirmedSat)} />} />
-          <Pair name="kept for fees" value={<Sat msat={satToMsat(onchain.reservedForFeesSat)} />} />
+          <Pair name="needed for fees" value={<Sat msat={satToMsat(onchain.reservedForFeesSat)} />} />
           {onchain.immatureSat !== '0' && (
             <Pair name="immature" value={<Sat msat={satToMsat(onchain.immatureSat)} />} />
           )}
