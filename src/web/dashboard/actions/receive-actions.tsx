@@ -108,7 +108,8 @@ export function LiveInvoice(props: {
     (event) => event.type === 'invoice' && event.paymentHash === paymentHash,
     REFRESH_MS,
   );
-  const { status: reported, hold, paidMsat, liquidityFeeMsat } = loader.data.value?.invoices[0] ?? props.invoice;
+  const latest = loader.data.value?.invoices[0] ?? props.invoice;
+  const { status: reported, hold, paidMsat, liquidityFeeMsat, refundedMsat = '0' } = latest;
   // An ordinary invoice is accepted from its first part on, and the payer may never send the rest.
   const status = reported === 'accepted' && hold !== true ? 'open' : reported;
   const shownMsat = status === 'paid' ? paidMsat : amountMsat;
@@ -119,6 +120,7 @@ export function LiveInvoice(props: {
         {liquidityFeeMsat !== undefined && (
           <p class="muted">of which you spent {satText(msatOf(liquidityFeeMsat))} on the new channel</p>
         )}
+        {refundedMsat !== '0' && <p class="muted">you gave back {satText(msatOf(refundedMsat))}, fees included</p>}
         {price !== undefined && (
           <p class="muted">
             {formatPrice(price)}, at {formatRate(price)} a bitcoin
