@@ -137,7 +137,10 @@ export function checkLiquidity(
       '`runnel channels` shows the peers; close a channel whose peer stays away',
     );
   if (toSatFloor(spendableMsat) === 0n)
-    return warning(message, 'to pay, open a channel with `runnel open`, or be paid first');
+    return warning(
+      message,
+      'to pay or refund, be paid until your balance exceeds the channel reserve, which `runnel channel <channel>` shows, or open a channel with `runnel open`',
+    );
   if (receivableSat === 0n && buying === undefined)
     return warning(message, 'to be paid, buy a channel with `runnel liquidity buy <sat>`, or spend from one');
   return ok(message);

@@ -38,7 +38,7 @@ export function causeOf(
   if (isAny('local_balance')) {
     return isAny('local_offline')
       ? "of this node's channels that lead to the payee, some are offline, and the others have too little balance on our side"
-      : "this node's channels that lead to the payee have too little balance on our side";
+      : "this node's channels that lead to the payee have too little balance on our side, above the channel reserve";
   }
   if (isAny('local_offline'))
     return "the peers of this node's channels that lead to the payee are offline, or the channels are paused";

@@ -12,7 +12,9 @@ const cause = (reason: 'constrained' | 'limited', ...ruledOut: Constraint[]): st
 
 describe('the cause of a missing route', () => {
   it('is our own channel where all behind it would carry the amount', () => {
-    expect(cause('constrained', 'local_balance', 'disabled')).toContain('too little balance on our side');
+    expect(cause('constrained', 'local_balance', 'disabled')).toContain(
+      'too little balance on our side, above the channel reserve',
+    );
     expect(cause('constrained', 'local_offline', 'disabled')).toContain('are offline');
     expect(cause('constrained', 'local_offline', 'local_balance')).toContain('some are offline, and the others');
   });
