@@ -84,6 +84,7 @@ export function renderOrder(order: Output<'order'>): string {
 export function renderInvoices({ invoices, total }: Output<'invoices'>): string {
   const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
   const hasFees = invoices.some(({ liquidityFeeMsat }) => liquidityFeeMsat !== undefined);
+  const hasRefunds = invoices.some(({ refundedMsat = 0n }) => refundedMsat > 0n);
   const hasPrices = invoices.some(({ price }) => price !== undefined);
   const rows = invoices.map((invoice) => [
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
@@ -107,11 +108,13 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
         ]
       : []),
     ...(hasFees ? [satOf(paidMsatOf(invoice)), satOf(invoice.liquidityFeeMsat)] : []),
+    ...(hasRefunds ? [satOf(invoice.refundedMsat)] : []),
   ]);
   const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   if (hasFees) titles.push('PAID', 'CHANNEL PRICE');
+  if (hasRefunds) titles.push('GIVEN BACK');
   const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');
   const [only] = invoices.length === 1 ? invoices : [];
   return withTotal(only?.records === undefined ? lines : `${lines}\n\n${list(recordLines(only))}`, rows.length, total);

@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { render } from '../../../src/cli/render/render.ts';
+import { exampleOutput } from '../../harness/api/fake-node.ts';
+
+it('`runnel invoices` shows what was given back, once an invoice has a refund', () => {
+  const paid = { ...exampleOutput('settleinvoice'), receivedMsat: 5_000_000n };
+  expect(render('invoices', { invoices: [paid], total: 1 })).not.toContain('GIVEN BACK');
+  expect(render('invoices', { invoices: [{ ...paid, refundedMsat: 2_000_000n }], total: 1 })).toMatch(
+    / GIVEN BACK\n.* 2000$/,
+  );
+});
