@@ -287,7 +287,7 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onPeerDisconnected: (nodeId, reason) => peers.linkDown(nodeId, reason),
     onMessage(nodeId, bytes) {
       peers.message(nodeId, bytes);
-      const pause = backlog.waitFor(nodeId);
+      const pause = both(backlog.waitFor(nodeId), gossip.waitFor(nodeId));
       // While the link is paused, a pong waits behind the peer's messages. A ping may wait behind those of this node.
       if (pause !== undefined || parts.options.network.queuedBytes(nodeId) > 0) peers.linkBusy(nodeId);
       return pause;
@@ -299,6 +299,9 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onSyncRequest: (from, request) => gossip.onSyncRequest(from, request),
   };
 }
+
+const both = (one: Promise<void> | undefined, other: Promise<void> | undefined): Promise<void> | undefined =>
+  one === undefined || other === undefined ? (one ?? other) : one.then(() => other);
 
 /**
  * BOLT 7 lets a node close the connection to a peer that sends forged gossip. A peer with a channel is kept, since

@@ -56,6 +56,10 @@ export class LightningGossip {
     this.#scheduleFlush();
   }
 
+  follow(nodeId: NodeId, sinceSeconds: number): void {
+    this.#partners.get(nodeId)?.follow(sinceSeconds);
+  }
+
   /** Must be called when the link to a peer has ended. */
   end(nodeId: NodeId): void {
     this.#partners.get(nodeId)?.end();

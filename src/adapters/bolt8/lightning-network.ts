@@ -141,6 +141,10 @@ export class LightningNetwork implements Network {
     if (link !== undefined) this.#running?.gossip.start(nodeId, link, sinceSeconds);
   }
 
+  followGossip(nodeId: NodeId, sinceSeconds: number): void {
+    this.#running?.gossip.follow(nodeId, sinceSeconds);
+  }
+
   /** Lightning has no broadcast: peers are told over their links. */
   publishGossip(): Promise<void> {
     return Promise.resolve();
@@ -151,7 +155,7 @@ export class LightningNetwork implements Network {
     this.#running?.gossip.tell(news);
   }
 
-  mayAlterUpdates(): boolean {
+  isLightningPeer(): boolean {
     return true;
   }
 

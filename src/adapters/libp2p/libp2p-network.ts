@@ -269,7 +269,7 @@ class Libp2pNetwork implements Network {
   tellGossip(): void {}
 
   /** All peers are Runnel nodes, which pass messages on unchanged. */
-  mayAlterUpdates(): boolean {
+  isLightningPeer(): boolean {
     return false;
   }
 

@@ -75,6 +75,10 @@ class JoinedNetwork implements Network {
     this.#linked.get(nodeId)?.startGossip(nodeId, sinceSeconds);
   }
 
+  followGossip(nodeId: NodeId, sinceSeconds: number): void {
+    this.#linked.get(nodeId)?.followGossip?.(nodeId, sinceSeconds);
+  }
+
   async publishGossip(message: Uint8Array): Promise<void> {
     await Promise.all([this.#mesh.publishGossip(message), this.#lightning.publishGossip(message)]);
   }
@@ -83,8 +87,8 @@ class JoinedNetwork implements Network {
     for (const network of [this.#mesh, this.#lightning]) network.tellGossip(news);
   }
 
-  mayAlterUpdates(nodeId: NodeId): boolean {
-    return this.#linked.get(nodeId)?.mayAlterUpdates(nodeId) ?? false;
+  isLightningPeer(nodeId: NodeId): boolean {
+    return this.#linked.get(nodeId)?.isLightningPeer(nodeId) ?? false;
   }
 
   distrustGossip(nodeId: NodeId): void {

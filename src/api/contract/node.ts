@@ -6,7 +6,7 @@ import { method } from '../method.ts';
 import { ALICE, BLOCK_HASH } from './examples.ts';
 import { failoverInfo } from './failover.ts';
 import { alarm } from './pending-types.ts';
-import { sync } from './sync.ts';
+import { graphSync, sync } from './sync.ts';
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export const logLevel = z.enum(logLevels);
@@ -81,6 +81,7 @@ const nodeInfo = z
     numClosingChannels: count.meta({ description: 'Pending channels that are closing: `pending` shows them' }),
     numGraphNodes: count,
     numGraphChannels: count,
+    graphSync: graphSync.optional(),
     apiPort: u16.meta({ description: 'Port of the API on 127.0.0.1; 0 for a node inside an app that has opened none' }),
     remote: z
       .object({

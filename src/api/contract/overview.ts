@@ -8,7 +8,7 @@ import { chainBackend } from './node.ts';
 import { alarm } from './pending-types.ts';
 import { exampleAlarm } from './pending.ts';
 import { risk } from './risk.ts';
-import { sync } from './sync.ts';
+import { graphSync, sync } from './sync.ts';
 import { cover, exampleCover } from './towers.ts';
 import { onchainBalance } from './wallet.ts';
 
@@ -32,6 +32,7 @@ const overview = z
   .object({
     blockHeight,
     sync: sync.optional(),
+    graphSync: graphSync.optional(),
     alias: z.string(),
     nodeId,
     network: z.string(),

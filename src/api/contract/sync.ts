@@ -1,4 +1,4 @@
-/** Describes how far a daemon has come that lacks blocks. */
+/** Describes how far a daemon has come that lacks blocks, or the graph. */
 import { z } from 'zod';
 import { blockHeight, count } from '../fields.ts';
 
@@ -22,3 +22,12 @@ export const sync = z
   });
 
 export type Sync = z.output<typeof sync>;
+
+export const graphSync = z
+  .object({
+    text: z.string().meta({ description: 'What the node does, such as `loads the graph: 500 of 2000 channels (25%)`' }),
+    percent: count.optional().meta({ description: 'Share of the missing or outdated channels that has arrived' }),
+  })
+  .meta({ id: 'GraphSync', description: 'Progress of a node that loads the graph from its peers; absent otherwise' });
+
+export type GraphSync = z.output<typeof graphSync>;

@@ -18,6 +18,7 @@ export function renderOverview(overview: Overview): string {
       'light node': overview.numBitcoinPeers === undefined ? undefined : `Bitcoin peers: ${overview.numBitcoinPeers}`,
       syncing: overview.sync?.text,
       peers: overview.numPeers,
+      gossip: overview.graphSync?.text,
       channels: channels.frozen === 0 ? counts : `${counts}; ${channels.frozen} of them frozen`,
       towers: overview.cover?.text,
     }),

@@ -95,6 +95,7 @@ const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
   'inactive channels': info.numInactiveChannels,
   'pending channels': renderNumPending(info),
   graph: `${info.numGraphNodes} nodes, ${info.numGraphChannels} channels`,
+  gossip: info.graphSync?.text,
 });
 
 const renderers: Renderers = {

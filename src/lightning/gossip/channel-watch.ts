@@ -6,6 +6,7 @@ import type { Block, BlockRef } from '../../bitcoin/chain/chain.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { GossipLimits } from './limits.ts';
 import type { GossipStore } from './store.ts';
+import type { SyncProgress } from './sync-progress.ts';
 import { fundingKey } from './unchecked.ts';
 
 export interface ChannelWatchOptions {
@@ -13,6 +14,7 @@ export interface ChannelWatchOptions {
   readonly clock: Clock;
   readonly limits: GossipLimits;
   readonly self: NodeId;
+  readonly progress: Pick<SyncProgress, 'heardUntilMs'>;
 }
 
 /**
@@ -25,12 +27,14 @@ export class ChannelWatch {
   readonly #clock: Clock;
   readonly #limits: GossipLimits;
   readonly #self: NodeId;
+  readonly #progress: ChannelWatchOptions['progress'];
 
-  constructor({ store, clock, limits, self }: ChannelWatchOptions) {
+  constructor({ store, clock, limits, self, progress }: ChannelWatchOptions) {
     this.#store = store;
     this.#clock = clock;
     this.#limits = limits;
     this.#self = self;
+    this.#progress = progress;
   }
 
   /** Marks channels whose funding output the block spends. Forgets channels that were spent long ago or are stale. */
@@ -82,13 +86,16 @@ export class ChannelWatch {
 
   #prune(height: number): void {
     const { forgetSpentAfterBlocks, staleAfterSeconds } = this.#limits;
-    const oldest = Math.floor(this.#clock.now() / 1000) - staleAfterSeconds;
+    // A channel is not silent just because this node was away. So its age is counted only up to the last sync.
+    const { heardUntilMs } = this.#progress;
+    const oldest = heardUntilMs && Math.floor(Math.min(heardUntilMs, this.#clock.now()) / 1000) - staleAfterSeconds;
     const forgotten: bigint[] = [];
     for (const [scid, { spentHeight, addedAt }] of this.#store.channels()) {
       // BOLT 7, "The `channel_announcement` Message": a channel is kept for 72 blocks after its spend, since a splice
       // could be announced in that time.
       if (spentHeight !== undefined && height >= spentHeight + forgetSpentAfterBlocks) forgotten.push(scid);
-      else if (this.#lastSign(scid, addedAt) < oldest && !this.#isOurs(scid)) forgotten.push(scid);
+      else if (oldest !== undefined && this.#lastSign(scid, addedAt) < oldest && !this.#isOurs(scid))
+        forgotten.push(scid);
     }
     for (const scid of forgotten) this.#store.removeChannel(scid);
   }

@@ -1,10 +1,8 @@
-import { updateDirection } from '../../../protocols/gossip/channel-update.ts';
-import { hexOf } from '../../../protocols/hex.ts';
+import { subjectOf } from '../../../protocols/gossip/subject.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import { readMessage } from '../../../protocols/wire/messages.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { GossipSyncError } from './errors.ts';
-import { badReply } from './sync-messages.ts';
+import { badReply, WANT } from './sync-messages.ts';
 
 /**
  * A peer may send this many announcements of unexpected nodes. Where funding keys were stolen, it may know a channel
@@ -18,7 +16,8 @@ const MAX_STRANGERS = 16;
  * or more than the query's flags ask for, but nothing about another channel.
  */
 export class ExpectedAnswers {
-  readonly #left = new Set<string>();
+  /** The messages that may still come about each channel, as query flags. */
+  readonly #left = new Map<bigint, bigint>();
   /** The nodes of the channels in the query, as this node knows them or as the peer announces them. */
   readonly #nodes = new Set<NodeId>();
   readonly #toldNodes = new Set<NodeId>();
@@ -26,7 +25,7 @@ export class ExpectedAnswers {
 
   constructor(shortChannelIds: readonly bigint[], graph: ChannelGraph) {
     for (const scid of shortChannelIds) {
-      this.#left.add(`${scid}`).add(`${scid}/0`).add(`${scid}/1`);
+      this.#left.set(scid, WANT.announcement | WANT.updates[0] | WANT.updates[1]);
       const known = graph.channel(scid);
       if (known !== undefined) this.#nodes.add(known.nodeId1).add(known.nodeId2);
     }
@@ -49,17 +48,17 @@ export class ExpectedAnswers {
    */
   admit(bytes: Uint8Array): boolean {
     // Unreadable messages are admitted. The validator decides whether one is a lie, or of a later version.
-    const message = readMessage(bytes);
+    const message = subjectOf(bytes);
     switch (message?.type) {
       case 'channel_announcement':
-        this.#take(`${message.shortChannelId}`, message.type);
-        this.#nodes.add(hexOf(message.nodeId1)).add(hexOf(message.nodeId2));
+        this.#take(message.shortChannelId, WANT.announcement, message.type);
+        this.#nodes.add(message.nodeId1).add(message.nodeId2);
         return true;
       case 'channel_update':
-        this.#take(`${message.shortChannelId}/${updateDirection(message)}`, message.type);
+        this.#take(message.shortChannelId, WANT.updates[message.direction], message.type);
         return true;
       case 'node_announcement': {
-        const nodeId = hexOf(message.nodeId);
+        const { nodeId } = message;
         // BOLT 7 only advises against sending an announcement twice. On a link with other gossip, the second one is not
         // an answer but news.
         if (this.#toldNodes.has(nodeId)) return false;
@@ -75,8 +74,10 @@ export class ExpectedAnswers {
     }
   }
 
-  #take(part: string, type: string): void {
-    if (!this.#left.delete(part))
+  #take(scid: bigint, flag: bigint, type: string): void {
+    const left = this.#left.get(scid) ?? 0n;
+    if ((left & flag) === 0n)
       throw badReply(`the peer sent a ${type} that this node did not ask for, or sent it twice`);
+    this.#left.set(scid, left ^ flag);
   }
 }

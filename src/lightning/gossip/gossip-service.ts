@@ -1,6 +1,7 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { decodeGossip } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
 import type { Block, BlockRef, Chain } from '../../bitcoin/chain/chain.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
@@ -9,15 +10,18 @@ import type { GossipVerdict, Network } from '../network/network.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import type { GraphChange } from '../routing/graph/graph-change.ts';
 import { ChannelWatch } from './channel-watch.ts';
-import { DirectGossip } from './direct-gossip.ts';
+import { DirectGossip, type Stake } from './direct-gossip.ts';
 import { Disputes } from './disputes.ts';
 import { asProblem, GossipSyncError } from './errors.ts';
+import { Filters } from './filters.ts';
+import { Flaws } from './flaws.ts';
 import { FundingCheck } from './funding-check.ts';
 import { defaultGossipLimits, type GossipLimits } from './limits.ts';
 import { newsOf } from './news.ts';
 import type { GossipOutcome } from './outcome.ts';
 import { GossipStore } from './store.ts';
-import { updatedChannel } from './sync-messages.ts';
+import { typeOf, updatedChannel } from './sync-messages.ts';
+import { SyncProgress } from './sync-progress.ts';
 import { SyncResponder } from './sync-responder.ts';
 import { SyncScheduler } from './sync-scheduler.ts';
 import { GossipSync, type SyncReport } from './sync.ts';
@@ -36,7 +40,13 @@ export interface GossipServiceOptions {
   readonly database: Database;
   readonly network: Pick<
     Network,
-    'startGossip' | 'publishGossip' | 'tellGossip' | 'requestSync' | 'distrustGossip' | 'mayAlterUpdates'
+    | 'startGossip'
+    | 'followGossip'
+    | 'publishGossip'
+    | 'tellGossip'
+    | 'requestSync'
+    | 'distrustGossip'
+    | 'isLightningPeer'
   >;
   /** This service only reads the graph. Changes go through `apply` (`Router.applyGossip`). */
   readonly graph: ChannelGraph;
@@ -44,6 +54,8 @@ export interface GossipServiceOptions {
   readonly clock: Clock;
   readonly knownFeatures: Uint8Array;
   readonly signatures: SignatureChecker;
+  /** By default no peer has a channel. */
+  readonly stakeOf?: (peer: NodeId) => Stake;
   readonly limits?: Partial<GossipLimits>;
   /**
    * Called for each judged message, after the messages that had waited for it. For our own messages, `from` is this
@@ -55,8 +67,8 @@ export interface GossipServiceOptions {
 }
 
 const RETRY_MS = 5_000;
-/** Peers are asked to send messages that are at most this old. Older messages come with a sync. */
-const HEARD_SINCE_SECONDS = 3_600;
+/** Each new channel of a Lightning peer makes up for this part of one that the chain does not know. */
+const FOUNDED_CREDIT = 1 / 10;
 /**
  * Messages that had waited for an announcement are passed on this long after it, so that they do not arrive elsewhere
  * before it.
@@ -70,7 +82,10 @@ const PASS_ON_DELAY_MS = 20;
 export class GossipService {
   readonly store: GossipStore;
   readonly tally = new GossipTally();
+  readonly progress: SyncProgress;
   readonly #options: GossipServiceOptions;
+  readonly #flaws: Flaws;
+  readonly #filters: Filters;
   readonly #funding: FundingCheck;
   readonly #validator: GossipValidator;
   readonly #watch: ChannelWatch;
@@ -111,7 +126,16 @@ export class GossipService {
         options.onOutcome?.(outcome, from);
       },
     });
-    this.#watch = new ChannelWatch({ ...options, limits, store: this.store });
+    const progress = (this.progress = new SyncProgress(options.clock, limits));
+    this.#flaws = new Flaws(options.clock, limits);
+    this.#direct = new DirectGossip({
+      clock: options.clock,
+      limits,
+      stakeOf: options.stakeOf ?? (() => 'none'),
+      mayForward: (peer) => this.#validator.mayForward(peer),
+    });
+    this.#filters = new Filters({ ...options, limits, progress, direct: this.#direct });
+    this.#watch = new ChannelWatch({ ...options, limits, progress, store: this.store });
     this.#responder = new SyncResponder({ ...options, limits, store: this.store });
     this.#disputes = new Disputes({ ...options, limits, store: this.store, validator: this.#validator });
     this.#sync = new GossipSync({
@@ -122,17 +146,13 @@ export class GossipService {
       funding: this.#funding,
       tally: this.tally,
       disputes: this.#disputes,
+      flaws: this.#flaws,
+      filters: this.#filters,
+      progress,
       onFound: (messages) => {
         if (!this.#isStopped) void this.#passOn(messages);
         this.#scheduler.hurry(options.graph.channelCount);
       },
-    });
-    this.#direct = new DirectGossip({
-      limits,
-      mayForward: (peer) => this.#validator.mayForward(peer),
-      judge: (message, peer) => this.#judge(message, { from: peer, solicited: true }),
-      onTrue: (message) => void this.#passOn([decodeGossip(message).raw]),
-      onLie: (peer) => options.network.distrustGossip(peer),
     });
     this.#unfounded = new RateLimiter(options.clock, limits.unfounded, limits.maxRateKeys);
     this.#scheduler = new SyncScheduler({ ...options, limits, syncWith: (peer) => this.#caughtUpWith(peer) });
@@ -152,6 +172,8 @@ export class GossipService {
   stop(): void {
     this.#isStopped = true;
     this.#scheduler.stop();
+    this.#filters.stop();
+    this.#direct.stop();
     for (const cancel of this.#timers) cancel();
     this.#timers.clear();
     this.#options.signatures.stop();
@@ -160,14 +182,27 @@ export class GossipService {
 
   /** Judges a broadcast message, for `NetworkHandlers.onGossip`. Never throws. */
   async onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict> {
-    const verdict = await this.#judge(message, { from, solicited: false });
+    const verdict = await this.#judge(message, { from, solicited: false }, this.#options.network.isLightningPeer(from));
     // gossipsub passes on what is accepted.
     return verdict === 'accept' && !this.#mayPassOn(message) ? 'ignore' : verdict;
   }
 
   /** Handles a message that a peer sent over its link: see `DirectGossip.hear`. */
   onDirectGossip(message: Uint8Array, from: NodeId): boolean {
-    return this.#direct.hear(message, from);
+    const { network } = this.#options;
+    // The link may have ended when the message has its turn.
+    const isLightning = network.isLightningPeer(from);
+    return this.#direct.hear(message, from, async () => {
+      const verdict = await this.#judge(message, { from, solicited: true }, isLightning);
+      // gossipsub passes on and counts its own messages, so this is only for those that came over a link.
+      if (verdict === 'accept') void this.#passOn([decodeGossip(message).raw]);
+      if (verdict === 'reject') network.distrustGossip(from);
+    });
+  }
+
+  /** Returns a promise if the peer's link has to pause, because too much of its gossip waits. */
+  waitFor(peer: NodeId): Promise<void> | undefined {
+    return this.#direct.waitFor(peer);
   }
 
   /**
@@ -194,13 +229,19 @@ export class GossipService {
    * `gossip_queries`).
    */
   peerConnected(peer: NodeId, hasGossip: boolean): void {
-    const { network, clock } = this.#options;
-    network.startGossip(peer, hasGossip ? Math.floor(clock.now() / 1000) - HEARD_SINCE_SECONDS : undefined);
-    if (hasGossip) this.#scheduler.peerConnected(peer);
+    const { network } = this.#options;
+    network.startGossip(peer);
+    if (!hasGossip) return;
+    if (network.isLightningPeer(peer)) this.#filters.peerConnected(peer);
+    this.#scheduler.peerConnected(peer);
+    // A sync that begins now chooses the filter.
+    if (!this.#scheduler.isSyncingWith(peer)) this.#filters.owedTo(peer)?.askForNews('unsynced');
   }
 
   peerDisconnected(peer: NodeId): void {
+    this.#filters.peerDisconnected(peer);
     this.#scheduler.peerDisconnected(peer);
+    this.#direct.peerDisconnected(peer);
   }
 
   /**
@@ -227,7 +268,7 @@ export class GossipService {
     this.#watch.blockDisconnected(block);
   }
 
-  async #judge(message: Uint8Array, provenance: Provenance): Promise<GossipVerdict> {
+  async #judge(message: Uint8Array, provenance: Provenance, isLightning: boolean): Promise<GossipVerdict> {
     const { onProblem } = this.#options;
     if (this.#isStopped) return 'ignore';
     this.tally.broadcastBytes += message.length;
@@ -236,6 +277,12 @@ export class GossipService {
       const isUnfounded = outcome.reason === 'no_output' || outcome.reason === 'wrong_output';
       if (isUnfounded && !this.#unfounded.take(provenance.from)) return 'reject';
       if (outcome.released.length > 0) this.#after(PASS_ON_DELAY_MS, () => void this.#passOn(outcome.released));
+      if (isLightning) {
+        if (outcome.verdict === 'accept' && typeOf(message) === MESSAGE_TYPE_NUMBERS.channel_announcement)
+          this.#unfounded.giveBack(provenance.from, FOUNDED_CREDIT);
+        const isExcused = this.#flaws.excuses(provenance.from, message, outcome, false);
+        return outcome.verdict === 'reject' && isExcused ? 'ignore' : outcome.verdict;
+      }
       const disputed =
         outcome.verdict === 'reject' && outcome.reason === 'bad_signature' ? updatedChannel(message) : undefined;
       if (disputed === undefined) return outcome.verdict;

@@ -1,5 +1,6 @@
 import { decodeGossip } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { Flaws } from './flaws.ts';
 import { badReply, updatedChannel } from './sync-messages.ts';
 import type { GossipValidator } from './validator.ts';
 
@@ -16,12 +17,19 @@ const MAX_DISPUTED = 4;
  */
 const MAX_PASSED_ON = 500;
 
+export interface JudgingQueueOptions {
+  readonly validator: GossipValidator;
+  readonly from: NodeId;
+  /** Present for a Lightning peer, which may pass on the flaws of others. */
+  readonly flaws: Flaws | undefined;
+  /** Returns how many of the peer's channels may be unknown to the chain. */
+  readonly maxFalseChannels: () => number;
+}
+
 /** Judges a peer's answers in a sync, in the order in which they come, several at a time. */
 export class JudgingQueue {
-  readonly #validator: GossipValidator;
-  readonly #from: NodeId;
+  readonly #options: JudgingQueueOptions;
   readonly #running: Promise<void>[] = [];
-  readonly #maxFalseChannels: number;
   /** The messages to pass on, or undefined once they are too many. */
   #found: Uint8Array[] | undefined = [];
   #disputed: bigint[] = [];
@@ -29,10 +37,8 @@ export class JudgingQueue {
   #falseChannels = 0;
   #failure: unknown;
 
-  constructor(validator: GossipValidator, from: NodeId, maxFalseChannels: number) {
-    this.#validator = validator;
-    this.#from = from;
-    this.#maxFalseChannels = maxFalseChannels;
+  constructor(options: JudgingQueueOptions) {
+    this.#options = options;
   }
 
   /** The number of messages that were accepted so far. */
@@ -68,13 +74,18 @@ export class JudgingQueue {
   }
 
   async #judge(raw: Uint8Array): Promise<void> {
+    const { validator, from, flaws, maxFalseChannels } = this.#options;
     try {
-      const { verdict, reason, released } = await this.#validator.validate(raw, { from: this.#from, solicited: true });
+      const outcome = await validator.validate(raw, { from, solicited: true });
+      const { verdict, reason, released } = outcome;
       if (verdict === 'accept') this.#accept(raw, released);
       // The peer may not have noticed that a few channels were spent. Each of them costs us a question to the chain.
-      if (reason === 'no_output' || reason === 'wrong_output') this.#falseChannels++;
-      if (this.#falseChannels > this.#maxFalseChannels)
+      if ((reason === 'no_output' || reason === 'wrong_output') && ++this.#falseChannels > maxFalseChannels())
         throw badReply('the peer tells of too many channels that do not exist');
+      if (flaws !== undefined) {
+        if (flaws.excuses(from, raw, outcome, true)) return;
+        throw badReply("too many of the peer's messages are malformed or have a bad signature");
+      }
       const scid = verdict === 'reject' && reason === 'bad_signature' ? updatedChannel(raw) : undefined;
       if (scid !== undefined && this.#disputed.length < MAX_DISPUTED) this.#disputed.push(scid);
       else if (verdict === 'reject') throw badReply(`the peer passed on a message that is ${reason}`);

@@ -23,6 +23,8 @@ export interface GossipLimits {
    * to the chain.
    */
   readonly unfounded: Rate;
+  /** The bad messages that a Lightning peer may pass on, beside those that its sound ones make up for (see `Flaws`). */
+  readonly flawed: Rate;
   /**
    * The rate at which messages of one origin are passed on: updates of one direction of a channel, or announcements of
    * one node.
@@ -40,8 +42,9 @@ export interface GossipLimits {
   readonly falsePlaceMs: number;
   /** Channels that a light node keeps on the word of trusted peers, and on that of strangers. */
   readonly maxUnchecked: { readonly trusted_peer: number; readonly stranger: number };
-  /** Messages that one peer sent over its link and that may wait for a verdict. */
+  /** Messages that one peer sent over its link and that may wait for a verdict: of a stranger, and of a channel's peer. */
   readonly maxDirectPerPeer: number;
+  readonly maxDirectPerKeptPeer: number;
   /** Channels and nodes for which messages that came too early are kept. Each has a few short ones. */
   readonly maxPending: number;
   readonly maxBlacklisted: number;
@@ -91,6 +94,7 @@ export const defaultGossipLimits: GossipLimits = {
   maxMessageBytes: 2048,
   perForwarder: { burst: 2_000, perSecond: 100 },
   unfounded: { burst: 16, perSecond: 1 / 75 },
+  flawed: { burst: 500, perSecond: 1 / 10 },
   perOrigin: { burst: 20, perSecond: 1 / 30 },
   maxChainLookups: 512,
   maxWaitingForChannel: 32,
@@ -98,6 +102,7 @@ export const defaultGossipLimits: GossipLimits = {
   falsePlaceMs: 60 * 60_000,
   maxUnchecked: { trusted_peer: 100_000, stranger: 60_000 },
   maxDirectPerPeer: 512,
+  maxDirectPerKeptPeer: 16_384,
   maxPending: 500,
   maxBlacklisted: 1_000,
   maxRateKeys: 20_000,

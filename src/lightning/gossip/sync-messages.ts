@@ -18,10 +18,12 @@ export function readMessage(bytes: Uint8Array, code: 'sync_bad_request' | 'sync_
   }
 }
 
+export const typeOf = (bytes: Uint8Array): number => ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
+
 /** Tells whether the message ends the answer to `query_short_channel_ids`. */
 export function isEnd(bytes: Uint8Array): boolean {
   return (
-    (((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0)) === MESSAGE_TYPE_NUMBERS.reply_short_channel_ids_end &&
+    typeOf(bytes) === MESSAGE_TYPE_NUMBERS.reply_short_channel_ids_end &&
     readMessage(bytes, 'sync_bad_reply').type === 'reply_short_channel_ids_end'
   );
 }

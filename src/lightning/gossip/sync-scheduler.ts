@@ -43,6 +43,10 @@ export class SyncScheduler {
     this.#fill();
   }
 
+  isSyncingWith(peer: NodeId): boolean {
+    return this.#turns.has(peer);
+  }
+
   peerDisconnected(peer: NodeId): void {
     this.#connected.delete(peer);
     this.#turns.get(peer)?.cancelTimer();

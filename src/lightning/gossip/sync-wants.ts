@@ -23,8 +23,8 @@ export type Wanted = (index: number) => Want | undefined;
  *
  * Most updates in a network only repeat the content of the one before. A repeated update is wanted once ours is halfway
  * to being stale. The same holds for an update whose time the peer does not give, since BOLT 9's `gossip_queries_ex` is
- * optional. A channel that the chain did not know a moment ago is not wanted. A trusted peer is asked for all that only
- * strangers have announced to a light node, since they may have taken the id of a real channel.
+ * optional. A channel that the chain did not know a moment ago is not wanted.
+ * A trusted peer is asked about the channels of strangers later: see `unconfirmedChannels`.
  */
 export function wantedChannels(
   offer: SyncOffer,
@@ -40,10 +40,7 @@ export function wantedChannels(
   return (index) => {
     const shortChannelId = offer.shortChannelIds[index] ?? 0n;
     const known = store.channel(shortChannelId);
-    if (isTrusted && known?.evidence === 'stranger') {
-      const flags = WANT.announcement | WANT.updates[0] | WANT.updates[1];
-      return { shortChannelId, flags, subjects: [shortChannelId] };
-    }
+    if (isTrusted && known?.evidence === 'stranger') return undefined;
     const isKnown = known !== undefined;
     if (!isKnown && funding.isEmpty(shortChannelId)) return undefined;
     const theirs = [offer.timestamps[2 * index] ?? 0, offer.timestamps[2 * index + 1] ?? 0] as const;
@@ -67,19 +64,61 @@ export function wantedChannels(
 }
 
 /**
+ * Chooses the channels that only strangers have announced to a light node. A trusted peer is asked for them, since the
+ * strangers may have taken the ids of real channels.
+ */
+export function unconfirmedChannels(offer: SyncOffer, store: GossipStore): Wanted {
+  const flags = WANT.announcement | WANT.updates[0] | WANT.updates[1];
+  return (index) => {
+    const shortChannelId = offer.shortChannelIds[index] ?? 0n;
+    const isWanted = store.channel(shortChannelId)?.evidence === 'stranger';
+    return isWanted ? { shortChannelId, flags, subjects: [shortChannelId] } : undefined;
+  };
+}
+
+/**
+ * Returns the turn of a want, from 0 to 2. A payment can do with an old policy, but not without a channel. So unknown
+ * channels come first, and those without any update last, since no route can take them.
+ */
+export function turnOf({ flags }: Want): 0 | 1 | 2 {
+  if (flags === WANT.announcement) return 2;
+  return (flags & WANT.announcement) === 0n ? 1 : 0;
+}
+
+/** Counts the channels of an offer that are unknown here, or whose updates are all halfway to being stale. */
+export function countLacking(
+  { shortChannelIds }: SyncOffer,
+  { graph }: GossipStore,
+  limits: GossipLimits,
+  nowSeconds: number,
+): number {
+  const ageing = nowSeconds - limits.staleAfterSeconds / 2;
+  const isLacking = (scid: bigint): boolean => {
+    if (graph.channelIndex(scid) === undefined) return true;
+    const newest = Math.max(graph.timestamp(scid, 0), graph.timestamp(scid, 1));
+    return newest > 0 && newest < ageing;
+  };
+  return shortChannelIds.reduce((count, scid) => count + Number(isLacking(scid)), 0);
+}
+
+/**
  * Chooses the announcements of nodes to ask for, each through one of the node's channels. These are the nodes without
  * an announcement here, and those whose turn it is to be asked for again (`NodeRounds`). Nodes in `asked` are left out.
+ *
+ * `needsUpdate` leaves out channels without updates. lnd tells of no node through those, and sends the channel again.
  */
 export function wantedNodes(
   offer: SyncOffer,
   store: GossipStore,
   isTheirTurn: (nodeId: NodeId) => boolean,
   asked: ReadonlySet<bigint | NodeId>,
+  needsUpdate: boolean,
 ): Wanted {
   return (index) => {
     const shortChannelId = offer.shortChannelIds[index] ?? 0n;
     const channel = store.graph.channel(shortChannelId);
     if (channel === undefined) return undefined;
+    if (needsUpdate && offer.timestamps[2 * index] === 0 && offer.timestamps[2 * index + 1] === 0) return undefined;
     const ends = [channel.nodeId1, channel.nodeId2] as const;
     let flags = 0n;
     const subjects: NodeId[] = [];

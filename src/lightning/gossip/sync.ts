@@ -4,14 +4,25 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Network } from '../network/network.ts';
 import type { Disputes } from './disputes.ts';
 import { ExpectedAnswers } from './expected-answers.ts';
+import type { Filters, OwedFilter } from './filters.ts';
+import type { Flaws } from './flaws.ts';
 import type { FundingCheck } from './funding-check.ts';
 import { JudgingQueue } from './judging-queue.ts';
 import type { GossipLimits } from './limits.ts';
 import { NodeRounds } from './node-rounds.ts';
 import type { GossipStore } from './store.ts';
 import { badReply, isEnd } from './sync-messages.ts';
-import { rangeQuery, readOffer, type SyncOffer } from './sync-offer.ts';
-import { wantedChannels, wantedNodes, type Want, type Wanted } from './sync-wants.ts';
+import { rangeQuery, readOffer, UNKNOWN_TIMESTAMP, type SyncOffer } from './sync-offer.ts';
+import { MANY_CHANNELS, type SyncProgress, type SyncRun } from './sync-progress.ts';
+import {
+  countLacking,
+  turnOf,
+  unconfirmedChannels,
+  wantedChannels,
+  wantedNodes,
+  type Want,
+  type Wanted,
+} from './sync-wants.ts';
 import type { GossipTally } from './tally.ts';
 import type { LightGossip } from './unchecked.ts';
 import type { GossipValidator } from './validator.ts';
@@ -24,7 +35,10 @@ export interface SyncReport {
 }
 
 export interface GossipSyncOptions {
-  readonly network: Pick<Network, 'requestSync'>;
+  readonly network: Pick<Network, 'requestSync' | 'isLightningPeer'>;
+  readonly flaws: Flaws;
+  readonly filters: Pick<Filters, 'owedTo'>;
+  readonly progress: SyncProgress;
   readonly validator: GossipValidator;
   readonly light?: LightGossip | undefined;
   readonly store: GossipStore;
@@ -43,6 +57,10 @@ export interface GossipSyncOptions {
 
 /** After it has looked at this many channels of an offer, a sync lets other tasks of the process run. */
 const LOOKED_AT_IN_ONE_GO = 2_000;
+/** A Lightning peer may not watch the chain, as LDK by default. It then knows closed channels: up to this share of ours. */
+const CLOSED_SHARE = 1 / 10;
+/** A peer that knows less than this share of the graph cannot show that the rest is stale. */
+const WIDE_SHARE = 1 / 10;
 
 /**
  * Catches up with what peers know, with BOLT 7's own queries. A sync first asks which channels there are, with the
@@ -64,6 +82,8 @@ export class GossipSync {
   readonly #options: GossipSyncOptions;
   /** The channels and nodes that some peer is being asked about. */
   readonly #inFlight = new Set<bigint | NodeId>();
+  /** The nodes that Lightning peers were asked about while the graph was loading. Many have no announcement at any peer. */
+  readonly #askedNodes = new Set<bigint | NodeId>();
   readonly #waiting = new Set<() => void>();
   readonly #nodeRounds: NodeRounds;
 
@@ -77,46 +97,94 @@ export class GossipSync {
    * Messages that were accepted before stay.
    */
   async syncWith(peer: NodeId): Promise<SyncReport> {
-    const { chainHash, limits, store, clock, funding, validator, light } = this.#options;
-    const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
-    const queue = new JudgingQueue(validator, peer, limits.maxFalseChannels);
-    const channels = wantedChannels(
-      offer,
-      store,
-      funding,
-      limits,
-      Math.floor(clock.now() / 1000),
-      light?.isTrusted(peer),
-    );
+    const { network, validator, flaws, filters, progress, limits, store, onFound } = this.#options;
+    const isLightning = network.isLightningPeer(peer);
+    const queue = new JudgingQueue({
+      validator,
+      from: peer,
+      flaws: isLightning ? flaws : undefined,
+      maxFalseChannels: () => limits.maxFalseChannels + (isLightning ? CLOSED_SHARE * store.graph.channelCount : 0),
+    });
+    const filter = filters.owedTo(peer);
+    if (progress.isIdle) this.#askedNodes.clear();
+    const run = progress.begin();
     try {
-      const ofChannels = await this.#fetch(peer, queue, offer, channels, new Set());
-      const asked = new Set<bigint | NodeId>();
-      const nodes = wantedNodes(offer, store, this.#nodeRounds.next(store.graph.nodeCount), asked);
-      const ofNodes = await this.#fetch(peer, queue, offer, nodes, asked);
-      return { offered: offer.shortChannelIds.length, requested: ofChannels + ofNodes, accepted: queue.accepted };
+      const report = await this.#catchUp(peer, queue, run, filter);
+      progress.succeeded(run, report.offered >= WIDE_SHARE * store.graph.channelCount);
+      return report;
     } finally {
-      if (queue.found.length > 0) this.#options.onFound(queue.found);
+      filter?.askForNews('unsynced');
+      progress.end(run);
+      if (queue.found.length > 0) onFound(queue.found);
     }
   }
 
+  async #catchUp(peer: NodeId, queue: JudgingQueue, run: SyncRun, filter: OwedFilter | undefined): Promise<SyncReport> {
+    const { network, chainHash, limits, store, clock, funding, light, progress } = this.#options;
+    const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
+    const offered = offer.shortChannelIds.length;
+    const nowSeconds = Math.floor(clock.now() / 1000);
+    if (filter !== undefined && offer.timestamps[0] === UNKNOWN_TIMESTAMP) {
+      // If the peer does answer queries, the next sync fetches what is left.
+      await filter.askForGraph(run, offered, () => countLacking(offer, store, limits, nowSeconds), queue);
+      return { offered, requested: 0, accepted: queue.accepted };
+    }
+    filter?.askForNews('synced');
+
+    const isTrusted = light?.isTrusted(peer) === true;
+    const channels = wantedChannels(offer, store, funding, limits, nowSeconds, isTrusted);
+    const plan = await this.#inTurns(offer, channels);
+    progress.wants(run, plan.length);
+    let requested = await this.#fetch(peer, queue, plan, channels, { isProgress: true });
+    run.phase = 'finishing';
+
+    const all = [...offer.shortChannelIds.keys()];
+    if (isTrusted) requested += await this.#fetch(peer, queue, all, unconfirmedChannels(offer, store));
+    // A sync that loads the graph has just got the announcements that a round would renew.
+    const isLarge = plan.length >= MANY_CHANNELS;
+    const isTheirTurn = isLarge ? () => false : this.#nodeRounds.next(store.graph.nodeCount);
+    const isLightning = network.isLightningPeer(peer);
+    const asked = isLightning && isLarge ? this.#askedNodes : new Set<bigint | NodeId>();
+    const nodes = wantedNodes(offer, store, isTheirTurn, asked, isLightning);
+    requested += await this.#fetch(peer, queue, all, nodes, { asked });
+    return { offered, requested, accepted: queue.accepted };
+  }
+
+  /** Returns the indexes of the wanted channels in the order in which to ask for them. */
+  async #inTurns({ shortChannelIds }: SyncOffer, wanted: Wanted): Promise<number[]> {
+    const turns: [number[], number[], number[]] = [[], [], []];
+    for (const index of shortChannelIds.keys()) {
+      if ((index + 1) % LOOKED_AT_IN_ONE_GO === 0) await this.#letOthersRun();
+      const want = wanted(index);
+      if (want !== undefined) turns[turnOf(want)].push(index);
+    }
+    return turns.flat();
+  }
+
+  /** A large offer must not keep channels and payments waiting. */
+  #letOthersRun(): Promise<void> {
+    return new Promise((resolve) => void this.#options.clock.setTimer(0, resolve));
+  }
+
   /**
-   * Asks for everything in the offer that is wanted, each subject once, and records it in `asked`. Returns the number
-   * of questions about a channel.
+   * Asks for what is wanted at these indexes of the offer, and records the subjects in `asked`. Returns the number of
+   * questions about a channel.
    */
   async #fetch(
     peer: NodeId,
     queue: JudgingQueue,
-    offer: SyncOffer,
+    indexes: readonly number[],
     wanted: Wanted,
-    asked: Set<bigint | NodeId>,
+    { asked, isProgress = false }: { readonly asked?: Set<bigint | NodeId>; readonly isProgress?: boolean } = {},
   ): Promise<number> {
     let requested = 0;
-    let left: Iterable<number> = offer.shortChannelIds.keys();
+    let left = indexes;
     for (;;) {
       const deferred: number[] = [];
       for await (const batch of this.#batches(left, wanted, asked, deferred)) {
         requested += batch.length;
         await this.#askFor(peer, queue, batch);
+        if (isProgress) this.#options.progress.fetched(batch.length);
       }
       if (deferred.length === 0) return requested;
       left = deferred;
@@ -131,23 +199,25 @@ export class GossipSync {
   async *#batches(
     indexes: Iterable<number>,
     wanted: Wanted,
-    asked: Set<bigint | NodeId>,
+    asked: Set<bigint | NodeId> | undefined,
     deferred: number[],
   ): AsyncGenerator<readonly Want[], void> {
-    const { clock, limits } = this.#options;
+    const { limits } = this.#options;
     let batch: Want[] = [];
     let looked = 0;
     try {
       for (const index of indexes) {
-        // A large offer must not keep channels and payments waiting.
-        if (++looked % LOOKED_AT_IN_ONE_GO === 0) await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+        if (++looked % LOOKED_AT_IN_ONE_GO === 0) await this.#letOthersRun();
         const want = wanted(index);
         if (want === undefined) continue;
         if (want.subjects.some((subject) => this.#inFlight.has(subject))) {
           deferred.push(index);
           continue;
         }
-        this.#take(want, asked);
+        for (const subject of want.subjects) {
+          this.#inFlight.add(subject);
+          asked?.add(subject);
+        }
         batch.push(want);
         if (batch.length < limits.syncBatch) continue;
         yield batch;
@@ -157,13 +227,6 @@ export class GossipSync {
       if (batch.length > 0) yield batch;
     } finally {
       this.#release(batch);
-    }
-  }
-
-  #take({ subjects }: Want, asked: Set<bigint | NodeId>): void {
-    for (const subject of subjects) {
-      this.#inFlight.add(subject);
-      asked.add(subject);
     }
   }
 
@@ -179,8 +242,10 @@ export class GossipSync {
    */
   async #askFor(peer: NodeId, queue: JudgingQueue, batch: readonly Want[]): Promise<void> {
     const { chainHash, store, disputes } = this.#options;
-    const shortChannelIds = batch.map(({ shortChannelId }) => shortChannelId);
-    const queryFlags = batch.map(({ flags }) => flags);
+    // BOLT 7, "Query Messages": the ids are in ascending order.
+    const sorted = batch.toSorted((a, b) => (a.shortChannelId < b.shortChannelId ? -1 : 1));
+    const shortChannelIds = sorted.map(({ shortChannelId }) => shortChannelId);
+    const queryFlags = sorted.map(({ flags }) => flags);
     const query = encodeMessage({ type: 'query_short_channel_ids', chainHash, shortChannelIds, queryFlags });
     // Each channel has an announcement, two updates and two nodes, and one message ends the answer.
     const most = 5 * batch.length + 1;

@@ -10,7 +10,6 @@ import { UnknownMessageError, WireError } from '../../../protocols/wire/errors.t
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
-import type { Network } from '../network/network.ts';
 import type { FundingCheck, FundingFault, FundingOutput, UncheckedFunding } from './funding-check.ts';
 import type { GossipLimits } from './limits.ts';
 import { ACCEPT, ignore, later, REJECT_MALFORMED, REJECT_SIGNATURE, type GossipOutcome } from './outcome.ts';
@@ -26,7 +25,6 @@ export interface GossipValidatorOptions {
   readonly funding: FundingCheck;
   readonly light?: LightGossip | undefined;
   readonly store: GossipStore;
-  readonly network: Pick<Network, 'mayAlterUpdates'>;
   readonly clock: Clock;
   readonly limits: GossipLimits;
   readonly signatures: SignatureChecker;
@@ -59,7 +57,7 @@ interface Checking {
 /**
  * Decides what this node believes and passes on, by BOLT 7's rules for receivers.
  *
- * The verdict is 'reject' for messages that no honest node can have passed on: bytes that are no gossip message, and
+ * The verdict is 'reject' for messages that no node should have passed on: bytes that are no gossip message, and
  * messages that their origin did not sign. It is 'ignore' for everything that may be early, late, or true on another
  * node's view of the chain, so nobody is punished for it. It is 'later' for messages that this node cannot judge now,
  * because it has no room or the chain does not answer. An accepted message is in the store when the verdict is given.
@@ -235,7 +233,7 @@ export class GossipValidator {
 
   /** Judges an update (BOLT 7, "The `channel_update` Message"). */
   async #update(gossip: GossipOf<'channel_update'>, provenance: Provenance): Promise<GossipOutcome> {
-    const { self, store, signatures, network } = this.#options;
+    const { self, store, signatures } = this.#options;
     const { message } = gossip;
     const scid = message.shortChannelId;
     const fault = updateFault(gossip, this.#known);
@@ -253,7 +251,7 @@ export class GossipValidator {
     if (!(await signatures.areValid(channelUpdateClaims(gossip, bytesOf(nodeId))))) {
       // After a reorg another channel may be at this place. Its nodes announce it to those who see that chain.
       if (store.channel(scid)?.spentHeight !== undefined) return ignore('spent');
-      return network.mayAlterUpdates(provenance.from) ? ignore('bad_signature') : REJECT_SIGNATURE;
+      return REJECT_SIGNATURE;
     }
     // During the check a newer update may have come, or another channel may have taken this channel's place.
     const late = knownUpdateFault(gossip, this.#known);

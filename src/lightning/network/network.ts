@@ -117,10 +117,12 @@ export interface Network {
   /** Returns the number of bytes that were sent to a peer and have not left yet. */
   queuedBytes(nodeId: NodeId): number;
   /**
-   * Begins gossip with a linked peer, once both `init` messages are exchanged. `sinceSeconds` is the timestamp (BOLT 7)
-   * from which the peer is to send its news.
+   * Begins gossip with a linked peer, once both `init` messages are exchanged. `sinceSeconds` has the effect of
+   * `followGossip`.
    */
   startGossip(nodeId: NodeId, sinceSeconds?: number): void;
+  /** Asks a Lightning peer to send its gossip from this timestamp on (BOLT 7). The mesh needs no such request. */
+  followGossip?(nodeId: NodeId, sinceSeconds: number): void;
   /**
    * Broadcasts a true message that did not come by broadcast. Messages that `onGossip` accepts are passed on without
    * this.
@@ -129,10 +131,10 @@ export interface Network {
   /** Passes the news on to the peers that hear gossip over their links, in the order of the calls. */
   tellGossip(news: GossipNews): void;
   /**
-   * Whether an honest peer may pass on a `channel_update` whose signature no longer fits. lnd does, since it drops
-   * records that it does not know, and any Lightning peer may run lnd.
+   * Whether the peer is linked over Lightning's own transport. It may then run any implementation, and even an honest
+   * one may pass on messages whose signatures no longer fit.
    */
-  mayAlterUpdates(nodeId: NodeId): boolean;
+  isLightningPeer(nodeId: NodeId): boolean;
   /** Counts gossip that the peer must know to be false, like a rejected message. */
   distrustGossip(nodeId: NodeId): void;
   /**

@@ -12,10 +12,11 @@ import type { ChainFollower } from '../chain/chain-follower.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { Waking } from '../waking.ts';
 import { alarmsOf, isClosing } from './closing/pending-api.ts';
+import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
 import type { RaisedAlarms } from './reads.ts';
 
 /** The parts of a node that `getinfo` uses. */
-export interface InfoApiParts extends RaisedAlarms {
+export interface InfoApiParts extends RaisedAlarms, GraphSyncParts {
   readonly nodeId: NodeId;
   readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'tor'> & {
     readonly network: Pick<Network, 'listenAddresses' | 'reachability'>;
@@ -67,6 +68,7 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     numClosingChannels: channels.filter(isClosing).length,
     numGraphNodes: node.graph.nodeCount,
     numGraphChannels: node.graph.channelCount,
+    ...graphSyncOf(node),
     alarms: alarmsOf(node),
   };
 }

@@ -13,6 +13,7 @@ import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf, isClosing } from './closing/pending-api.ts';
 import { coverOf, type CoverParts } from './cover-view.ts';
+import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
 import type { OwnChannels, RaisedAlarms } from './reads.ts';
 import { riskView, type RiskViewParts } from './risk-view.ts';
 
@@ -22,6 +23,7 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** The parts of a node that `overview` uses. */
 export interface OverviewApiParts extends ChannelMoney, RaisedAlarms, RiskViewParts {
+  readonly gossip: ChannelMoney['gossip'] & GraphSyncParts['gossip'];
   readonly nodeId: NodeId;
   readonly channels: OwnChannels['channels'];
   readonly streams: Pick<Streams, 'all' | 'steps'>;
@@ -57,6 +59,7 @@ export function overviewOf(node: OverviewApiParts): Overview {
   const earned = (days: number): Msat => payments.earnedSince(options.clock.now() - days * DAY_MS);
   return {
     blockHeight: node.height,
+    ...graphSyncOf(node),
     alias: options.profile.alias,
     nodeId: node.nodeId,
     network: options.chainName,

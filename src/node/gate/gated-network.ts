@@ -70,6 +70,7 @@ export function gatedNetwork(network: Network, gate: Gate): Network {
       if (gate.isOpen) return network.startGossip(nodeId, sinceSeconds);
       onLink(nodeId, 0, () => network.startGossip(nodeId, sinceSeconds));
     },
+    followGossip: (nodeId, sinceSeconds) => onLink(nodeId, 0, () => network.followGossip?.(nodeId, sinceSeconds)),
     publishGossip: (message) => gate.through(() => network.publishGossip(message)),
     tellGossip: (news) => gate.after(() => network.tellGossip(news)),
     requestSync: (...query) =>

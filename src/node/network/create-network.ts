@@ -4,6 +4,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { StorageError } from '../../common/storage/database.ts';
 import type { Announcer } from '../../lightning/gossip/announcer.ts';
+import type { Stake } from '../../lightning/gossip/direct-gossip.ts';
 import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
 import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
@@ -102,7 +103,11 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),
     isTrusted: (nodeId: NodeId) => isKept(nodeId) || chosenPeers.has(nodeId),
   };
-  const gossip = createGossip(options, { self, graph, router, light });
+  const stakeOf = (nodeId: NodeId): Stake => {
+    if (!isKept(nodeId)) return 'none';
+    return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';
+  };
+  const gossip = createGossip(options, { self, graph, router, light, stakeOf });
   const updates = new ChannelUpdates({
     self,
     chainHash,
@@ -198,16 +203,17 @@ function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType
 
 function createGossip(
   { chain, gossipChain, chainHash, database, network, clock, signatures, logger }: NodeOptions,
-  { self, graph, router, light }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light'> & { readonly router: Router },
+  {
+    router,
+    ...parts
+  }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light' | 'stakeOf'> & { readonly router: Router },
 ): GossipService {
   return new GossipService({
-    self,
+    ...parts,
     chainHash,
     chain: gossipChain ?? chain,
-    light,
     database,
     network,
-    graph,
     apply: (change) => router.applyGossip(change),
     clock,
     knownFeatures: nodeFeatures,

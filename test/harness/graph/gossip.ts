@@ -154,8 +154,9 @@ export class GossipNode {
   /** The service told the network not to believe these nodes, once for each lie. */
   readonly distrusted: NodeId[] = [];
   readonly outcomes: GossipOutcome[] = [];
-  /** These nodes may pass on updates whose signature no longer fits. */
-  readonly altering = new Set<NodeId>();
+  readonly lightningPeers = new Set<NodeId>();
+  /** The service asked these peers for their gossip from these times on. */
+  readonly filters: [NodeId, number][] = [];
   /** The service gave the network this news, for peers that are told over their links. */
   readonly told: GossipNews[] = [];
   readonly problems: RunnelError[] = [];
@@ -172,8 +173,9 @@ export class GossipNode {
     this.database = options.database ?? openDatabase({ path: ':memory:' });
     const network: GossipServiceOptions['network'] = {
       distrustGossip: (nodeId) => void this.distrusted.push(nodeId),
-      mayAlterUpdates: (nodeId) => this.altering.has(nodeId),
+      isLightningPeer: (nodeId) => this.lightningPeers.has(nodeId),
       startGossip: () => {},
+      followGossip: (nodeId, sinceSeconds) => void this.filters.push([nodeId, sinceSeconds]),
       tellGossip: (news) => void this.told.push(news),
       publishGossip: async (message) => {
         this.published.push(message);

@@ -73,7 +73,7 @@ export class FakeNetwork implements Network {
 
   distrustGossip(): void {}
 
-  mayAlterUpdates(): boolean {
+  isLightningPeer(): boolean {
     return false;
   }
 

@@ -216,7 +216,7 @@ class MemoryNetwork implements Network, LinkOwner {
     return this.ends.get(nodeId)?.outgoing.queuedBytes ?? 0;
   }
 
-  mayAlterUpdates(): boolean {
+  isLightningPeer(): boolean {
     return false;
   }
 

@@ -166,12 +166,13 @@ export class MeshProcess {
       },
       queuedBytes: (nodeId) => network.queuedBytes(nodeId),
       startGossip: (nodeId, sinceSeconds) => network.startGossip(nodeId, sinceSeconds),
+      followGossip: (nodeId, sinceSeconds) => network.followGossip?.(nodeId, sinceSeconds),
       publishGossip: (message) => (this.passes() ? this.#promise(network.publishGossip(message)) : never),
       tellGossip: (news) => {
         if (this.passes()) network.tellGossip(news);
       },
       distrustGossip: (nodeId) => network.distrustGossip(nodeId),
-      mayAlterUpdates: (nodeId) => network.mayAlterUpdates(nodeId),
+      isLightningPeer: (nodeId) => network.isLightningPeer(nodeId),
       requestSync: (nodeId, request) => network.requestSync(nodeId, request),
     };
   }

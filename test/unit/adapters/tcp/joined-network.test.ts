@@ -38,7 +38,7 @@ class Scripted implements Network {
   send = (): unknown => this.calls.push('send');
   queuedBytes = (): number => 0;
   startGossip = (): void => {};
-  mayAlterUpdates = (): boolean => false;
+  isLightningPeer = (): boolean => false;
   publishGossip = (): Promise<void> => Promise.resolve();
   tellGossip = (): unknown => this.calls.push('tell');
   distrustGossip = (): unknown => this.calls.push('distrust');

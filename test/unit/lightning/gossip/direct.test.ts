@@ -26,18 +26,18 @@ describe('what a peer sends to us alone', () => {
     const before = node.outcomes.length;
     const heard = [1, 2, 3].map((n) => node.service.onDirectGossip(fresh(n), 'p'));
     expect(heard).toEqual([true, true, true]);
-    expect(node.service.onDirectGossip(fresh(4), 'p')).toBe(false);
+    expect(node.service.onDirectGossip(fresh(4), 'p')).toBe(true);
+    await settled();
     expect(await node.service.onGossip(fresh(5), 'p')).toBe('later');
     expect(node.service.onDirectGossip(fresh(6), 'q')).toBe(true);
     await settled();
     // Of those beyond it nothing was looked at but the broadcast.
     expect(node.outcomes.length - before).toBe(3 + 1 + 1);
-    node.clock.advance(1_000);
-    expect(node.service.onDirectGossip(fresh(7), 'p')).toBe(true);
-    await settled();
+    await node.clock.run({ untilMs: node.clock.now() + 1_000 });
+    expect(node.outcomes.length - before).toBe(3 + 1 + 1 + 1);
   });
 
-  it('is dropped where too much of the same peer waits to be judged, or it is too long', async () => {
+  it('pauses the link where too much of the same peer waits to be judged, and is dropped if it is too long', async () => {
     const node = await setUp({ maxDirectPerPeer: 2 });
     let open = (): void => {};
     node.chain.gate = new Promise((resolve) => (open = resolve));
@@ -45,13 +45,16 @@ describe('what a peer sends to us alone', () => {
     const tell = (i: number, peer: string) =>
       node.service.onDirectGossip(announcement(scid(110 + i), bob, carol), peer);
     expect(node.service.onDirectGossip(new Uint8Array(2_049), 'p')).toBe(false);
-    expect([tell(1, 'p'), tell(2, 'p'), tell(3, 'p'), tell(4, 'q')]).toEqual([true, true, false, true]);
+    expect([tell(1, 'p'), tell(2, 'p'), tell(4, 'q')]).toEqual([true, true, true]);
+    const pause = node.service.waitFor('p');
+    expect([pause, node.service.waitFor('q')]).toEqual([expect.any(Promise), undefined]);
     await settled();
     // One of each peer at a time.
     expect(node.chain.lookups - before).toBe(2);
     open();
+    await pause;
     await settled();
-    expect(tell(5, 'p')).toBe(true);
+    expect(node.chain.lookups - before).toBe(3);
   });
 
   it('counts against the peer where it is false', async () => {

@@ -109,7 +109,7 @@ describe('an update that is not signed by the node that we know', () => {
 
   it('is not counted against a Lightning peer, which may be an lnd that has left out a record that it does not know', async () => {
     const { ours } = await twoViews();
-    ours.altering.add('p');
+    ours.lightningPeers.add('p');
     for (let i = 1; i <= 12; i++) expect(await ours.hear(forgery(i), 'p')).toBe('ignore bad_signature');
     ours.peers.set('p', {
       async *onSyncRequest(_, request) {

@@ -360,16 +360,23 @@ describe('a channel whose funding is reorganised away', () => {
 });
 
 describe('a channel of which nothing is heard', () => {
+  /** Processes a block after a sync with a peer that knows no more than the node. */
+  async function afterSync(node: GossipNode, height: number): Promise<void> {
+    node.peers.set('p', node.service);
+    await node.service.syncWith('p');
+    await node.service.blockConnected(block(height));
+  }
+
   it('is pruned when one side has been silent for two weeks, whatever the other says', async () => {
     const node = await network();
     node.clock.advance(10 * DAY * 1000);
     await node.hear(update(CHANNEL, alice, bob, { timestamp: START + 10 * DAY }));
     await node.hear(update(OTHER, bob, carol, { timestamp: START + 10 * DAY }));
     await node.hear(update(OTHER, carol, bob, { timestamp: START + 10 * DAY }));
-    await node.service.blockConnected(block(300));
+    await afterSync(node, 300);
     expect(node.graph.channelCount).toBe(2);
     node.clock.advance(4 * DAY * 1000 + 1000);
-    await node.service.blockConnected(block(301));
+    await afterSync(node, 301);
     expect([...node.graph.shortChannelIds()]).toEqual([OTHER]);
   });
 
@@ -378,10 +385,10 @@ describe('a channel of which nothing is heard', () => {
     node.chain.fund(CHANNEL, alice, bob);
     await node.hear(announcement(CHANNEL, alice, bob));
     node.clock.advance(14 * DAY * 1000);
-    await node.service.blockConnected(block(300));
+    await afterSync(node, 300);
     expect(node.graph.channelCount).toBe(1);
     node.clock.advance(1000);
-    await node.service.blockConnected(block(301));
+    await afterSync(node, 301);
     expect(node.graph.channelCount).toBe(0);
   });
 
@@ -389,7 +396,7 @@ describe('a channel of which nothing is heard', () => {
     const node = new GossipNode(1);
     await node.learn(CHANNEL, alice, bob);
     node.clock.advance(30 * DAY * 1000);
-    await node.service.blockConnected(block(300));
+    await afterSync(node, 300);
     expect(node.graph.channelCount).toBe(1);
   });
 });
