@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 
 /** Returns the version of the package that this file belongs to, whether it is compiled or not. */
 export function packageVersion(): string {
-  for (let folder = new URL('./', import.meta.url); folder.pathname !== '/'; folder = new URL('../', folder)) {
+  // On Windows the topmost folder is a drive, such as `/C:/`.
+  const isTop = (folder: URL): boolean => new URL('../', folder).href === folder.href;
+  for (let folder = new URL('./', import.meta.url); !isTop(folder); folder = new URL('../', folder)) {
     try {
       const text = readFileSync(new URL('package.json', folder), 'utf8');
       const { name, version } = JSON.parse(text) as { name?: string; version?: string };

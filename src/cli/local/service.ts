@@ -31,6 +31,10 @@ export const serviceVerb: LocalVerb = {
     new Option('--force', 'Replace a unit that differs, such as one that you edited'),
   ],
   async run({ options, json: asJson, dataDir: named, surroundings }) {
+    if (process.platform !== 'linux') {
+      const hint = "start `runneld` with this system's own service manager";
+      throw new NotDoneError(exitStatus.failed, 'unit_not_written', 'systemd runs only on Linux', hint);
+    }
     const isUsers = options.user === true;
     const isNew = !isUsers && !existsSync(named) && named === dataDirectory(undefined, {});
     const dataDir = isNew ? OWN_FOLDER : named;
