@@ -10,7 +10,7 @@ import { channelTypeOf, hasVariation, variations } from './channel-type.ts';
 import type { ChannelData } from './data.ts';
 import { hasNegotiated, type ChannelFeature } from './features.ts';
 import { feeShareViolation, highestFeerate } from './fee-exposure.ts';
-import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from './policy.ts';
+import { channelReserve, LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from './policy.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from './violation.ts';
 
 type OpenChannel = MessageOf<'open_channel'>;
@@ -29,6 +29,9 @@ const MAX_ACCEPTED_HTLCS = 483;
  * open_channel Message").
  */
 export function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message: OpenChannel): Verdict {
+  // BOLT 2 wants no reserve below a dust limit, so that each commitment has an output. A provider may ask none of its
+  // client, as LDK, eclair and Core Lightning allow. The opener's own reserve then ensures that output.
+  const asksNoReserve = message.channelReserveSatoshis === 0n;
   return firstViolation(
     () =>
       must(
@@ -50,9 +53,23 @@ export function openChannelViolation(data: ChannelData, policy: ChannelPolicy, m
         'error',
       ),
     () => feerateViolation(policy, highestFeerate(data, policy), message.feeratePerKw),
-    () => sideViolation(policy, message, message.fundingSatoshis),
-    () => reserveViolation(data, message, 'open_reserve_below_our_dust'),
+    () => sideViolation(policy, message, message.fundingSatoshis, asksNoReserve),
+    () => (asksNoReserve ? undefined : reserveViolation(data, message, 'open_reserve_below_our_dust')),
     () => beginningViolation(message),
+    () => (asksNoReserve ? openersReserveViolation(policy, message) : undefined),
+  );
+}
+
+/** Checks that the opener begins with the reserve that this node asks of it. */
+function openersReserveViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat, feeratePerKw }: Terms): Verdict {
+  const reserveSat = channelReserve(fundingSatoshis, policy);
+  const openerSat = fundingSatoshis - toSatCeil(pushMsat) - openerCost(FORMAT, feeratePerKw, 0);
+  return must(
+    openerSat >= reserveSat,
+    'open_below_reserve',
+    `an opener that asks for no reserve to begin with its own of ${reserveSat} sat`,
+    `${openerSat} sat`,
+    'error',
   );
 }
 
@@ -211,7 +228,12 @@ export function feerateViolation(
 }
 
 /** Checks the fields that open_channel and accept_channel share, since the same requirements hold for both. */
-function sideViolation(policy: ChannelPolicy, message: OpenChannel | AcceptChannel, fundingSatoshis: Sat): Verdict {
+function sideViolation(
+  policy: ChannelPolicy,
+  message: OpenChannel | AcceptChannel,
+  fundingSatoshis: Sat,
+  asksNoReserve = false,
+): Verdict {
   const bound = (holds: boolean, code: string, expected: string, got: bigint | number): Verdict =>
     must(holds, code, expected, got, 'error');
   return firstViolation(
@@ -239,7 +261,7 @@ function sideViolation(policy: ChannelPolicy, message: OpenChannel | AcceptChann
       ),
     () =>
       bound(
-        message.dustLimitSatoshis <= message.channelReserveSatoshis,
+        asksNoReserve || message.dustLimitSatoshis <= message.channelReserveSatoshis,
         'dust_above_reserve',
         `dust_limit_satoshis of at most the reserve ${message.channelReserveSatoshis}`,
         message.dustLimitSatoshis,
