@@ -281,7 +281,7 @@ const known: readonly {
   },
   {
     code: /^address_no_resolver$/,
-    hint: 'start the node with --addresses-resolver <IP address of a DNS resolver>, or ask the payee for an invoice',
+    hint: 'start the node with --addresses-resolver <system, or the IP address of a DNS resolver>, or ask the payee for an invoice',
   },
   { code: /^address_unreachable$/, kind: 'unavailable', hint: 'nothing was paid; try again later' },
   { code: /^address_unknown$/, kind: 'notFound', hint: 'check how the address is spelt' },

@@ -24,6 +24,7 @@ Configuration:
   bitcoind's RPC comes from RUNNEL_CHAIN_RPC_PASSWORD or from rpc_password in the file.
   That of Tor's control port comes from RUNNEL_TOR_PASSWORD or from password under [tor].
   The descriptor of cold storage comes from RUNNEL_COLD_DESCRIPTOR or from descriptor under [cold].
+  The tokens of providers come from RUNNEL_LIQUIDITY_PROVIDER_TOKENS or from provider_tokens under [liquidity].
 
 After the loss of a data folder, restore the wallet and the money in the channels from the seed and the last backup:
   $ runneld --restore-seed words.txt --restore-backup channel.backup

@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import type { NodeOptions } from '../node/node-options.ts';
 import { coldOf } from './config/cold-settings.ts';
+import { buyingOf } from './config/liquidity-settings.ts';
 import type { configSchema } from './config/schema.ts';
 
 type Config = z.output<typeof configSchema>;
@@ -18,10 +19,11 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     maxUnbackedSat: config.channel.maxUnbackedSat,
     maxPeerRiskSat: config.channel.maxPeerRiskSat,
     maxRiskSat: config.channel.maxRiskSat,
+    opensPrivately: config.channel.private,
     zeroConfPeers: config.channel.zeroConfPeers,
     splicePeers: config.channel.splicePeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
-    buying: config.liquidity,
+    ...buyingOf(config.liquidity),
     ...(config.provider.capitalSat > 0n && { selling: config.provider }),
     cold: coldOf(config.cold),
     legacyClose: config.legacyClose,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { openSeed } from '../adapters/files/open-seed.ts';
-import { readWordsFile, seedFileState, writeSeedFile } from '../adapters/files/seed-file.ts';
+import { readWrittenSeed, seedFileState, writeSeedFile } from '../adapters/files/seed-file.ts';
 import { KeysError } from '../bitcoin/keys/errors.ts';
 import { generateMnemonic, seedFromMnemonic } from '../bitcoin/keys/mnemonic.ts';
 import type { Signer } from '../bitcoin/keys/signer-api.ts';
@@ -18,9 +18,14 @@ export async function loadSigner(
   { seedWords, backup }: RecoveryFiles,
   logger: Logger,
   beforeSeed: () => Promise<void>,
-): Promise<{ readonly signer: Signer; readonly origin: 'new' | 'found' | 'restored' }> {
+): Promise<{
+  readonly signer: Signer;
+  readonly origin: 'new' | 'found' | 'restored';
+  readonly birthHeight?: number | undefined;
+}> {
   const { dataDir, passphrase, network } = config;
-  const words = seedWords === undefined ? undefined : readWordsFile(seedWords);
+  const written = seedWords === undefined ? undefined : readWrittenSeed(seedWords);
+  const words = written?.words;
   const isAbsent = seedFileState(dataDir) === 'absent';
   if (isAbsent && words === undefined && backup !== undefined) {
     // A new seed could not open the backup. And once it is there, the right seed could not take its place.
@@ -48,5 +53,5 @@ export async function loadSigner(
     );
   }
   const origin = words !== undefined ? 'restored' : isAbsent ? 'new' : 'found';
-  return { signer: createSigner(seedFromMnemonic(mnemonic), network), origin };
+  return { signer: createSigner(seedFromMnemonic(mnemonic), network), origin, birthHeight: written?.birthHeight };
 }

@@ -6,6 +6,7 @@ import { LightningNetwork } from '../adapters/bolt8/lightning-network.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
 import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
 import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
+import { systemResolvers } from '../adapters/lightning-address/dns/system-resolvers.ts';
 import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
@@ -171,6 +172,7 @@ async function startWith(
       recovery: {
         ...(backup !== undefined && { backup }),
         ...(files.rescanFrom !== undefined && { scanFromHeight: files.rescanFrom }),
+        ...(loaded.birthHeight !== undefined && { birthHeight: loaded.birthHeight }),
         ...(files.rescanGap !== undefined && { addressGap: files.rescanGap }),
         ...(origin !== 'new' && { seed: origin }),
       },
@@ -241,7 +243,7 @@ function mindTower({ dataDir }: Config, logger: Logger): void {
 }
 
 function addressResolver({ addresses }: Config, dialer: Dialer): AddressResolver {
-  const resolver = fromHostPort(addresses.resolver ?? '');
+  const resolver = addresses.resolver === 'system' ? systemResolvers : fromHostPort(addresses.resolver ?? '');
   const trustAnchors = addresses.trustAnchors.length === 0 ? ROOT_ANCHORS : addresses.trustAnchors;
   return new AddressResolver({ ...addresses, resolver, dialer, trustAnchors, clock: systemClock });
 }

@@ -81,12 +81,16 @@ export interface NodeOptions {
   /** The limits on the money at risk with one peer, and with all (default: see `riskLimits`). */
   readonly maxPeerRiskSat?: Sat | undefined;
   readonly maxRiskSat?: Sat | undefined;
+  /** The channels that the owner opens are private unless the call says otherwise (default: they are announced). */
+  readonly opensPrivately?: boolean;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
   /** Only these peers may begin a splice (default: all). */
   readonly splicePeers?: readonly NodeId[] | undefined;
   /** The node buys inbound liquidity within these limits (default: `defaultBuying`). */
   readonly buying?: BuyingSettings;
+  /** The secrets that providers demand of this node (default: none). */
+  readonly providerTokens?: ReadonlyMap<NodeId, string>;
   /** The node sells channels on these terms (default: it sells none). */
   readonly selling?: SellingSettings;
   /** Names cold storage (default: all money stays with the node). */

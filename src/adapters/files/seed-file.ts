@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { KeysError } from '../../bitcoin/keys/errors.ts';
 import { normalizeMnemonic } from '../../bitcoin/keys/mnemonic.ts';
-import { wordsIn } from '../../bitcoin/keys/written-words.ts';
+import { birthHeightIn, wordsIn } from '../../bitcoin/keys/written-words.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
 import { writeFileDurably } from './files.ts';
@@ -115,8 +115,15 @@ export function readSeedFile(folder: string, passphrase?: string): string {
  * Returns the mnemonic in a user's text file, which may also be the seed file of another data folder. Throws `KeysError`
  * (`invalid_mnemonic`, or `seed_encrypted`), or `InputError`.
  */
-export function readWordsFile(path: string): string {
+export const readWordsFile = (path: string): string => readWrittenSeed(path).words;
+
+/** Does what `readWordsFile` does, and also returns the birth height that stands beside the words. */
+export function readWrittenSeed(path: string): { readonly words: string; readonly birthHeight: number | undefined } {
   const text = readTextFile(path, MAX_WORDS_BYTES);
+  return { words: mnemonicIn(text, path), birthHeight: birthHeightIn(text) };
+}
+
+function mnemonicIn(text: string, path: string): string {
   const stored = text.trimStart().startsWith('{') ? fileSchema.safeParse(jsonOf(text)).data : undefined;
   if (stored === undefined) return wordsIn(text);
   if ('mnemonic' in stored) return normalizeMnemonic(stored.mnemonic);

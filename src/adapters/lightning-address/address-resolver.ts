@@ -1,4 +1,3 @@
-import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { codeIn, kindOf } from '../../common/input/payment-code.ts';
@@ -7,7 +6,7 @@ import { noResolver, type Addresses, type Resolved, type Wish } from '../../ligh
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
 import { Dialer, TOR_EXTRA_MS } from '../tcp/dialer.ts';
 import { paymentLinkOf } from './bip353.ts';
-import { askResolver } from './dns/resolver-client.ts';
+import { askResolver, type Resolvers } from './dns/resolver-client.ts';
 import { anchorData } from './dns/trust-anchors.ts';
 import { Validator } from './dns/validator.ts';
 import { fetchInvoice, lnurlOf } from './lnurl-pay.ts';
@@ -19,11 +18,17 @@ export const MAX_LOOK_UPS = 16;
 
 export interface AddressResolverOptions extends Pick<WebOptions, 'privateHosts' | 'authorities' | 'httpsPort'> {
   /** Without a resolver, only the servers that Tor looks up are reached. */
-  readonly resolver: NodeAddress | undefined;
+  readonly resolver: Resolvers | undefined;
   /** Default: one that dials directly. */
   readonly dialer?: Dialer;
   readonly trustAnchors: readonly string[];
   readonly clock: Clock;
+}
+
+function notPastTor(): Promise<never> {
+  const message =
+    "with tor.mode strict the system's resolvers are not asked: addresses.resolver must name a public one";
+  return Promise.reject(new AddressError('address_no_resolver', message));
 }
 
 /** Looks up addresses in the DNS (BIP 353) and on the web (LNURL-pay). It keeps nothing between two look-ups. */
@@ -61,7 +66,9 @@ export class AddressResolver implements Addresses {
 
   async #resolve(code: string, wish: Wish, signal: AbortSignal): Promise<Resolved> {
     const { resolver, trustAnchors, clock, dialer = new Dialer(), ...web } = this.#options;
-    const ask = resolver === undefined ? noResolver : askResolver(resolver, dialer, signal);
+    // The system's resolvers would be asked past Tor.
+    const isBarred = typeof resolver === 'function' && dialer.isStrict;
+    const ask = resolver === undefined ? noResolver : isBarred ? notPastTor : askResolver(resolver, dialer, signal);
     const byLnurl = async (url: URL): Promise<Resolved> => {
       if (resolver === undefined && !dialer.needsTor(url.hostname)) return noResolver();
       // A stranger's server must not send the node on to one of the owner's private hosts.

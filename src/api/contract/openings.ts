@@ -27,6 +27,10 @@ const isPrivate = z.boolean().optional();
 
 /** `open` and `open --many` have these options alike. */
 export const openingOptions = {
+  public: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Announce the channel, even if the setting channel.private is on' }),
   zeroConf: z
     .boolean()
     .optional()

@@ -5,6 +5,9 @@ import { KeysError } from './errors.ts';
 import { similarWords } from './similar-words.ts';
 
 const COUNT = 24;
+/** Both words of this note are in the list of BIP 39. No word's number has as many digits as a height. */
+const BIRTH_HEIGHT =
+  /birth[ _-]?height[ \t:=]{0,8}([0-9]{2,3}[,.' ]?[0-9]{3}|[0-9][,.' ]?[0-9]{3}[,.' ]?[0-9]{3})(?![0-9])/;
 const known = new Set(wordlist);
 /** BIP 39: the first four letters tell all words apart, so many people write only these. */
 const byPrefix = new Map(wordlist.map((word) => [word.slice(0, 4), word]));
@@ -15,11 +18,7 @@ const byPrefix = new Map(wordlist.map((word) => [word.slice(0, 4), word]));
  * else.
  */
 export function wordsIn(text: string): string {
-  const plain = text
-    .normalize('NFKD')
-    .toLowerCase()
-    .replaceAll('\u200b', ' ')
-    .replace(/\p{Cf}/gu, '');
+  const plain = plainOf(text).replace(BIRTH_HEIGHT, '\n');
   const lines = linesOf(plain);
   const byNumber = numberedWords(plain);
   const candidates = byNumber === undefined ? groupsOfLines(lines) : [byNumber];
@@ -32,6 +31,22 @@ export function wordsIn(text: string): string {
   for (const mnemonic of valid) return mnemonic;
   throw invalid(faultIn(first));
 }
+
+/** Returns the note that goes with the words of a new seed. */
+export const birthNote = (height: number): string => `birth height ${height}`;
+
+/** Returns the height of such a note in a text, if it has one. */
+export function birthHeightIn(text: string): number | undefined {
+  const digits = BIRTH_HEIGHT.exec(plainOf(text))?.[1];
+  return digits === undefined ? undefined : Number(digits.replace(/[^0-9]/g, ''));
+}
+
+const plainOf = (text: string): string =>
+  text
+    .normalize('NFKD')
+    .toLowerCase()
+    .replaceAll('\u200b', ' ')
+    .replace(/\p{Cf}/gu, '');
 
 const invalid = (message: string): KeysError => new KeysError('invalid_mnemonic', message);
 

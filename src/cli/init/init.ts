@@ -10,12 +10,13 @@ import { generateMnemonic } from '../../bitcoin/keys/mnemonic.ts';
 import { json, list } from '../../common/text.ts';
 import { CONFIG_FILE, loadConfig, type Config } from '../../daemon/config/config.ts';
 import { fileOfNode, makeNode, type NewNode } from '../../daemon/make-node.ts';
+import { birthHeightAt } from '../../lightning/backup/birthday.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { LocalVerb } from '../local/local-verbs.ts';
 import { UsageError } from '../verbs.ts';
 import { missingFlags, SCRIPT_EXAMPLE, type Person } from './interview.ts';
 import { askPassphrase, confirmWords } from './secrets.ts';
-import { askSettings, SETTING_FLAGS, withVariables, type Given, type Settings } from './settings.ts';
+import { askSettings, laptopSettings, SETTING_FLAGS, withVariables, type Given, type Settings } from './settings.ts';
 
 type Call = Parameters<LocalVerb['run']>[0];
 
@@ -47,8 +48,9 @@ export async function runInit(call: Call): Promise<void> {
   const settings = isConfigured ? undefined : await askSettings(given, environment, person);
   const config = checkedConfig(call, settings, passphraseFile);
   const seed = options.restore === true ? undefined : await chooseSeed(config, options, wordsFile, person);
+  const tables = settings && { ...settings, ...laptopSettings(config) };
   const text =
-    settings && `${HEADER}${stringify({ ...(passphraseFile && { passphrase_file: passphraseFile }), ...settings })}`;
+    tables && `${HEADER}${stringify({ ...(passphraseFile && { passphrase_file: passphraseFile }), ...tables })}`;
   const nodeId = uninterrupted(() => makeNode({ dataDir, network: config.network, settings: text, seed }));
 
   const made = {
@@ -58,6 +60,7 @@ export async function runInit(call: Call): Promise<void> {
     nodeId: nodeId && hexOf(nodeId),
     encrypted: seed && seed.passphrase !== undefined,
     wordsFile,
+    birthHeight: seed?.birthHeight,
   };
   if (call.json) return surroundings.out(`${json(made)}\n`);
   const facts = list({
@@ -65,6 +68,8 @@ export async function runInit(call: Call): Promise<void> {
     network: made.network,
     'chain backend': made.chainBackend,
     settings: configFile,
+    channels: tables?.channel && 'private; `runnel open --public` announces one',
+    'birth height': made.birthHeight,
     seed: seed && `${join(dataDir, 'seed')}, ${made.encrypted ? 'encrypted' : 'not encrypted'}`,
     'its 24 words': wordsFile && `${wordsFile}: write them down, and delete this file`,
   });
@@ -169,8 +174,15 @@ async function chooseSeed(
     passphrase = await askPassphrase(person);
   }
   const mnemonic = generateMnemonic((size) => new Uint8Array(randomBytes(size)));
-  if (wordsFile === undefined && person !== undefined) await confirmWords(person, mnemonic);
-  return { mnemonic, passphrase, wordsFile };
+  const birthHeight = birthHeightOf(config);
+  if (wordsFile === undefined && person !== undefined) await confirmWords(person, mnemonic, birthHeight);
+  return { mnemonic, passphrase, wordsFile, birthHeight };
+}
+
+/** Returns undefined for a chain whose height the clock does not tell. A bitcoind may follow any signet. */
+function birthHeightOf({ network, chain }: Config): number | undefined {
+  const isKnown = network === 'main' || (network === 'signet' && chain.backend === 'p2p');
+  return isKnown ? birthHeightAt(network, Date.now()) : undefined;
 }
 
 /** While a signal has a listener, Node.js does not let it end the process in the middle of `write`. */
@@ -190,7 +202,8 @@ function nextSteps({ namedDataDir }: Call, config: Config, seed: NewNode['seed']
   if (seed === undefined) {
     const encrypt = config.passphrase === undefined ? ' `runnel passphrase` encrypts the seed afterwards.' : '';
     return (
-      'Next, write the 24 words into a file, and start the node with it and your last channel backup:\n' +
+      'Next, write the 24 words into a file, with their line "birth height …" if you have one.\n' +
+      'Start the node with that file and your last channel backup:\n' +
       `  runneld${folder} --restore-seed words.txt --restore-backup channel.backup\n\n` +
       'A restore closes all channels, and the old node must never run again. Without a backup, leave that flag out,\n' +
       `and connect to a peer of your channels. Delete the file with the words once the node runs.${encrypt}`

@@ -1,6 +1,7 @@
 /** The steps of `runnel init` at a terminal that concern the seed: its passphrase, and writing its words down. */
 import { randomInt } from 'node:crypto';
 import { isMisread } from '../../adapters/files/seed-file.ts';
+import { birthNote } from '../../bitcoin/keys/written-words.ts';
 import { isWord } from './answers.ts';
 import { askLine, type Person } from './interview.ts';
 
@@ -25,22 +26,22 @@ export async function askPassphrase({ askSecret, err }: Person): Promise<string 
 }
 
 /** Shows the words, and resolves once the person has typed some of them back. */
-export async function confirmWords(person: Person, mnemonic: string): Promise<void> {
+export async function confirmWords(person: Person, mnemonic: string, birthHeight: number | undefined): Promise<void> {
   const words = mnemonic.split(' ');
-  await showWords(person, words);
+  await showWords(person, words, birthHeight);
   person.err('\nNow check your copy. To see the words again, press Enter alone.\n');
   for (let third = 0; third < WORDS_ASKED; third++) {
     const index = (third * words.length) / WORDS_ASKED + randomInt(words.length / WORDS_ASKED);
     for (;;) {
       const typed = await askLine(person, `Word ${index + 1}: `);
       if (isWord(typed, words[index] ?? '')) break;
-      if (typed.trim() === '') await showWords(person, words);
+      if (typed.trim() === '') await showWords(person, words, birthHeight);
       else person.err(`That is not word ${index + 1}. Try again, or press Enter to see the words.\n`);
     }
   }
 }
 
-async function showWords(person: Person, words: readonly string[]): Promise<void> {
+async function showWords(person: Person, words: readonly string[], birthHeight: number | undefined): Promise<void> {
   const cells = words.map((word, index) => `${String(index + 1).padStart(4)}. ${word.padEnd(9)}`);
   const rows = Array.from({ length: ROWS }, (_, row) =>
     cells
@@ -48,10 +49,15 @@ async function showWords(person: Person, words: readonly string[]): Promise<void
       .join('')
       .trimEnd(),
   );
+  const note =
+    birthHeight === undefined
+      ? ''
+      : `Write this below them, if today is ${new Date().toDateString()}: a restore then reads fewer blocks.\n\n` +
+        `   ${birthNote(birthHeight)}\n\n`;
   person.err(
     `${ENTER_SCREEN}These 24 words are the seed of your node. Write them on paper, with their numbers.\n` +
       'They bring your money back if this machine is lost. Whoever has them can take it.\n\n' +
-      `${rows.join('\n')}\n\n`,
+      `${rows.join('\n')}\n\n${note}`,
   );
   try {
     await askLine(person, 'Press Enter when you have written them down. ');

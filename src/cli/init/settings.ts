@@ -1,8 +1,9 @@
 /** Asks for the settings that `runnel init` writes. */
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
-import { usualRpcPort } from '../../daemon/config/config.ts';
+import { usualRpcPort, type Config } from '../../daemon/config/config.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
 import type { Surroundings } from '../main.ts';
 import { UsageError } from '../verbs.ts';
@@ -44,6 +45,31 @@ const BITCOIND_FOLDERS: Readonly<Record<Network, string>> = {
   test: 'testnet3',
   regtest: 'regtest',
 };
+
+/** Returns where Bitcoin Core keeps its data unless it is told otherwise. */
+function bitcoindFolder({ LOCALAPPDATA, APPDATA }: Surroundings['environment']): string {
+  if (process.platform === 'darwin') return join(homedir(), 'Library', 'Application Support', 'Bitcoin');
+  if (process.platform !== 'win32') return join(homedir(), '.bitcoin');
+  // Version 28 moved the folder, but keeps to an old one that exists.
+  const old = join(APPDATA ?? join(homedir(), 'AppData', 'Roaming'), 'Bitcoin');
+  return existsSync(old) ? old : join(LOCALAPPDATA ?? join(homedir(), 'AppData', 'Local'), 'Bitcoin');
+}
+
+/**
+ * Returns the tables that suit a machine which sleeps and changes its network. They are no defaults of the daemon, so
+ * that a node keeps its behaviour across an upgrade.
+ */
+export function laptopSettings({ chain, lightning, announce, tor }: Config): {
+  readonly channel?: { readonly private: true };
+  readonly addresses?: { readonly resolver: 'system' };
+} {
+  const hasAddress = lightning.announce.length + announce.length > 0;
+  return {
+    // Peers disable an announced channel in gossip while this node sleeps, and for a while after it.
+    ...(chain.backend === 'p2p' && !hasAddress && { channel: { private: true } }),
+    ...(tor.mode !== 'strict' && { addresses: { resolver: 'system' } }),
+  };
+}
 
 const NETWORKS = `Which Bitcoin network?
   1  signet   a public network with play money
@@ -90,7 +116,7 @@ export async function askSettings(
       read: readRpcUrl,
     });
     if (given['--chain-rpc-user'] === undefined) {
-      const usual = join(homedir(), '.bitcoin', BITCOIND_FOLDERS[network], '.cookie');
+      const usual = join(bitcoindFolder(environment), BITCOIND_FOLDERS[network], '.cookie');
       chain.rpc_cookie_file = await answer('--chain-rpc-cookie-file', {
         prompt: "bitcoind's cookie file",
         usual,

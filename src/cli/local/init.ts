@@ -10,6 +10,9 @@ export const initVerb: LocalVerb = {
     'It asks for the network, the chain backend, a name and a passphrase, shows the 24 words of the seed, and has you ' +
     'confirm them. It writes nothing before the last answer, and overwrites no file. If the data folder has a ' +
     'runneld.toml already, only the seed is made.\n\n' +
+    "The node will look up Lightning addresses at the system's resolvers, and a light node will open private " +
+    'channels. On mainnet, and for a light node on signet, the words come with a birth height, from which a restore ' +
+    'searches.\n\n' +
     'Each flag answers a question. Without a terminal, and with --json, these are needed: --network, --words-out, and ' +
     'one of --passphrase-file, --no-passphrase and the variable RUNNEL_PASSPHRASE.',
   example: 'runnel init',
@@ -24,7 +27,10 @@ export const initVerb: LocalVerb = {
       addToList,
     ),
     new Option('--chain-rpc-url <url>', "Address of bitcoind's RPC (default: 127.0.0.1 with the usual port)"),
-    new Option('--chain-rpc-cookie-file <file>', 'Cookie file of bitcoind (default: its usual place in ~/.bitcoin)'),
+    new Option(
+      '--chain-rpc-cookie-file <file>',
+      'Cookie file of bitcoind (default: its usual place, such as ~/.bitcoin)',
+    ),
     new Option(
       '--chain-rpc-user <name>',
       'User name in place of the cookie; RUNNEL_CHAIN_RPC_PASSWORD has the password',

@@ -4,7 +4,13 @@ import { configSchema } from './schema.ts';
 import { file } from './values.ts';
 
 /** Keys that have no flag, since every user of the machine can read a program's flags. */
-const secretKeys = new Set(['chain.rpcPassword', 'tor.password', 'postgres.url', 'cold.descriptor']);
+const secretKeys = new Set([
+  'chain.rpcPassword',
+  'tor.password',
+  'postgres.url',
+  'cold.descriptor',
+  'liquidity.providerTokens',
+]);
 
 export interface ConfigKey {
   /** The path in the config object, such as `apiPort` or `chain.rpcUrl`. */

@@ -1,10 +1,35 @@
 import { z } from 'zod';
-import { MAX_SATOSHIS } from '../../../protocols/units.ts';
+import { MAX_SATOSHIS, type NodeId } from '../../../protocols/units.ts';
 import { nodeId } from '../../api/fields.ts';
+import { isPeerAddress } from '../../common/input/peer-address.ts';
 import { defaultBuying } from '../../node/liquidity/buying/settings.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
 import { amount, list } from './values.ts';
 
 const sat = amount(0n, MAX_SATOSHIS);
+
+/** Splits a text at the first `mark`. A token may have further ones. */
+function split(text: string, mark: string): { readonly id: string; readonly rest: string | undefined } {
+  const at = text.indexOf(mark);
+  return at < 0 ? { id: text, rest: undefined } : { id: text.slice(0, at), rest: text.slice(at + 1) };
+}
+
+/** Accepts a node id, which `mark` and a text that `fits` may follow. */
+const ofProvider = (mark: string, fits: (rest: string | undefined) => boolean, message: string) =>
+  z.string({ error: message }).transform((text, context) => {
+    const { id, rest } = split(text, mark);
+    const parsed = nodeId.safeParse(id);
+    if (parsed.success && fits(rest)) return parsed.data + text.slice(id.length);
+    context.issues.push({ code: 'custom', input: text, message });
+    return z.NEVER;
+  });
+
+const provider = ofProvider(
+  '@',
+  (address) => address === undefined || isPeerAddress(address),
+  'expected a node id of 66 hex digits, or <node id>@<host>:<port>',
+);
+const providerToken = ofProvider('=', (token = '') => /^.{1,1024}$/.test(token), 'expected <node id>=<token>');
 
 /** The table `[liquidity]`. */
 export const liquiditySettings = z
@@ -21,8 +46,32 @@ export const liquiditySettings = z
     maxTrustedSat: sat
       .default(defaultBuying.maxTrustedSat)
       .describe('Most that the node receives over just-in-time channels before they confirm, in sat'),
-    providers: list(nodeId, 16, '<node id>')
+    providers: list(provider, 16, '<node id>')
       .default([])
-      .describe('Node ids of the only providers to ask; without any, the node finds providers by gossip'),
+      .describe(
+        'The only providers to ask, as <node id> or <node id>@<address>; without any, the node finds providers by gossip',
+      ),
+    providerTokens: list(providerToken, 16, '<node id>=<token>')
+      .default([])
+      .describe('Tokens that providers demand, as <node id>=<token>; accepted from the file and the environment only'),
   })
   .describe('Buying inbound liquidity');
+
+const byProvider = (texts: readonly string[], mark: string): Map<NodeId, string> =>
+  new Map(texts.map((text) => split(text, mark)).flatMap(({ id, rest }) => (rest === undefined ? [] : [[id, rest]])));
+
+/** Returns the node's options for the table. The tokens stay apart from the settings, which the API shows. */
+export function buyingOf({
+  providers,
+  providerTokens,
+  ...limits
+}: z.output<typeof liquiditySettings>): Required<Pick<NodeOptions, 'buying' | 'providerTokens'>> {
+  return {
+    buying: {
+      ...limits,
+      providers: providers.map((text) => split(text, '@').id),
+      addresses: byProvider(providers, '@'),
+    },
+    providerTokens: byProvider(providerTokens, '='),
+  };
+}

@@ -239,6 +239,7 @@ export const configSchema = z.strictObject({
     .describe('Choice of routes for payments'),
   channel: z
     .strictObject({
+      private: toggle.describe('Do not announce the channels that this node opens, unless `open` has --public'),
       minDepth: integer(1, 144)
         .default(3)
         .describe('Confirmations that a channel needs before use, if a peer opened it; a large one needs at least 6'),
@@ -307,7 +308,8 @@ export const configSchema = z.strictObject({
       resolver: resolver
         .optional()
         .describe(
-          'DNS resolver through which `pay` looks up name@domain and LNURLs, as IP address or IP address:port ' +
+          'DNS resolver through which `pay` looks up name@domain and LNURLs, as IP address or IP address:port, ' +
+            "or the word system for the machine's own, which Tor's strict mode never asks " +
             '(default: none, and nothing is looked up)',
         ),
       privateHosts: list(hostName.toLowerCase(), 64, 'pay.example')

@@ -67,14 +67,15 @@ export const origin = z.string().transform((text, context) => {
   return z.NEVER;
 });
 
-/** Accepts the IP address of a resolver, with or without a port. A name would need a resolver itself. */
+/** Accepts the IP address of a resolver, with or without a port, or the word `system`. A name would need a resolver itself. */
 export const resolver = z.string().transform((text, context) => {
+  if (text.toLowerCase() === 'system') return 'system';
   const address = [text, `${text}:53`, `[${text}]:53`].map(fromHostPort).find((each) => each !== undefined);
   if ((address?.type === 'ipv4' || address?.type === 'ipv6') && address.port > 0) return toHostPort(address);
   context.issues.push({
     code: 'custom',
     input: text,
-    message: 'expected an IP address, such as 192.168.1.1 or [::1]:53',
+    message: 'expected an IP address, such as 192.168.1.1 or [::1]:53, or the word system',
   });
   return z.NEVER;
 });

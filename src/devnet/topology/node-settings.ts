@@ -37,8 +37,8 @@ function table<Shape extends Record<string, z.ZodType>>(what: string, shape: Sha
 
 const { color, legacyClose, policy, jamming, routing, channel, liquidity, provider } = configSchema.shape;
 const { followIntervalSeconds, followBurst, ...ofOneChannel } = policy.shape;
-const { zeroConfPeers: _needsNodeIds, splicePeers: _needsThemToo, ...terms } = channel.shape;
-const { providers: _alsoNeedsNodeIds, ...buying } = liquidity.shape;
+const { zeroConfPeers: _needsNodeIds, splicePeers: _needsThemToo, private: _isOfEachChannel, ...terms } = channel.shape;
+const { providers: _alsoNeedsNodeIds, providerTokens: _areSecrets, ...buying } = liquidity.shape;
 
 function checkFollowing({ followMinPpm, followMaxPpm }: Given<Config['policy']>, context: z.RefinementCtx): void {
   const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });

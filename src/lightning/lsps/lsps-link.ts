@@ -26,6 +26,8 @@ const ANSWER_MS = 60_000;
 const OF_EACH = { burst: 100, perSecond: 10 };
 const OF_STRANGERS = { burst: 1_000, perSecond: 200 };
 const MAX_PEERS = 10_000;
+/** These requests carry the client's token (bLIP 51 and bLIP 52). */
+const WITH_TOKEN: ReadonlySet<LspsMethod> = new Set(['lsps1.create_order', 'lsps2.get_info']);
 
 /** A handler resolves once all that its answer promises is on disk. It refuses by throwing `LspsRefusal`. */
 export type LspsHandlers = {
@@ -38,11 +40,20 @@ export interface LspsLinkOptions {
   readonly peerLog: PeerLog;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
+  /** Each token goes to its provider alone. No caller sees it, so none can show it. */
+  readonly providerTokens?: ReadonlyMap<NodeId, string>;
 }
 
 interface Call {
   readonly nodeId: NodeId;
   readonly resolve: (response: RpcResponse | undefined) => void;
+}
+
+/** A refusal may quote the token, and its words go into logs, alarms and answers of the API. */
+function withoutToken(response: RpcResponse, token: string): RpcResponse {
+  if (!('error' in response)) return response;
+  const { code, message, data } = response.error;
+  return { ...response, error: { code, message: (data?.message ?? message).replaceAll(token, '[token]') } };
 }
 
 /** Calls the methods of liquidity providers, and answers the calls of clients if this node is a provider (bLIP 50). */
@@ -70,16 +81,21 @@ export class LspsLink {
     params: LspsParams<M>,
     patienceMs: number = ANSWER_MS,
   ): Promise<LspsResult<M>> {
-    const { peers, clock, randomBytes } = this.#options;
+    const { peers, clock, randomBytes, providerTokens } = this.#options;
     if (!peers.isUp(nodeId)) throw new LspsError('provider_unreachable', 'the provider is not connected');
     const id = hexOf(randomBytes(16));
-    const request = writeRequest(id, method, params);
+    const token = providerTokens?.get(nodeId);
+    const request = writeRequest(
+      id,
+      method,
+      token !== undefined && WITH_TOKEN.has(method) ? { ...params, token } : params,
+    );
     const answer = new Promise<RpcResponse | undefined>((resolve) => this.#calls.set(id, { nodeId, resolve }));
     this.#send(nodeId, request);
     const response = await answerWithin(clock, patienceMs, answer);
     this.#calls.delete(id);
     if (response === undefined) throw new LspsError('provider_unreachable', `the provider did not answer ${method}`);
-    return readResult(method, response);
+    return readResult(method, token === undefined ? response : withoutToken(response, token));
   }
 
   /** Takes the payload of a peer's message. No response is ever answered, or two providers could do so for ever. */

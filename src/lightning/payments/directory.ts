@@ -22,6 +22,8 @@ export interface OwnChannel {
   readonly isOffline?: boolean;
   /** Other nodes know the channel from gossip. */
   readonly isAnnounced: boolean;
+  /** The peer's latest `channel_update` disables the channel, so payers who go by gossip leave it out. */
+  readonly isDisabledByPeer?: boolean;
   /** The amount that we could receive over the channel. */
   readonly receivableMsat: Msat;
   /**

@@ -1,4 +1,4 @@
-/** Chooses the channels that an invoice names, since gossip does not announce them (BOLT 11, tagged field `r`). */
+/** Chooses the channels that an invoice names, since payers cannot find them in gossip (BOLT 11, tagged field `r`). */
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
@@ -7,12 +7,14 @@ import type { ChannelDirectory, OwnChannel } from './directory.ts';
 const MAX_ROUTE_HINTS = 4;
 
 export function routeHints(directory: ChannelDirectory): RouteHint[] {
-  const channels = [...directory.channels()].filter(
-    ({ isAnnounced, isDisabled, inbound }) => !isAnnounced && !isDisabled && inbound !== undefined,
-  );
-  return hintedAmong(channels, (channel) => channel).flatMap(({ peer, inbound }) =>
-    inbound === undefined ? [] : [{ nodeId: bytesOf(peer), ...inbound }],
-  );
+  const open = [...directory.channels()].filter(({ isDisabled, inbound }) => !isDisabled && inbound !== undefined);
+  const unannounced = open.filter(({ isAnnounced }) => !isAnnounced);
+  // lnd enables a channel only some 20 minutes after its peer is back, but forwards over it at once.
+  const disabled = open.filter(({ isAnnounced, isDisabledByPeer }) => isAnnounced && isDisabledByPeer === true);
+  const hinted = [unannounced, disabled].flatMap((channels) => hintedAmong(channels, (channel) => channel));
+  return hinted
+    .slice(0, MAX_ROUTE_HINTS)
+    .flatMap(({ peer, inbound }) => (inbound === undefined ? [] : [{ nodeId: bytesOf(peer), ...inbound }]));
 }
 
 /**

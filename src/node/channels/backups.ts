@@ -45,6 +45,8 @@ export interface Recovery {
   readonly backup?: string;
   /** The first block that may hold coins of the wallet. If a backup names an earlier one, that counts. */
   readonly scanFromHeight?: number;
+  /** The height that was written down with the seed's words. A backup and `scanFromHeight` each come before it. */
+  readonly birthHeight?: number;
   /** The search for coins looks so many addresses beyond the last one that was paid. */
   readonly addressGap?: number;
   /**
@@ -132,13 +134,13 @@ export class Backups {
    * Restores what `recovery` asks for, and brings the backup file up to date. Must be called before the node follows
    * the chain and joins the mesh. Throws `BackupError` before anything has changed.
    */
-  async start({ backup, scanFromHeight, addressGap, seed }: Recovery): Promise<void> {
-    const { logger, feed, wallet, chain, chainName } = this.#options;
+  async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
+    const { logger, feed, wallet } = this.#options;
     const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
     const isFirstStart = feed.tip === undefined;
     if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
     else if (scanFromHeight !== undefined || addressGap !== undefined || (isFirstStart && seed === 'restored'))
-      await this.#beginAnew(scanFromHeight ?? birthdayOf(chainName, chain.light !== undefined), gap);
+      await this.#beginAnew(scanFromHeight ?? (await this.#firstHeightOfSeed(birthHeight)), gap);
     else if (isFirstStart && seed === 'found') await this.#beginAnew(undefined, gap);
     const neededGap = wallet.widerGapNeeded();
     if (neededGap !== undefined)
@@ -267,6 +269,16 @@ export class Backups {
     // Deriving a channel's keys takes some milliseconds, and live channels have theirs already.
     const keys = { channel: (index: number) => channels.get(index)?.keys.channel ?? signer.channel(index) };
     return planRestore(content, this.#known(), keys);
+  }
+
+  /** A birth height that the chain has not reached is miscopied or of another chain, and would hide all coins. */
+  async #firstHeightOfSeed(birthHeight: number | undefined): Promise<number> {
+    const { chain, chainName, logger } = this.#options;
+    if (birthHeight !== undefined) {
+      if (birthHeight <= (await chain.tip()).height) return birthHeight;
+      logger.warn({ birthHeight }, "the birth height is above the chain's last block, so the search begins earlier");
+    }
+    return birthdayOf(chainName, chain.light !== undefined);
   }
 
   /** Starts with an old seed and without a backup. */

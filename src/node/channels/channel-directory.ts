@@ -65,6 +65,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isOffline: channel.value.connection !== 'online',
         isAnnounced: channel.value.announcement === 'announced',
+        isDisabledByPeer: theirs?.disabled === true,
         receivableMsat:
           lifecycle === 'normal' && channel.isFunded ? receivableMsat(negotiated(data), htlcs, channelPolicy) : 0n,
         inbound:

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readSeedFile, readWordsFile, seedFileState } from '../../../src/adapters/files/seed-file.ts';
+import { readSeedFile, readWordsFile, readWrittenSeed, seedFileState } from '../../../src/adapters/files/seed-file.ts';
 import {
   isWord,
   readAlias,
@@ -13,6 +13,7 @@ import {
   readRpcUrl,
 } from '../../../src/cli/init/answers.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
+import { birthHeightAt } from '../../../src/lightning/backup/birthday.ts';
 import { dataDir as folder, makeFolder, run, stop, type Result } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);
@@ -50,6 +51,7 @@ describe('runnel init for a person', () => {
     for (const [index, word] of readSeedFile(node()).split(' ').entries())
       expect(screen).toContain(` ${index + 1}. ${word}`);
     expect(screen).toContain('`runnel init --restore`');
+    expect(screen).toMatch(/ birth height [0-9]{6}/);
     expect(stdout).toMatch(/not encrypted\n\nNext:\n +runneld .*\n +runnel doctor /);
   });
 
@@ -118,6 +120,30 @@ describe('runnel init for a script', () => {
     expect((await script('--network', 'moon')).stderr).toContain('--network: expected one of');
     expect((await script('--chain-backend', 'p2p', '--chain-rpc-user', 'me')).stderr).toContain('does not go with');
     expect(readdirSync(folder)).toEqual([]);
+  });
+
+  it("writes a laptop's settings, which are no defaults, and the birth height below the words", async () => {
+    expect(loadConfig({ dataDir: node() }).config).toMatchObject({ channel: { private: false } });
+    const { birthHeight } = JSON.parse((await script('--json')).stdout);
+    expect(loadConfig({ dataDir: node() }).config).toMatchObject({
+      channel: { private: true },
+      addresses: { resolver: 'system' },
+    });
+    expect(readWrittenSeed(words())).toEqual({ words: readSeedFile(node()), birthHeight: expect.any(Number) });
+    expect(readWrittenSeed(words()).birthHeight).toBe(birthHeight);
+  });
+
+  it("writes neither for a node with a bitcoind in Tor's strict mode", async () => {
+    await init(['--restore', '--network', 'main', '--chain-backend', 'bitcoind'], { RUNNEL_TOR_MODE: 'strict' });
+    expect(readFileSync(join(node(), 'runneld.toml'), 'utf8')).not.toMatch(/private|resolver/);
+  });
+
+  it('estimates a birth height that stays behind ten minutes a block, also with a clock in the past', () => {
+    // That schedule gives block 982,396 for this day.
+    const height = birthHeightAt('main', Date.UTC(2026, 11, 30));
+    expect(height).toBeLessThanOrEqual(982_396 - 2_016);
+    expect(height).toBeGreaterThan(975_000);
+    expect(birthHeightAt('main', 0)).toBeGreaterThanOrEqual(910_000);
   });
 
   it('takes each Bitcoin peer of a repeated flag', async () => {

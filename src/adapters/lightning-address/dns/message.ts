@@ -40,7 +40,7 @@ const DNSSEC_OK = 0x8000;
 /** Work grows with the square of the records. An honest answer has a few dozen. */
 const MAX_RECORDS = 256;
 
-/** The id is zero, since each question has a TCP connection of its own. */
+/** The id is zero, since each question has a TCP connection of its own. A datagram gets another. */
 export function encodeQuestion(name: Name, type: number): Uint8Array {
   const writer = new Writer();
   for (const word of [0, RECURSION_DESIRED | CHECKING_DISABLED, 1, 0, 0, 1]) writer.uint(word, 2);

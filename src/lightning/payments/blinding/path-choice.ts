@@ -47,20 +47,23 @@ export function chooseApproaches(directory: Directory, wish: PathWish): Approach
   if (open.length > 0) return approachesOver(directory, open, wish);
   if (hiding === 'required') return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   // No payer could find an unannounced channel on its way to this node, so those get paths as they would get hints.
-  const unannounced = all.filter(({ own }) => !own.isAnnounced).slice(0, USUAL_PATHS - 1);
+  const unannounced = all.filter(({ own }) => !isInGossip(own)).slice(0, USUAL_PATHS - 1);
   // lnd would keep only the path that begins at this node, which no stranger can reach without an announced channel.
-  const isUnreachable = ![...directory.channels()].some(({ isAnnounced, isDisabled }) => isAnnounced && !isDisabled);
+  const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
     return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   return [{ channels: [], receivableMsat: undefined }, ...approachesOver(directory, unannounced, wish)];
 }
+
+/** Tells whether a payer who goes by gossip would use the channel. */
+const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
 
 /**
  * Returns how much a stranger can bring over the path that begins at this node. That path must do for the whole amount:
  * lnd drops all others beside it, and Core Lightning's `pay` takes the first.
  */
 const announcedRoomMsat = (entrances: readonly Entrance[]): Msat =>
-  sumOf(entrances.filter(({ own }) => own.isAnnounced && own.isUsable).map(({ own }) => own.receivableMsat));
+  sumOf(entrances.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
 
 /**
  * Gives paths that begin at the peer to as many channels as the amount needs, since only their liquidity is known. The

@@ -22,6 +22,7 @@ export interface OpenApiParts extends KnownNodes {
   readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features' | 'connect'>;
   readonly options: {
     readonly chainName: string;
+    readonly opensPrivately?: boolean;
     readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
   };
 }
@@ -56,7 +57,10 @@ export async function openRequests(
   node: OpenApiParts,
   { channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>,
 ): Promise<OpenRequest[]> {
-  const { chain } = node.options;
+  const { chain, opensPrivately = false } = node.options;
+  if (common.public === true && common.private === true)
+    throw new ApiError('invalid', 'private_and_public', 'a channel is either private or public: choose one');
+  const arePrivate = common.private ?? (opensPrivately && common.public !== true);
   const wanted = channels.map((channel) => ({ ...channel, nodeId: findPayee(node, channel.nodeId) }));
   const peers = wanted.map(({ nodeId }) => nodeId);
   const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
@@ -72,11 +76,11 @@ export async function openRequests(
     fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
     feeratePerKw: await commitmentFeerate(chain, feeratePerKw),
   };
-  return wanted.map(({ nodeId, amountSat, pushMsat = common.pushMsat, private: isPrivate = common.private }) => ({
+  return wanted.map(({ nodeId, amountSat, pushMsat = common.pushMsat, private: isPrivate = arePrivate }) => ({
     nodeId,
     amountSat,
     pushMsat: pushMsat ?? 0n,
-    announce: isPrivate !== true,
+    announce: !isPrivate,
     isZeroConf: zeroConf === true,
     ...promise,
     ...feerates,

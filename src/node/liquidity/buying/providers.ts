@@ -104,13 +104,13 @@ export class Providers {
     question: (provider: NodeId) => Promise<T>,
     isGood: (value: T) => boolean,
   ): Promise<Answer<T>[]> {
-    const { peers, clock } = this.#parts;
+    const { peers, clock, settings } = this.#parts;
     const answers = providers.map((provider): Answer<T> => ({ provider, refusal: 'it did not answer in time' }));
     const good = withResolvers<void>();
     const all = Promise.all(
       providers.map(async (provider, index) => {
         try {
-          if (!peers.isUp(provider)) await peers.connect(provider);
+          if (!peers.isUp(provider)) await peers.connect(provider, settings.addresses.get(provider));
           const value = await question(provider);
           answers[index] = { provider, value };
           if (isGood(value) && this.cheated(provider) === undefined) good.resolve();

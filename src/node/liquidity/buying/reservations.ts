@@ -70,9 +70,10 @@ export class Reservations {
   }
 
   async #buy(offer: Offer, sizeMsat: Msat | undefined): Promise<Reservation> {
-    const { lsps, peers, clock } = this.#parts;
+    const { lsps, peers, clock, settings } = this.#parts;
     const { provider, entry } = offer;
-    if (!peers.isUp(provider)) await answerWithin(clock, BUY_MS, peers.connect(provider));
+    if (!peers.isUp(provider))
+      await answerWithin(clock, BUY_MS, peers.connect(provider, settings.addresses.get(provider)));
     const request = { opening_fee_params: entry, payment_size_msat: sizeMsat };
     const bought = await lsps.call(provider, 'lsps2.buy', request, BUY_MS);
     if (bought.lsp_cltv_expiry_delta > MAX_CLTV_DELTA)

@@ -7,6 +7,8 @@ export interface BuyingSettings {
   readonly keepInboundSat: Sat;
   readonly maxTrustedSat: Sat;
   readonly providers: readonly NodeId[];
+  /** These providers are dialled at the owner's address, since gossip may have none. */
+  readonly addresses: ReadonlyMap<NodeId, string>;
 }
 
 export const defaultBuying: BuyingSettings = {
@@ -15,4 +17,5 @@ export const defaultBuying: BuyingSettings = {
   keepInboundSat: 0n,
   maxTrustedSat: 250_000n,
   providers: [],
+  addresses: new Map(),
 };

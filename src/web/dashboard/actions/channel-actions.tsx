@@ -71,7 +71,7 @@ export function OpenChannel(props: {
         isAmount
         hint="The peer keeps this amount. Leave it empty to give nothing."
       />
-      <Check name="private">Do not announce it to the network</Check>
+      <Check name="private">Do not announce it to the network (with channel.private, none is announced)</Check>
     </SpendAction>
   );
 }

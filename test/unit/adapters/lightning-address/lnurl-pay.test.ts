@@ -1,4 +1,5 @@
 /** Gets invoices from a web server on loopback. Every URL here leads to that server, also those that are refused. */
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,6 +7,7 @@ import { bech32 } from '@scure/base';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import type { NodeAddress } from '../../../../protocols/gossip/node-address.ts';
 import { onionHostOf } from '../../../../protocols/gossip/onion-address.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
@@ -238,6 +240,39 @@ it('tells public IP addresses from others, without touching any', () => {
   expect([...others, ...open].filter((address) => isPublicAddress(address, own))).toEqual(open);
 });
 
+describe("the system's resolvers", () => {
+  /** Starts a resolver over UDP, whose answers `change` may alter. */
+  async function router(change: (answer: Buffer) => unknown = () => {}, port = 0): Promise<NodeAddress> {
+    const socket = createSocket('udp4').on('message', (question, from) => {
+      const answer = answerTo(question, records);
+      // This forged answer has another id, and says that the name does not exist.
+      socket.send(answerTo(question, []).fill(~question.readUInt8(0) & 0xff, 0, 1), from.port, from.address);
+      question.copy(answer, 0, 0, 2);
+      change(answer);
+      socket.send(answer, from.port, from.address);
+    });
+    await once(socket.bind(port, '127.0.0.1'), 'listening');
+    onTestFinished(() => void socket.close());
+    return { type: 'ipv4', host: '127.0.0.1', port: socket.address().port };
+  }
+
+  it('are those of the moment, are asked in turn, and need no TCP', async () => {
+    let present: NodeAddress[] = [];
+    const resolver = resolverWith({ resolver: () => present });
+    const lookUp = (): Promise<unknown> => resolver.resolve('bob@shop.test', { amountMsat: 2_000n });
+    await expect(lookUp()).rejects.toThrow('may be offline');
+    present = [await router((answer) => answer.writeUInt8(0x85, 3))];
+    await expect(lookUp()).rejects.toThrow('DNS error 5');
+    present.push(await router());
+    expect(await lookUp()).toHaveProperty('invoice');
+  });
+
+  it('are asked over TCP for an answer that is cut off', async () => {
+    const cutting = await router((answer) => answer.writeUInt8(0x83, 2) && answer.fill(0, 4), dns.port);
+    expect(await outcome(undefined, undefined, { resolver: () => [cutting] })).toBe(2_000n);
+  });
+});
+
 describe('through Tor', () => {
   const ONION = onionHostOf(KEY);
   async function withTor(isStrict: boolean): Promise<{ tor: FakeTor; dialer: Dialer }> {
@@ -266,6 +301,14 @@ describe('through Tor', () => {
       );
     },
   );
+
+  it("the strict mode never asks the system's resolvers", async () => {
+    const { tor, dialer } = await withTor(true);
+    const resolver = (): never => expect.unreachable();
+    expect(await outcome(undefined, undefined, { dialer, resolver })).toMatch(/^address_no_resolver: .*strict/);
+    tor.routes.set(`shop.test:${web.port}`, web.port).set(`pay.shop.test:${web.port}`, web.port);
+    expect(await outcome('lnurlp://shop.test/bob', undefined, { dialer, resolver })).toBe(2_000n);
+  });
 
   it('the strict mode asks the resolver and the server, and still checks certificates and IP addresses', async () => {
     const { tor, dialer } = await withTor(true);

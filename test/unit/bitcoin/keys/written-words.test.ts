@@ -9,7 +9,7 @@ import '../../../harness/property-seed.ts';
 import { readWordsFile, writeSeedFile } from '../../../../src/adapters/files/seed-file.ts';
 import { KeysError } from '../../../../src/bitcoin/keys/errors.ts';
 import { generateMnemonic } from '../../../../src/bitcoin/keys/mnemonic.ts';
-import { wordsIn } from '../../../../src/bitcoin/keys/written-words.ts';
+import { birthHeightIn, wordsIn } from '../../../../src/bitcoin/keys/written-words.ts';
 import { saved } from '../../../harness/input/saved.ts';
 
 const WORDS =
@@ -19,6 +19,15 @@ const list = WORDS.split(' ');
 const numbered = list.map((word, index) => `${index + 1}. ${word}`);
 
 describe('seed words', () => {
+  it.each([`${WORDS} birth height 978000`, `Birth height: 978,000\n${numbered.join('\n')}`])(
+    'may have a birth height beside them: %#',
+    (text) => expect([wordsIn(text), birthHeightIn(text)]).toEqual([WORDS, 978_000]),
+  );
+
+  it('have no birth height where these are two of the words', () => {
+    expect(birthHeightIn('birth height 12 area')).toBeUndefined();
+  });
+
   it.each<[string, string]>([
     ['with commas', `${list.join(', ')}.`],
     ['with semicolons', list.join(';')],

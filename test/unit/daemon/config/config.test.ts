@@ -7,6 +7,7 @@ import { parseFlags } from '../../../../src/cli/runneld-flags.ts';
 import { CONFIG_FILE, ConfigError, loadConfig } from '../../../../src/daemon/config/config.ts';
 import { dataDirectory } from '../../../../src/daemon/config/data-directory.ts';
 import { configKeys } from '../../../../src/daemon/config/keys.ts';
+import { buyingOf } from '../../../../src/daemon/config/liquidity-settings.ts';
 import { saved } from '../../../harness/input/saved.ts';
 
 const PEER = `02${'11'.repeat(32)}`;
@@ -113,12 +114,28 @@ describe('the configuration', () => {
     });
   });
 
+  it('reads the address and the token of a provider, and repeats no token that is written wrongly', () => {
+    const id = `02${'ab'.repeat(32)}`;
+    const liquidityOf = (tokens: string) =>
+      loadConfig({
+        dataDir: '/no/such/folder',
+        flags: { 'liquidity.providers': `${id}@lsp.example:9735` },
+        environment: { RUNNEL_LIQUIDITY_PROVIDER_TOKENS: tokens },
+      }).config.liquidity;
+    expect(buyingOf(liquidityOf(`${id}=s3cret==`))).toMatchObject({
+      buying: { providers: [id], addresses: new Map([[id, 'lsp.example:9735']]) },
+      providerTokens: new Map([[id, 's3cret==']]),
+    });
+    expect(() => liquidityOf('s3cret')).toThrow(/expected <node id>=<token>, got something else$/);
+  });
+
   it('gives every key a variable of its own, and a flag unless it is a secret', () => {
     expect(new Set(configKeys.map((key) => key.environment)).size).toBe(configKeys.length);
     expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual([
       'tor.password',
       'chain.rpc_password',
       'cold.descriptor',
+      'liquidity.provider_tokens',
       'postgres.url',
     ]);
     expect(configKeys.every((key) => key.help.length > 0)).toBe(true);
