@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
 import {
   ChainAnswerError,
+  ChainForbiddenError,
   ChainLoginError,
   ChainRpcError,
   ChainStartingError,
@@ -23,17 +24,22 @@ export interface HttpRpcOptions {
   readonly credentials: RpcCredentials;
   /** The time limit of a whole call; 30 seconds by default. */
   readonly timeoutMs?: number;
-  /** The maximum number of concurrent calls; 8 by default. */
+  /** The maximum number of concurrent calls; 4 by default. */
   readonly maxConnections?: number;
 }
 
-/** bitcoind works on 16 calls at once and refuses more when its queue is full. Further calls wait here. */
-const DEFAULT_MAX_CONNECTIONS = 8;
+/**
+ * Bitcoin Core 32 allows 16 connections. With those of gossip a node takes seven at most, so two nodes leave room for
+ * `bitcoin-cli`. Further calls wait here.
+ */
+const DEFAULT_MAX_CONNECTIONS = 4;
 /**
  * Gossip has a client of its own with this many connections. So other calls never wait behind its lookups, neither here
  * nor in bitcoind.
  */
-export const GOSSIP_CONNECTIONS = 4;
+export const GOSSIP_CONNECTIONS = 3;
+/** An unused connection is closed after this time, well before bitcoind closes it after 30 seconds. */
+const IDLE_MS = 5_000;
 /**
  * The largest answer that this node asks for is a block with all details of its transactions. It is below this limit.
  */
@@ -72,7 +78,11 @@ export class HttpChainRpc implements ChainRpc {
 
   constructor(options: HttpRpcOptions) {
     this.#options = options;
-    this.#agent = new Agent({ keepAlive: true, maxSockets: options.maxConnections ?? DEFAULT_MAX_CONNECTIONS });
+    this.#agent = new Agent({
+      keepAlive: true,
+      timeout: IDLE_MS,
+      maxSockets: options.maxConnections ?? DEFAULT_MAX_CONNECTIONS,
+    });
   }
 
   /** Returns the result of a call. Rejects with `ChainRpcError`, `ChainUnavailableError` or `ChainAnswerError`. */
@@ -142,7 +152,7 @@ export class HttpChainRpc implements ChainRpc {
       throw new ChainUnavailableError(`${this.#where} is overloaded (${body.trim() || 'work queue depth exceeded'})`);
     }
     if (status === 403) {
-      throw new ChainUnavailableError(
+      throw new ChainForbiddenError(
         `${this.#where} refuses this node: check rpcallowip and rpcwhitelist in bitcoin.conf`,
       );
     }
@@ -175,7 +185,11 @@ export class HttpChainRpc implements ChainRpc {
       try {
         return await this.#postOnce(body, authorization);
       } catch (error) {
-        if (attempt < attempts && error instanceof StaleConnectionError) continue;
+        if (attempt < attempts && error instanceof StaleConnectionError) {
+          // The other unused connections may be just as dead, and the next attempt must not take one of them.
+          for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+          continue;
+        }
         if (error instanceof ChainAnswerError) throw error;
         const cause = error instanceof StaleConnectionError ? error.cause : error;
         const reason = cause instanceof Error ? cause.message : String(cause);

@@ -24,6 +24,9 @@ export class WithheldError extends ChainUnavailableError {}
 /** Thrown when bitcoind answers, but refuses this node's user and password. */
 export class ChainLoginError extends ChainUnavailableError {}
 
+/** Thrown when bitcoind answers, but does not allow this node's address or this call. */
+export class ChainForbiddenError extends ChainUnavailableError {}
+
 /** Thrown when bitcoind answers, but is still loading its data from disk. */
 export class ChainStartingError extends ChainUnavailableError {}
 
@@ -47,6 +50,16 @@ export class WrongNetworkError extends RunnelError {
     super('chain_wrong_network', `expected bitcoind to be on ${expected}, but it is on ${actual}`, {
       expected,
       actual,
+    });
+  }
+}
+
+/** Thrown when the backend gives the right name for its network, but follows a fork of it or another signet. */
+export class OtherChainError extends RunnelError {
+  constructor(network: string, reason: string, advice: string) {
+    super('chain_wrong_network', `bitcoind is on another chain than this node's (${network}): ${reason}; ${advice}`, {
+      expected: network,
+      reason,
     });
   }
 }

@@ -306,6 +306,23 @@ describe('the client', () => {
     clearInterval(pump);
   });
 
+  it('tries again on a new connection if all that it kept open are dead', async () => {
+    const used = new Set<unknown>();
+    let areDead = false;
+    server = createServer(({ socket }, response) => {
+      if (areDead && used.has(socket)) return void socket.destroy();
+      used.add(socket);
+      response.end('{"result":7}');
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const rpc = client((server.address() as AddressInfo).port, { credentials });
+    await Promise.all(Array.from({ length: 20 }, () => rpc.call('getblockcount')));
+    // Two nodes must fit into the 16 connections of Bitcoin Core 32.
+    expect([used.size > 1, used.size + GOSSIP_CONNECTIONS < 8]).toEqual([true, true]);
+    areDead = true;
+    expect(await rpc.call('getblockcount')).toBe(7);
+  });
+
   it('gives up on a backend that does not answer', async () => {
     server = createServer(() => {});
     server.listen(0, '127.0.0.1');
