@@ -44,6 +44,11 @@ export class FrameReader {
     this.#magic = magic;
   }
 
+  /** So many bytes of an unfinished payload have come. */
+  get pendingBytes(): number {
+    return this.#payload === undefined ? 0 : this.#filled;
+  }
+
   /**
    * Yields the frames that this chunk completes. Throws a `RunnelError` for bytes that are no message, after which the
    * stream cannot be read on.

@@ -22,6 +22,8 @@ export const SERVICES = {
   compactFilters: 64n,
   /** BIP 159: the node has at least the newest 288 blocks. */
   networkLimited: 1_024n,
+  /** Bitcoin Knots sets this bit, which stands for its own proof of work. */
+  blake2b: 1n << 28n,
 } as const;
 
 /** The values of an inventory's `type`. Those with witnesses (BIP 144) appear only in `getdata` and `notfound`. */

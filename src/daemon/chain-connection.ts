@@ -6,7 +6,9 @@ import {
   type RpcCredentials,
 } from '../adapters/bitcoind/rpc.ts';
 import { checkBeforeSeed, requireBackend } from '../bitcoin/chain/backend.ts';
+import { watchBroadcasts } from '../bitcoin/chain/broadcast-watch.ts';
 import type { Chain } from '../bitcoin/chain/chain.ts';
+import type { WantedChain } from '../bitcoin/chain/identity.ts';
 import { RpcChain } from '../bitcoin/chain/rpc-chain.ts';
 import { TipAge } from '../bitcoin/chain/tip-age.ts';
 import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
@@ -48,7 +50,7 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
   const rpc = new HttpChainRpc(options);
   const gossipRpc = new HttpChainRpc({ ...options, maxConnections: GOSSIP_CONNECTIONS });
   const tipAge = new TipAge({ rpc, clock, onChange: (problem) => alarms()?.old(problem) });
-  const hasAge = config.network !== 'regtest';
+  const isPublic = config.network !== 'regtest';
   const chain = new RpcChain({
     rpc,
     clock,
@@ -70,14 +72,15 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
       alarms()?.away(problem?.message);
     },
   });
+  const closed = new AbortController();
   let lack: string | undefined;
   return {
     chain,
     gossipChain: new RpcChain({ rpc: gossipRpc, clock }),
-    isOld: () => hasAge && tipAge.isOld,
+    isOld: () => isPublic && tipAge.isOld,
     async checkBeforeSeed() {
       const impatient = new HttpChainRpc({ ...options, timeoutMs: FIRST_ANSWER_MS });
-      await checkBeforeSeed(impatient, config.network).finally(() => impatient.close());
+      await checkBeforeSeed(impatient, wantedChain(config)).finally(() => impatient.close());
     },
     async ready(signal, onWaiting) {
       const wait = (what: string): void => {
@@ -93,20 +96,28 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
         lack = `${where} has not answered yet: check that it runs, and that chain.rpc_url is right`;
         wait(lack);
       });
-      await requireBackend({ rpc, clock, network: config.network, onWaiting: wait, onLack, signal }).finally(cancel);
+      await requireBackend({ rpc, clock, onWaiting: wait, onLack, signal, ...wantedChain(config) }).finally(cancel);
       lack = undefined;
       alarms()?.waiting(undefined);
-      if (hasAge) await tipAge.start();
+      if (!isPublic) return;
+      await tipAge.start();
+      await watchBroadcasts({ rpc, clock, signal: closed.signal }, (problem) => alarms()?.cannotBroadcast(problem));
     },
     get lack() {
       return lack;
     },
     close() {
       tipAge.stop();
+      closed.abort();
       for (const each of [rpc, gossipRpc]) each.close();
     },
   };
 }
+
+export const wantedChain = ({ network, chain }: Config): WantedChain => ({
+  network,
+  signetChallenge: chain.signetChallenge,
+});
 
 /** The address of bitcoind's RPC and the login, as configured. */
 export function rpcOptions({ chain }: Config): HttpRpcOptions {

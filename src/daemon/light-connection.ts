@@ -8,13 +8,14 @@ import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { LightChain } from '../bitcoin/light/light-chain.ts';
-import { BITCOIN_NETWORKS } from '../bitcoin/light/networks.ts';
+import { BITCOIN_NETWORKS, signetOf, type BitcoinNetwork } from '../bitcoin/light/networks.ts';
+import { isCheckable } from '../bitcoin/light/signet.ts';
 import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { StorageError, type Database } from '../common/storage/database.ts';
 import type { ChainConnection } from './chain-connection.ts';
-import type { Config } from './config/config.ts';
+import { ConfigError, type Config } from './config/config.ts';
 import { LIGHT_CHAIN_FILE } from './data-files.ts';
 
 const LOOK_INTERVAL_MS = 3_000;
@@ -33,6 +34,18 @@ function openHeaders(path: string, logger: Logger): Database {
   }
 }
 
+function networkOf({ network: name, chain }: Config): BitcoinNetwork {
+  if (chain.signetChallenge === undefined) return BITCOIN_NETWORKS[name];
+  const network = signetOf(chain.signetChallenge, chain.signetBlockSeconds);
+  if (network.signetChallenge !== undefined && !isCheckable(network.signetChallenge))
+    throw new ConfigError([
+      'chain.signet_challenge: a light node checks only a bare multisig, so use a bitcoind for this signet',
+    ]);
+  if (network.seeds.length + chain.peers.length === 0)
+    throw new ConfigError(['chain.peers: a custom signet has no DNS seeds, so name one of its nodes as host:port']);
+  return network;
+}
+
 /** Opens the light chain of a data folder that is locked. It dials no peer before `ready`. */
 export function connectLightChain(
   config: Config,
@@ -41,7 +54,7 @@ export function connectLightChain(
   dialer: Dialer,
 ): ChainConnection {
   const log = logger.child({ component: 'chain' });
-  const network = BITCOIN_NETWORKS[config.network];
+  const network = networkOf(config);
   const database = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
   const chain = new LightChain({
     network,
@@ -78,9 +91,11 @@ export function connectLightChain(
       chain.start();
       await chain.ready(signal);
       alarms()?.waiting(undefined);
+      alarms()?.cannotBroadcast(chain.broadcastProblem);
       look(() => {
         alarms()?.away(chain.absence ?? chain.doubt);
         alarms()?.old(chain.staleness);
+        alarms()?.cannotBroadcast(chain.broadcastProblem);
       });
     },
     get lack() {

@@ -316,7 +316,10 @@ describe('a chain that stands still', () => {
     );
     expect(await client.getinfo()).toMatchObject({
       syncedToChain: false,
-      alarms: [{ code: 'chain_old', message: expect.stringMatching(/forwards no HTLC.*connected to no other node/) }],
+      alarms: [
+        { code: 'chain_old', message: expect.stringMatching(/forwards no HTLC.*connected to no other node/) },
+        { code: 'cannot_broadcast', message: expect.stringMatching(/punish a cheater.*connected to no other node/) },
+      ],
     });
     expect(await daemon.stop()).toBe(0);
     bitcoind.close();

@@ -156,6 +156,7 @@ describe('a daemon that runs', SLOW, () => {
         initialblockdownload: true,
         blocks: (blocks += 10),
         headers: 90_000,
+        bestblockhash: '00'.repeat(32),
       };
       response.end(JSON.stringify({ id, result, error: null }));
     }).listen(0, '127.0.0.1');

@@ -12,8 +12,9 @@ import { bytesOf, hexOf, txidOf } from '../../protocols/hex.ts';
 import { TcpBitcoinTransport } from '../../src/adapters/bitcoin-p2p/tcp-transport.ts';
 import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { Dialer } from '../../src/adapters/tcp/dialer.ts';
+import { checkBackend } from '../../src/bitcoin/chain/backend.ts';
 import { LightChain } from '../../src/bitcoin/light/light-chain.ts';
-import { BITCOIN_NETWORKS } from '../../src/bitcoin/light/networks.ts';
+import { BITCOIN_NETWORKS, signetOf } from '../../src/bitcoin/light/networks.ts';
 import { hasSignetSolution } from '../../src/bitcoin/light/signet.ts';
 import { systemClock } from '../../src/common/runtime/clock.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
@@ -75,11 +76,13 @@ describe.skipIf(bitcoind === undefined)('a signet', () => {
     ]);
     expect([isSigned(signed), await node.rpc.call('submitblock', [signed.toHex()])]).toEqual([true, null]);
 
-    const header = (await node.rpc.call('getblockheader', [genesis.hash, false])) as string;
+    const wanted = (signetChallenge: Uint8Array) => ({ network: 'signet', signetChallenge: hexOf(signetChallenge) });
+    expect(await checkBackend(node.rpc, wanted(challenge))).toMatchObject({ blocks: 1 });
+    await expect(checkBackend(node.rpc, wanted(challengeOf(first, stranger)))).rejects.toThrow(/has the challenge/);
+
     const follow = (signetChallenge: Uint8Array): LightChain => {
-      const magic = hash256(Uint8Array.of(challenge.length, ...challenge)).subarray(0, 4);
       const chain = new LightChain({
-        network: { ...BITCOIN_NETWORKS.signet, magic, signetChallenge, seeds: [], checkpoint: { height: 0, header } },
+        network: { ...signetOf(hexOf(challenge)), signetChallenge },
         transport: new TcpBitcoinTransport(new Dialer()),
         database: openDatabase({ path: ':memory:' }),
         clock: systemClock,

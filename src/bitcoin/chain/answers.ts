@@ -32,11 +32,18 @@ export const answers = {
     chain: z.string(),
     blocks: heightSchema,
     headers: heightSchema,
+    bestblockhash: hashSchema,
     initialblockdownload: z.boolean(),
+    signet_challenge: z.string().optional(),
   }),
   /** `getblockchaininfo` for the tip, `getblockheader` for another block. The time is in seconds since 1970. */
   blockTime: z.object({ time: z.number().int() }),
-  networkInfo: z.object({ version: z.number().int() }),
+  networkInfo: z.object({ version: z.number().int(), subversion: z.string().optional() }),
+  /** `getdeploymentinfo`. Only Bitcoin Knots has `blake2b`. */
+  deployments: z.object({
+    deployments: z.record(z.string(), z.unknown()),
+    blake2b: z.object({ height: heightSchema }).optional(),
+  }),
   connections: z.object({ connections: z.number().int() }),
   zmqNotifications: z.array(z.object({ type: z.string(), address: z.string() })),
   header: z.object({
@@ -85,8 +92,10 @@ export async function fetchBlock(rpc: ChainRpc, hash: string, height: number): P
   const raw = bytesOf(await blockHex(rpc, hash, height));
   const transactions = provenTransactions(raw);
   const header = transactions && readHeader(raw.subarray(0, HEADER_BYTES));
-  if (transactions === undefined || header?.hash !== hash)
-    throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are not that block`, { hash });
+  if (transactions === undefined || header?.hash !== hash) {
+    const cause = 'if this lasts, it has left Bitcoin for another proof of work, as Bitcoin Knots has';
+    throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are not that block: ${cause}`, { hash });
+  }
   return { height, hash, previousHash: header.previousHash, transactions };
 }
 

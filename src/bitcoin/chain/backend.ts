@@ -9,6 +9,7 @@ import {
   ChainUnavailableError,
   WrongNetworkError,
 } from './errors.ts';
+import { checkIdentity, type WantedChain } from './identity.ts';
 
 /** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
 const LEAST_VERSION = 280_000;
@@ -16,11 +17,9 @@ const RETRY_MS = 1_000;
 /** A message that has not changed is repeated at this interval. */
 const REPEAT_MS = 60_000;
 
-export interface BackendCheck {
+export interface BackendCheck extends WantedChain {
   readonly rpc: ChainRpc;
   readonly clock: Clock;
-  /** The network's name in `getblockchaininfo`. */
-  readonly network: string;
   /** Called now and then with what the node is waiting for. */
   readonly onWaiting: (what: string) => void;
   /** Called after each question with what the backend lacks now, such as `block 7 of 216`. */
@@ -30,12 +29,13 @@ export interface BackendCheck {
 }
 
 /**
- * Resolves when the backend can be used: it is on the right network, new enough, started and, except on regtest, caught
+ * Resolves when the backend can be used: it is on the right chain, new enough, started and, except on regtest, caught
  * up with its network. The node waits for this as long as it takes. With the height of an old block, it would consider
  * expired HTLCs good. It also waits for a backend that does not answer or refuses its password, since after a power cut
- * both start at the same time. Rejects with `WrongNetworkError` or `BackendTooOldError`.
+ * both start at the same time. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
  */
-export async function requireBackend({ rpc, clock, network, onWaiting, onLack, signal }: BackendCheck): Promise<void> {
+export async function requireBackend(check: BackendCheck): Promise<void> {
+  const { rpc, clock, network, onWaiting, onLack, signal } = check;
   let said: { readonly kind: string; readonly atMs: number } | undefined;
   const wait = async (kind: string, what: string): Promise<void> => {
     if (said?.kind !== kind || clock.now() - said.atMs >= REPEAT_MS) {
@@ -47,7 +47,7 @@ export async function requireBackend({ rpc, clock, network, onWaiting, onLack, s
   for (;;) {
     signal?.throwIfAborted();
     try {
-      const { initialblockdownload, blocks, headers } = await checkBackend(rpc, network);
+      const { initialblockdownload, blocks, headers } = await checkBackend(rpc, check);
       // Regtest has no network to catch up with. There the flag only means that no block has come for a day.
       if (!initialblockdownload || network === 'regtest') return;
       const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
@@ -63,23 +63,24 @@ export async function requireBackend({ rpc, clock, network, onWaiting, onLack, s
 
 /**
  * Checks a backend before a node makes its seed. So an operator who mends the login or the network can still choose a
- * passphrase. Rejects with `ChainLoginError`, `WrongNetworkError` or `BackendTooOldError`. Does not reject if the
- * backend is away, since both may start at the same time.
+ * passphrase. Rejects with `ChainLoginError`, and as `requireBackend` does. Does not reject if the backend is away,
+ * since both may start at the same time.
  */
-export async function checkBeforeSeed(rpc: ChainRpc, network: string): Promise<void> {
+export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promise<void> {
   try {
-    await checkBackend(rpc, network);
+    await checkBackend(rpc, wanted);
   } catch (error) {
     if (error instanceof ChainLoginError || !mayPass(error)) throw error;
   }
 }
 
-/** Returns how far the backend has come. Rejects if it does not answer, is on another network or too old. */
-export async function checkBackend(rpc: ChainRpc, network: string): Promise<z.infer<typeof answers.progress>> {
-  const { version } = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
-  if (version < LEAST_VERSION) throw new BackendTooOldError(version, LEAST_VERSION);
+/** Returns how far the backend has come. Rejects if it does not answer, is on another chain or too old. */
+export async function checkBackend(rpc: ChainRpc, wanted: WantedChain): Promise<z.infer<typeof answers.progress>> {
+  const program = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
+  if (program.version < LEAST_VERSION) throw new BackendTooOldError(program.version, LEAST_VERSION);
   const progress = await ask(rpc, answers.progress, 'getblockchaininfo');
-  if (progress.chain !== network) throw new WrongNetworkError(network, progress.chain);
+  if (progress.chain !== wanted.network) throw new WrongNetworkError(wanted.network, progress.chain);
+  await checkIdentity(rpc, wanted, program, progress);
   return progress;
 }
 

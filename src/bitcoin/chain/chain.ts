@@ -65,6 +65,8 @@ export interface LightBackend {
    */
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
   peers(): readonly BitcoinPeerInfo[];
+  /** The heights of the default signet mean nothing on another one. */
+  readonly isCustomSignet?: boolean;
 }
 
 /** Answers what the node asks of the chain, typed and checked. */

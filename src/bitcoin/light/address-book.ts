@@ -30,10 +30,11 @@ export interface NamedAddress extends BitcoinAddress {
   readonly hasFilters: boolean;
 }
 
-/** Returns the full nodes that a message `addrv2` names (BIP 155). */
-export function addressesIn({ addresses }: MessageOf<'addrv2'>): NamedAddress[] {
+/** Returns the full nodes that a message `addrv2` names (BIP 155), except those with one of `forkServices`. */
+export function addressesIn({ addresses }: MessageOf<'addrv2'>, forkServices = 0n): NamedAddress[] {
   return addresses.flatMap(({ services, network, address, port }) => {
-    if ((services & WANTED_SERVICES) !== WANTED_SERVICES || ADDRESS_BYTES[network] !== address.length) return [];
+    if ((services & (WANTED_SERVICES | forkServices)) !== WANTED_SERVICES || ADDRESS_BYTES[network] !== address.length)
+      return [];
     const host = network === ADDRESS_NETWORKS.torV3 ? onionBytes(address) : address;
     // BOLT 7 gives these three networks the same numbers.
     const decoded = decodeAddresses(concat([Uint8Array.of(network), host, Uint8Array.of(port >> 8, port & 0xff)]));

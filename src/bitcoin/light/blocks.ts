@@ -9,9 +9,8 @@ import type { HeaderStore } from './header-store.ts';
 import type { BitcoinNetwork } from './networks.ts';
 import { PeerLie, type Peer } from './peer.ts';
 import { hasSignetSolution } from './signet.ts';
+import { whenStalling } from './stalling.ts';
 
-/** If a block has not come after this time, the next peer is asked as well. */
-const PATIENCE_MS = 5_000;
 /** More copies of a block at once would choke a slow line. */
 const MAX_OPEN_REQUESTS = 3;
 
@@ -48,8 +47,6 @@ export interface BlockSourceOptions {
 export class BlockSource {
   readonly #options: BlockSourceOptions;
   readonly #fetching = new Map<string, Promise<Block>>();
-  /** Peers that let a block wait are asked last. */
-  readonly #slow = new WeakSet<Peer>();
   #turn = 0;
 
   constructor(options: BlockSourceOptions) {
@@ -69,19 +66,22 @@ export class BlockSource {
     return new Promise((resolve, reject) => {
       let cancel = (): void => {};
       let isDone = false;
+      const watch = (): void => {
+        cancel = whenStalling(clock, [...open], () => {
+          for (const each of open) each.isSlow = true;
+          askNext();
+        });
+      };
       const askNext = (): void => {
         cancel();
         if (isDone) return;
         const peer = open.size < MAX_OPEN_REQUESTS ? this.#choose(ref.height, asked) : undefined;
         if (peer === undefined && open.size === 0)
           return reject(new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`));
-        cancel = clock.setTimer(PATIENCE_MS, () => {
-          for (const each of open) this.#slow.add(each);
-          askNext();
-        });
-        if (peer === undefined) return;
+        if (peer === undefined) return watch();
         asked.add(peer);
         open.add(peer);
+        watch();
         askForBlock(peer, network, ref).then(
           (block) => {
             cancel();
@@ -102,7 +102,7 @@ export class BlockSource {
   #choose(height: number, asked: ReadonlySet<Peer>): Peer | undefined {
     const { store, peers } = this.#options;
     const able = peers().filter((peer) => !asked.has(peer) && hasHeight(peer, store, height) && peer.keeps(height));
-    const quick = able.filter((peer) => !this.#slow.has(peer));
+    const quick = able.filter(({ isSlow }) => !isSlow);
     const choice = quick.length > 0 ? quick : able;
     return choice[this.#turn++ % choice.length];
   }

@@ -109,7 +109,7 @@ export class FilterBatch {
 
   async #loadFilters(): Promise<void> {
     if (this.#claims.length < LEAST_WITNESSES) return;
-    for (const claim of this.#claims) {
+    for (const claim of this.#claims.toSorted((a, b) => Number(a.peer.isSlow) - Number(b.peer.isSlow))) {
       const filters = await this.#askFilters(claim, 0, this.#blockHashes.length).catch(() => undefined);
       if (filters === undefined) continue;
       [this.#filters, this.#filterHashes] = [filters, claim.filterHashes];

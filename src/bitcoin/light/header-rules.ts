@@ -20,7 +20,7 @@ type AncestorAt = (height: number) => Header | undefined;
 
 /**
  * Returns why a header cannot stand at this height, or undefined if it can. `ancestorAt` must give the headers of its
- * own branch, back to the checkpoint or for 2,016 blocks.
+ * own branch, back to the checkpoint or for a period of difficulty.
  */
 export function faultOfHeader(
   network: BitcoinNetwork,
@@ -51,7 +51,8 @@ export function faultOfHeader(
 
 /** Returns the bits that a block of this time and height must have. */
 export function requiredBits(network: BitcoinNetwork, time: number, height: number, ancestorAt: AncestorAt): number {
-  const { difficulty, easiestBits } = network;
+  const { difficulty, easiestBits, blockSeconds = BLOCK_SECONDS } = network;
+  const periodBlocks = Math.floor(PERIOD_SECONDS / blockSeconds);
   if (difficulty === 'fixed') return easiestBits;
   const ancestor = (at: number): Header => {
     const header = ancestorAt(at);
@@ -59,8 +60,8 @@ export function requiredBits(network: BitcoinNetwork, time: number, height: numb
     return header;
   };
   const parent = ancestor(height - 1);
-  if (height % PERIOD_BLOCKS === 0) {
-    const first = ancestor(height - PERIOD_BLOCKS);
+  if (height % periodBlocks === 0) {
+    const first = ancestor(height - periodBlocks);
     const seconds = Math.min(Math.max(parent.time - first.time, PERIOD_SECONDS / 4), PERIOD_SECONDS * 4);
     // BIP 94 starts from the period's first block, which cannot have used the rule of 20 minutes.
     const target =
@@ -70,7 +71,7 @@ export function requiredBits(network: BitcoinNetwork, time: number, height: numb
   if (difficulty === 'retargeted') return parent.bits;
   if (time > parent.time + 2 * BLOCK_SECONDS) return easiestBits;
   // Bitcoin Core walks back to the last block that did not use that rule. All those have the bits of the period's first.
-  return ancestor(height - (height % PERIOD_BLOCKS)).bits;
+  return ancestor(height - (height % periodBlocks)).bits;
 }
 
 /**

@@ -51,12 +51,22 @@ export class HeaderStore {
     return this.#database.get<{ parent: string }>(sql, hash)?.parent;
   }
 
-  /** Names the newest ten blocks and then ever fewer, by which a peer finds where its chain leaves ours. */
-  locator(fromHeight: number): string[] {
+  /**
+   * Names the newest ten blocks and then ever fewer, by which a peer finds where its chain leaves ours. It begins below
+   * our tip, so that a peer with the same tip sends that, which shows that it has the block. It grows dense again below
+   * `peerHeight`, or a peer that is far behind would send thousands of headers that we have.
+   */
+  locator(peerHeight: number): string[] {
     const heights: number[] = [];
-    for (let at = fromHeight, step = 1; at > this.firstHeight; at -= step) {
-      if (heights.push(at) >= 10) step *= 2;
-    }
+    const descend = (from: number, above: number): void => {
+      for (let at = from, step = 1, count = 1; at > above; at -= step, count++) {
+        heights.push(at);
+        if (count >= 10) step *= 2;
+      }
+    };
+    const middle = Math.max(this.firstHeight, Math.min(peerHeight, this.#tip.height) - 1);
+    descend(this.#tip.height - 1, middle);
+    descend(middle, this.firstHeight);
     return [...heights, this.firstHeight].flatMap((height) => this.hashes(height, height));
   }
 

@@ -1,15 +1,19 @@
 import { HEADER_BYTES, readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
 import { MAX_HEADERS, NO_HASH, PROTOCOL_VERSION } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { askForBlock } from './blocks.ts';
 import { faultOfHeader } from './header-rules.ts';
 import type { HeaderStore } from './header-store.ts';
 import type { BitcoinNetwork } from './networks.ts';
 import { PeerLie, type Peer } from './peer.ts';
+import { whenStalling } from './stalling.ts';
 
 /** A branch that is longer than our chain by this much, and still has less work, is not followed any further. */
 const MAX_WEAK_LEAD = 4_032;
+/** Peers that claim so many blocks more than we have take turns, so that each header comes only once. */
+const FAR_AHEAD = 200;
 
 export interface HeaderSyncOptions {
   readonly network: BitcoinNetwork;
@@ -26,6 +30,12 @@ interface Branch {
   readonly headers: Header[];
 }
 
+/** How far a peer's headers have been read. */
+interface Reading {
+  readonly branch: Branch | undefined;
+  readonly height: number;
+}
+
 /** Asks each peer for its headers, checks them, and keeps the chain with the most work. */
 export class HeaderSync {
   /** Says why a header was refused that may be right, if our clock is wrong. */
@@ -34,6 +44,8 @@ export class HeaderSync {
   /** The peers that are being asked, each with whether it must be asked once more after that. */
   readonly #asking = new Map<Peer, boolean>();
   readonly #heard = new WeakSet<Peer>();
+  /** Resolves when the last peer in line has had its turn. */
+  #lastTurn: Promise<void> = Promise.resolve();
 
   constructor(options: HeaderSyncOptions) {
     this.#options = options;
@@ -49,7 +61,7 @@ export class HeaderSync {
     const isBusy = this.#asking.has(peer);
     this.#asking.set(peer, isBusy);
     if (isBusy) return;
-    void this.#read(peer)
+    void this.#readAll(peer)
       .then(() => this.#heard.add(peer))
       .catch((error: unknown) => {
         if (!(error instanceof ChainUnavailableError))
@@ -63,41 +75,59 @@ export class HeaderSync {
       });
   }
 
-  async #read(peer: Peer): Promise<void> {
-    const { store, network, onChange } = this.#options;
-    let branch: Branch | undefined;
-    let reachedHeight = -1;
-    for (;;) {
-      // Beginning below our tip makes a peer with the same tip send that, which shows that it has the block.
-      const own = store.locator(store.tip.height - 1);
-      const last = branch?.headers.at(-1);
-      const locator = last === undefined ? own : [last.hash, ...own];
-      const request = { command: 'getheaders', version: PROTOCOL_VERSION, locator, stopHash: NO_HASH } as const;
-      const raw = await peer.ask(request, (each) => (each.command === 'headers' ? { value: each.headers } : undefined));
-      const headers = raw.map(readHeader);
-      const [first] = headers;
-      if (first === undefined || !peer.isReady) return;
-      if (first.previousHash !== last?.hash) branch = undefined;
-      branch = this.#onOurChain(branch ?? this.#branchAt(first));
-      const count = this.#extend(branch, headers);
-      const height = branch.baseHeight + branch.headers.length;
-      const tip = branch.headers.at(-1);
-      const hash = tip?.hash ?? branch.baseHash;
-      if (this.#isBetter(branch)) {
-        // Work is cheap on a signet. A block's signature covers its parent's hash, and so vouches for all before it.
-        if (network.signetChallenge !== undefined) await askForBlock(peer, network, { height, hash });
-        if (this.#isBetter((branch = this.#onOurChain(branch)))) store.replaceAbove(branch.baseHeight, branch.headers);
-        branch = undefined;
-      } else if (tip === undefined) branch = undefined;
-      // By announcing blocks, a peer can have the same headers read again and again.
-      if (height <= (peer.best?.height ?? -1)) peer.charge(raw.length * HEADER_BYTES);
-      peer.best = { height, hash };
-      onChange();
-      // A peer that is far behind gives the same headers again, which we have.
-      if (count < MAX_HEADERS || height <= reachedHeight) return;
-      if (height > store.tip.height + MAX_WEAK_LEAD) return peer.end('its chain has less work than ours');
-      reachedHeight = height;
+  async #readAll(peer: Peer): Promise<void> {
+    const { store } = this.#options;
+    for (let reading: Reading | undefined = { branch: undefined, height: -1 }; reading !== undefined;) {
+      const before: Reading = reading;
+      const read = (): Promise<Reading | undefined> => this.#read(peer, before);
+      reading = await (peer.claimedHeight > store.tip.height + FAR_AHEAD ? this.#inTurn(peer, read) : read());
     }
+  }
+
+  /** The turn of a peer that stalls ends without its answer. */
+  async #inTurn<T>(peer: Peer, read: () => Promise<T>): Promise<T> {
+    const [before, turn] = [this.#lastTurn, withResolvers<void>()];
+    this.#lastTurn = turn.promise;
+    await before;
+    const cancel = whenStalling(this.#options.clock, [peer], () => turn.resolve());
+    return read().finally(() => {
+      cancel();
+      turn.resolve();
+    });
+  }
+
+  /** Asks for one message of headers. Returns undefined if the peer has no more. */
+  async #read(peer: Peer, { branch, height: reachedHeight }: Reading): Promise<Reading | undefined> {
+    const { store, network, onChange } = this.#options;
+    if (!peer.isReady) return undefined;
+    const own = store.locator(peer.best?.height ?? peer.claimedHeight);
+    const last = branch?.headers.at(-1);
+    const locator = last === undefined ? own : [last.hash, ...own];
+    const request = { command: 'getheaders', version: PROTOCOL_VERSION, locator, stopHash: NO_HASH } as const;
+    const raw = await peer.ask(request, (each) => (each.command === 'headers' ? { value: each.headers } : undefined));
+    const headers = raw.map(readHeader);
+    const [first] = headers;
+    if (first === undefined || !peer.isReady) return undefined;
+    if (first.previousHash !== last?.hash) branch = undefined;
+    branch = this.#onOurChain(branch ?? this.#branchAt(first));
+    const count = this.#extend(branch, headers);
+    const height = branch.baseHeight + branch.headers.length;
+    const tip = branch.headers.at(-1);
+    const hash = tip?.hash ?? branch.baseHash;
+    if (this.#isBetter(branch)) {
+      // Work is cheap on a signet. A block's signature covers its parent's hash, and so vouches for all before it.
+      if (network.signetChallenge !== undefined) await askForBlock(peer, network, { height, hash });
+      if (this.#isBetter((branch = this.#onOurChain(branch)))) store.replaceAbove(branch.baseHeight, branch.headers);
+      branch = undefined;
+    } else if (tip === undefined) branch = undefined;
+    // By announcing blocks, a peer can have the same headers read again and again.
+    if (height <= (peer.best?.height ?? -1)) peer.charge(raw.length * HEADER_BYTES);
+    peer.best = { height, hash };
+    onChange();
+    if (count < MAX_HEADERS || height <= reachedHeight) return undefined;
+    if (height <= store.tip.height + MAX_WEAK_LEAD) return { branch, height };
+    peer.end('its chain has less work than ours');
+    return undefined;
   }
 
   #branchAt({ previousHash }: Header): Branch {

@@ -29,6 +29,10 @@ import { lightChainMigrations } from './schema.ts';
 const LOOK_INTERVAL_MS = 1_000;
 /** Peers announce new blocks. They are also asked at this interval, in case an announcement was lost. */
 const ASK_INTERVAL_MS = 60_000;
+/** A peer that lacks more blocks than this, a minute after they were known, is replaced. */
+const MAX_BLOCKS_BEHIND = 6;
+/** While fewer peers than this take transactions, those that do not are replaced. */
+const WANTED_TAKERS = 4;
 /** Bitcoin Core gives a `feefilter` of about 0.1 BTC/kvB while it downloads the chain. That is no mempool's floor. */
 const MAX_FLOOR_SAT_PER_KVB = 1_000_000n;
 const SLOW_CLOCK_SECONDS = 600;
@@ -37,15 +41,7 @@ const INVALID_PARAMETER = -8;
 
 /** Implements `Chain` over Bitcoin's P2P protocol. It trusts the miners' work, and no peer. */
 export class LightChain implements Chain {
-  readonly light: LightBackend = {
-    fateOf: (txid) => this.#relay.fateOf(txid),
-    peers: () =>
-      this.#pool.ready.map(({ name, hasFilters, clockOffsetSeconds }) => ({
-        address: name,
-        hasFilters,
-        clockOffsetSeconds,
-      })),
-  };
+  readonly light: LightBackend;
   readonly #options: PeerPoolOptions;
   readonly #store: HeaderStore;
   readonly #pool: PeerPool;
@@ -56,6 +52,8 @@ export class LightChain implements Chain {
   readonly #actor = createActor(lightChainMachine).start();
   #change = withResolvers<void>();
   #askedAtMs = 0;
+  /** The height of the tip when all peers were last asked for headers. */
+  #askedAtHeight = 0;
   #cancelTimer: () => void = () => {};
 
   constructor(options: PeerPoolOptions) {
@@ -63,6 +61,12 @@ export class LightChain implements Chain {
     database.migrate('light-chain', lightChainMigrations);
     const store = (this.#store = new HeaderStore(database, network));
     const peers = (): Peer[] => this.#pool.ready;
+    this.light = {
+      fateOf: (txid) => this.#relay.fateOf(txid),
+      peers: () =>
+        peers().map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
+      isCustomSignet: network.name === 'signet' && network.checkpoint.height === 0,
+    };
     this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });
     this.#blocks = new BlockSource({ network, store, clock, peers });
     this.#relay = new Relay(clock, peers);
@@ -135,6 +139,15 @@ export class LightChain implements Chain {
     const behindSeconds = median(this.#pool.ready.map(({ clockOffsetSeconds }) => clockOffsetSeconds)) ?? 0;
     if (earlyHeader === undefined || behindSeconds < SLOW_CLOCK_SECONDS) return undefined;
     return `a block was refused, so check this machine's clock: ${earlyHeader}`;
+  }
+
+  /** Says why no transaction can get out, although peers are connected. */
+  get broadcastProblem(): string | undefined {
+    const { ready } = this.#pool;
+    if (ready.length === 0 || !ready.every((peer) => this.#relay.isDeaf(peer))) return undefined;
+    return ready.some(({ takesTransactions }) => takesTransactions)
+      ? 'no Bitcoin peer has asked for the transaction that it was offered'
+      : 'no Bitcoin peer takes transactions, as a bitcoind with blocksonly does not';
   }
 
   async network(): Promise<string> {
@@ -286,10 +299,25 @@ export class LightChain implements Chain {
     const { clock } = this.#options;
     this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => this.#look());
     if (clock.now() - this.#askedAtMs >= ASK_INTERVAL_MS) {
-      this.#askedAtMs = clock.now();
+      this.#replaceWorstPeer();
+      [this.#askedAtMs, this.#askedAtHeight] = [clock.now(), this.height];
       for (const peer of this.#pool.ready) this.#sync.poke(peer);
     }
     this.#wake();
+  }
+
+  /** Only one peer goes each minute, so that whoever has made a few headers cannot drive out all others at once. */
+  #replaceWorstPeer(): void {
+    const { ready } = this.#pool;
+    const least = Math.min(this.#askedAtHeight, this.height) - MAX_BLOCKS_BEHIND;
+    const behind = ready.find(
+      (peer) => this.#sync.hasHeard(peer) && (peer.best?.height ?? this.#store.firstHeight) < least,
+    );
+    if (behind !== undefined) return this.#pool.replace(behind, 'it stays behind the chain');
+    const deaf = ready.filter((peer) => this.#relay.isDeaf(peer));
+    // A peer that takes no transactions still gives blocks, so it goes only when its place is needed.
+    const isNeeded = ready.length >= this.#pool.wanted && ready.length - deaf.length < WANTED_TAKERS;
+    if (isNeeded && deaf[0] !== undefined) this.#pool.replace(deaf[0], 'it takes no transactions');
   }
 
   #wake(): void {

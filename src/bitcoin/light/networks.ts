@@ -1,5 +1,9 @@
+import { compactSize } from '../../../protocols/bitcoin/fields.ts';
+import { SERVICES } from '../../../protocols/bitcoin/messages.ts';
+import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
-import type { CHAIN_HASHES } from '../chain/chain-hashes.ts';
+import { Writer } from '../../../protocols/wire/writer.ts';
+import { DEFAULT_SIGNET_CHALLENGE, type CHAIN_HASHES } from '../chain/chain-hashes.ts';
 
 export type BitcoinNetworkName = keyof typeof CHAIN_HASHES;
 
@@ -30,6 +34,10 @@ export interface BitcoinNetwork {
   readonly halvingBlocks: number;
   /** Each block of a signet must satisfy this script (BIP 325). */
   readonly signetChallenge?: Uint8Array;
+  /** The difficulty aims at this time between blocks; 600 by default. A period lasts two weeks in any case. */
+  readonly blockSeconds?: number;
+  /** A node with one of these service bits follows a fork that has kept the network's magic and port. */
+  readonly forkServices?: bigint;
 }
 
 /**
@@ -41,6 +49,7 @@ export const BITCOIN_NETWORKS: Readonly<Record<BitcoinNetworkName, BitcoinNetwor
     name: 'main',
     magic: bytesOf('f9beb4d9'),
     port: 8333,
+    forkServices: SERVICES.blake2b,
     seeds: [
       'dnsseed.bluematt.me',
       'seed.bitcoin.sprovoost.nl',
@@ -82,6 +91,7 @@ export const BITCOIN_NETWORKS: Readonly<Record<BitcoinNetworkName, BitcoinNetwor
     name: 'testnet4',
     magic: bytesOf('1c163f28'),
     port: 48_333,
+    forkServices: SERVICES.blake2b,
     seeds: ['seed.testnet4.bitcoin.sprovoost.nl', 'seed.testnet4.wiz.biz'],
     checkpoint: {
       height: 0,
@@ -108,10 +118,7 @@ export const BITCOIN_NETWORKS: Readonly<Record<BitcoinNetworkName, BitcoinNetwor
     easiestBits: 0x1e0377ae,
     difficulty: 'retargeted',
     halvingBlocks: 210_000,
-    signetChallenge: bytesOf(
-      '512103ad5e0edad18cb1f0fc0d28a3d4f1f3e445640337489abb10404f2d1e086be430' +
-        '210359ef5021964fe22d6f8e05b2463c9540ce96883fe3b278760f048f5189f2e6c452ae',
-    ),
+    signetChallenge: bytesOf(DEFAULT_SIGNET_CHALLENGE),
   },
   regtest: {
     name: 'regtest',
@@ -129,3 +136,24 @@ export const BITCOIN_NETWORKS: Readonly<Record<BitcoinNetworkName, BitcoinNetwor
     halvingBlocks: 150,
   },
 };
+
+const SIGNET_GENESIS =
+  '0100000000000000000000000000000000000000000000000000000000000000000000003ba3edfd' +
+  '7a7b12b27ac72c3e67768f617fc81bc3888a51323a9fb8aa4b1e5e4a008f4d5fae77031e8ad22203';
+
+/** Returns the signet of a challenge in hex. BIP 325 derives its magic from that, and gives all the same first block. */
+export function signetOf(challenge: string, blockSeconds?: number): BitcoinNetwork {
+  if (challenge === DEFAULT_SIGNET_CHALLENGE) return BITCOIN_NETWORKS.signet;
+  const signetChallenge = bytesOf(challenge);
+  const writer = new Writer();
+  compactSize.write(writer, BigInt(signetChallenge.length));
+  writer.bytes(signetChallenge);
+  return {
+    ...BITCOIN_NETWORKS.signet,
+    magic: hash256(writer.finish()).subarray(0, 4),
+    seeds: [],
+    checkpoint: { height: 0, header: SIGNET_GENESIS },
+    signetChallenge,
+    ...(blockSeconds !== undefined && { blockSeconds }),
+  };
+}

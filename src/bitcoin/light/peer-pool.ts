@@ -18,7 +18,7 @@ const FEW_PEERS = 3;
 const SPARE_DIALS = 4;
 const UPKEEP_MS = 1_000;
 const [FIRST_RETRY_MS, LAST_RETRY_MS] = [1_000, 60_000];
-/** A peer that has lied is not dialled again for this long. */
+/** A peer that has lied, or was replaced, is not dialled again for this long. */
 const BAN_MS = 3_600_000;
 /** The stored addresses get this long before the DNS seeds are asked, and the seeds are asked no more often. */
 const SEED_INTERVAL_MS = 30_000;
@@ -90,6 +90,14 @@ export class PeerPool {
     this.#seedsDueMs = this.#options.clock.now() + SEED_INTERVAL_MS;
   }
 
+  /** Makes room for another peer. One that the owner has named stays, since nobody could take its place. */
+  replace(peer: Peer, reason: string): void {
+    if (this.#options.peers.length > 0) return;
+    peer.end(reason);
+    this.#book.forget(peer.address);
+    this.#retries.set(peer.name, { delayMs: 0, isBan: false, atMs: this.#options.clock.now() + BAN_MS });
+  }
+
   #upkeep(): void {
     const { clock, peers } = this.#options;
     this.#cancelTimer = clock.setTimer(UPKEEP_MS, () => this.#upkeep());
@@ -158,7 +166,7 @@ export class PeerPool {
       address,
       transport,
       clock,
-      magic: network.magic,
+      network,
       nonce: BigInt(`0x${hexOf(randomBytes(8))}`),
       onReady: () => {
         readyAtMs = clock.now();
@@ -178,7 +186,7 @@ export class PeerPool {
         // Only the answer to `getaddr` is read. Single addresses are relayed all the time.
         if (!wantsAddresses || message.addresses.length <= 10) return;
         wantsAddresses = false;
-        this.#learn(addressesIn(message), groupOf(address.host));
+        this.#learn(addressesIn(message, network.forkServices), groupOf(address.host));
       },
       onEnd: (_, reason, hasLied) => {
         this.#peers.delete(peer.name);

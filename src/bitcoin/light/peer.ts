@@ -6,15 +6,21 @@ import {
 } from '../../../machines/light/bitcoin-peer.machine.ts';
 import { encodeFrame, FrameReader, type Frame } from '../../../protocols/bitcoin/framing.ts';
 import { INVENTORY, PROTOCOL_VERSION, SERVICES } from '../../../protocols/bitcoin/messages.ts';
-import type { BitcoinMessage, MessageOf } from '../../../protocols/bitcoin/messages.ts';
+import type { BitcoinMessage, Command, MessageOf } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { addressText } from './address-book.ts';
+import type { BitcoinNetwork } from './networks.ts';
 import type { BitcoinAddress, BitcoinConnection, BitcoinTransport } from './transport.ts';
 
-/** A peer has this long for a whole answer, so one that trickles it gains nothing. */
+/** A peer has this long for an answer, and as long again each time that `LEAST_BYTES` of blocks or filters have come. */
 const ANSWER_MS = 60_000;
+const LEAST_BYTES = 60_000;
+/** No answer may take longer, so a peer that drips bytes is dropped too. A slower line could not keep up with the chain. */
+const LONGEST_ANSWER_MS = 600_000;
+/** Only the answers to these requests have megabytes. */
+const LARGE: ReadonlySet<Command> = new Set(['getdata', 'getcfilters']);
 /** A peer may send so many messages that nobody asked for. */
 const MESSAGE_RATE = { burst: 500, perSecond: 500 };
 /** A peer may send so many bytes beside blocks, filters and new headers. Blocks take up to 7 kB a second on average. */
@@ -29,7 +35,7 @@ export class PeerLie extends Error {}
 
 export interface PeerOptions {
   readonly address: BitcoinAddress;
-  readonly magic: Uint8Array;
+  readonly network: BitcoinNetwork;
   readonly transport: BitcoinTransport;
   readonly clock: Clock;
   readonly nonce: bigint;
@@ -44,6 +50,7 @@ export interface PeerOptions {
 export type AnswerReader<T> = (message: BitcoinMessage) => undefined | 'more' | { readonly value: T };
 
 interface Question {
+  readonly isLarge: boolean;
   take(message: BitcoinMessage): boolean;
   fail(error: Error): void;
 }
@@ -58,8 +65,13 @@ export class Peer {
   floorSatPerKvb: bigint | undefined;
   /** How far the peer's clock is ahead of ours. */
   clockOffsetSeconds = 0;
+  /** BIP 339: the peer has sent `wtxidrelay`. Any other peer knows transactions only by txid. */
+  usesWtxids = false;
+  /** A peer that has let blocks or filters wait is asked for them last. */
+  isSlow = false;
   readonly #options: PeerOptions;
   readonly #connection: BitcoinConnection;
+  readonly #frames: FrameReader;
   readonly #questions = new Set<Question>();
   readonly #actor: Actor<typeof bitcoinPeerMachine>;
   readonly #effects: BitcoinPeerEffect[] = [];
@@ -69,19 +81,20 @@ export class Peer {
   #cancelTimer: () => void = () => {};
   /** So many transactions were requested from the peer, and have been neither sent nor denied. */
   #owedTransactions = 0;
+  #answeredBytes = 0;
 
   constructor(options: PeerOptions) {
-    const { address, magic, transport, clock, nonce } = (this.#options = options);
+    const { address, network, transport, clock, nonce } = (this.#options = options);
     this.address = address;
     this.name = addressText(address);
     this.#messageLimit = new RateLimiter(clock, MESSAGE_RATE, 1);
     this.#byteLimit = new RateLimiter(clock, BYTE_RATE, 1);
     this.#actor = createActor(bitcoinPeerMachine, { input: { emit: (effect) => void this.#effects.push(effect) } });
-    const frames = new FrameReader(magic);
+    this.#frames = new FrameReader(network.magic);
     this.#connection = transport.connect(address, {
       onData: (chunk) => {
         try {
-          for (const frame of frames.push(chunk)) {
+          for (const frame of this.#frames.push(chunk)) {
             if (this.#hasEnded) return;
             this.#take(frame);
           }
@@ -122,9 +135,14 @@ export class Peer {
     return this.#version?.relay === true;
   }
 
-  /** The height that the peer claimed when it connected. It serves only to show progress. */
+  /** The height that the peer claimed when it connected. It is only a hint, since it may be a lie. */
   get claimedHeight(): number {
     return this.#version?.height ?? 0;
+  }
+
+  /** Counts the bytes of answers so far. An unfinished message counts until it turns out to be none. */
+  get progressBytes(): number {
+    return this.#answeredBytes + this.#frames.pendingBytes;
   }
 
   /** Tells whether the peer has not pruned a block of its chain. */
@@ -135,15 +153,16 @@ export class Peer {
   send(message: BitcoinMessage): void {
     if (message.command === 'getdata')
       this.#owedTransactions += message.items.filter(({ type }) => type !== INVENTORY.witnessBlock).length;
-    if (!this.#hasEnded) this.#connection.send(encodeFrame(this.#options.magic, message));
+    if (!this.#hasEnded) this.#connection.send(encodeFrame(this.#options.network.magic, message));
   }
 
   /** Sends a request. Rejects with `ChainUnavailableError` if the peer goes; one that does not answer is made to go. */
   ask<T>(request: BitcoinMessage, read: AnswerReader<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#hasEnded) return reject(new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone`));
-      const cancel = this.#options.clock.setTimer(ANSWER_MS, () => this.end(`it did not answer ${request.command}`));
+      const cancel = this.#limitTime(request.command);
       const question: Question = {
+        isLarge: LARGE.has(request.command),
         take: (message) => {
           const answer = read(message);
           if (answer === undefined) return false;
@@ -183,12 +202,32 @@ export class Peer {
     return this.#actor.getSnapshot().matches('ended');
   }
 
+  /** Ends the connection unless the returned function is called in time. A peer answers in order, so a pong may wait too. */
+  #limitTime(command: Command): () => void {
+    const isBusy = (): boolean => [...this.#questions].some(({ isLarge }) => isLarge);
+    let cancel: () => void;
+    const wait = (waitedMs: number): void => {
+      const [before, wasBusy] = [this.progressBytes, isBusy()];
+      cancel = this.#options.clock.setTimer(ANSWER_MS, () => {
+        const isComing = (wasBusy || isBusy()) && this.progressBytes - before >= LEAST_BYTES;
+        if (!isComing || waitedMs + ANSWER_MS >= LONGEST_ANSWER_MS) return this.end(`it did not answer ${command}`);
+        this.isSlow = true;
+        wait(waitedMs + ANSWER_MS);
+      });
+    };
+    wait(0);
+    return () => cancel();
+  }
+
   #offers(service: bigint): boolean {
     return ((this.#version?.services ?? 0n) & service) !== 0n;
   }
 
   #take({ message, size }: Frame): void {
-    if (message !== undefined) for (const question of this.#questions) if (question.take(message)) return;
+    if (message !== undefined && [...this.#questions].some((question) => question.take(message))) {
+      this.#answeredBytes += size;
+      return;
+    }
     const answered = message?.command === 'tx' ? 1 : message?.command === 'notfound' ? message.items.length : 0;
     const isWanted = answered > 0 && answered <= this.#owedTransactions;
     if (isWanted) this.#owedTransactions -= answered;
@@ -204,9 +243,12 @@ export class Peer {
   }
 
   #greet(message: BitcoinMessage): void {
+    if (message.command === 'wtxidrelay') this.usesWtxids = true;
     if (message.command === 'verack') this.#step({ type: 'verack' });
     if (message.command !== 'version' || !this.#actor.getSnapshot().matches({ greeting: 'awaitingVersion' })) return;
     this.#version = message;
+    if (this.#offers(this.#options.network.forkServices ?? 0n))
+      return this.end("it follows the chain of Bitcoin Knots, which is not Bitcoin's");
     this.clockOffsetSeconds = Number(message.time) - Math.floor(this.#options.clock.now() / 1_000);
     const hasBlocks = this.#offers(SERVICES.network | SERVICES.networkLimited) && this.#offers(SERVICES.witness);
     this.#step({ type: 'version', isUseful: hasBlocks && message.version >= PROTOCOL_VERSION });

@@ -12,6 +12,8 @@ import type { Peer } from './peer.ts';
 const CHECK_INTERVAL_MS = 3_000;
 /** After so many checks a transaction goes to all peers but one, and after twice as many its fate is unknown. */
 const CHECKS_PER_ROUND = 8;
+/** A peer that takes transactions asks for a new one within this time. Bitcoin Core waits two seconds or four. */
+const REQUEST_MS = 10_000;
 /** A transaction is served, and an output is watched, for this long after the node last spoke of it. */
 const KEEP_MS = 3_600_000;
 /** `mempoolSpends` waits at most this long for the transactions that it asks for. */
@@ -30,6 +32,8 @@ interface Outgoing {
   /** The peers that were told in the attempt before. Their request may still come. */
   readonly toldBefore: ReadonlySet<Peer> | undefined;
   readonly fate: PromiseWithResolvers<'relayed' | 'unknown'>;
+  /** A peer has shown the transaction, or a block has it. */
+  isKnown: boolean;
 }
 
 interface Watched {
@@ -44,6 +48,10 @@ interface Watched {
 const outpointsOf = ({ ins }: Transaction): string[] => ins.map(({ hash, index }) => `${displayHash(hash)}:${index}`);
 const wtxidOf = (transaction: Transaction): string => displayHash(transaction.getHash(true));
 
+/** Names a transaction as the peer knows it (BIP 339). `txidType` is the type for a peer that knows only txids. */
+const itemFor = (peer: Peer, { transaction, wtxid }: Outgoing, txidType: number): InventoryItem =>
+  peer.usesWtxids ? { type: INVENTORY.wtx, hash: wtxid } : { type: txidType, hash: transaction.getId() };
+
 /** Sends the node's transactions to its peers, and looks into their mempools. */
 export class Relay {
   readonly #clock: Clock;
@@ -51,6 +59,10 @@ export class Relay {
   readonly #outgoing = new Map<DisplayTxid, Outgoing>();
   readonly #watched = new Map<string, Watched>();
   readonly #followed = new Set<Peer>();
+  /** The peers that have asked for a transaction of ours. */
+  readonly #takers = new WeakSet<Peer>();
+  /** The last transaction that each peer was told of, and that nobody turned out to have. */
+  readonly #unseen = new WeakMap<Peer, DisplayTxid>();
   #turn = 0;
 
   constructor(clock: Clock, peers: () => readonly Peer[]) {
@@ -81,6 +93,7 @@ export class Relay {
         told,
         toldBefore: before?.told,
         fate,
+        isKnown: false,
       };
       // Whoever waits for the fate of an earlier attempt gets that of this one.
       before?.fate.resolve(fate.promise);
@@ -92,7 +105,7 @@ export class Relay {
         told.add(peer);
         // A parent below the peer's floor is refused at first. The peer asks for it again when it has the child, and
         // then judges the two together.
-        peer.send({ command: 'inv', items: entries.map(({ wtxid }) => ({ type: INVENTORY.wtx, hash: wtxid })) });
+        peer.send({ command: 'inv', items: entries.map((entry) => itemFor(peer, entry, INVENTORY.tx)) });
       }
     };
     announce(order.slice(0, Math.ceil(order.length / 2)));
@@ -104,14 +117,24 @@ export class Relay {
       if (count > 2 * CHECKS_PER_ROUND) {
         // The only honest peer may be the one that was kept as a witness, or one that has come since.
         announce(this.#peers());
+        const txids = [...open].map(({ transaction }) => transaction.getId());
+        this.#clock.setTimer(REQUEST_MS, () => {
+          for (const txid of txids) for (const peer of told) this.#unseen.set(peer, txid);
+        });
         return open.forEach(({ fate }) => fate.resolve('unknown'));
       }
       if (count === CHECKS_PER_ROUND) announce(order.slice(0, -1));
-      const items = [...open].map(({ wtxid }) => ({ type: INVENTORY.wtx, hash: wtxid }));
-      for (const peer of this.#witnesses(told)) peer.send({ command: 'getdata', items });
+      for (const peer of this.#witnesses(told))
+        peer.send({ command: 'getdata', items: [...open].map((entry) => itemFor(peer, entry, INVENTORY.witnessTx)) });
       this.#clock.setTimer(CHECK_INTERVAL_MS, () => check(count + 1));
     };
     this.#clock.setTimer(CHECK_INTERVAL_MS, () => check(1));
+  }
+
+  /** Tells whether a peer says that it takes no transactions, or has never asked for one although one is waiting. */
+  isDeaf(peer: Peer): boolean {
+    if (!peer.takesTransactions) return true;
+    return !this.#takers.has(peer) && this.#outgoing.get(this.#unseen.get(peer) ?? '')?.isKnown === false;
   }
 
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'> {
@@ -146,7 +169,8 @@ export class Relay {
     if (message.command === 'getdata') this.#serve(peer, message.items);
     else if (message.command === 'tx') this.#see(peer, message.bytes);
     else if (message.command === 'inv' && this.#followed.has(peer)) {
-      const items = message.items.filter(({ type }) => type === INVENTORY.wtx);
+      const [announced, type] = peer.usesWtxids ? [INVENTORY.wtx, INVENTORY.wtx] : [INVENTORY.tx, INVENTORY.witnessTx];
+      const items = message.items.filter((item) => item.type === announced).map(({ hash }) => ({ type, hash }));
       if (items.length > 0) peer.send({ command: 'getdata', items });
     }
   }
@@ -158,7 +182,9 @@ export class Relay {
     for (const [outpoint, { askedAtMs }] of this.#watched) if (askedAtMs < oldMs) this.#watched.delete(outpoint);
     if (this.#outgoing.size + this.#watched.size > 0) {
       for (const transaction of transactions) {
-        this.#outgoing.get(transaction.getId())?.fate.resolve('relayed');
+        const own = this.#outgoing.get(transaction.getId());
+        if (own !== undefined) own.isKnown = true;
+        own?.fate.resolve('relayed');
         for (const outpoint of outpointsOf(transaction)) this.#watched.delete(outpoint);
       }
     }
@@ -174,8 +200,10 @@ export class Relay {
   #serve(peer: Peer, items: readonly InventoryItem[]): void {
     const asked = new Set(items.map(({ hash }) => hash));
     for (const [txid, { transaction, wtxid, told, toldBefore }] of this.#outgoing) {
-      if ((told.has(peer) || toldBefore?.has(peer) === true) && (asked.has(txid) || asked.has(wtxid)))
+      if ((told.has(peer) || toldBefore?.has(peer) === true) && (asked.has(txid) || asked.has(wtxid))) {
+        this.#takers.add(peer);
         peer.send({ command: 'tx', bytes: transaction.toBuffer() });
+      }
     }
   }
 
@@ -184,6 +212,7 @@ export class Relay {
     if (!peer.isReady) return;
     const transaction = Transaction.fromBuffer(bytes);
     const own = this.#outgoing.get(transaction.getId());
+    if (own !== undefined) own.isKnown = true;
     if (own !== undefined && this.#witnesses(own.told).includes(peer)) own.fate.resolve('relayed');
     for (const outpoint of outpointsOf(transaction)) this.#watched.get(outpoint)?.spends.set(peer.name, bytes);
   }

@@ -46,6 +46,9 @@ export function hasSignetSolution(
   return signed === multisig.required;
 }
 
+/** Tells whether `hasSignetSolution` can check the blocks of this challenge. */
+export const isCheckable = (challenge: Uint8Array): boolean => readMultisig(challenge) !== undefined;
+
 function readMultisig(challenge: Uint8Array): { required: number; keys: Uint8Array[] } | undefined {
   const { instructions } = parseScript(challenge);
   const keys = instructions.slice(1, -2).flatMap(({ data }) => (data === undefined ? [] : [data]));

@@ -182,7 +182,7 @@ async function chooseSeed(
 /** Returns undefined for a chain whose height the clock does not tell. A bitcoind may follow any signet. */
 function birthHeightOf({ network, chain }: Config): number | undefined {
   const isKnown = network === 'main' || (network === 'signet' && chain.backend === 'p2p');
-  return isKnown ? birthHeightAt(network, Date.now()) : undefined;
+  return isKnown && chain.signetChallenge === undefined ? birthHeightAt(network, Date.now()) : undefined;
 }
 
 /** While a signal has a listener, Node.js does not let it end the process in the middle of `write`. */

@@ -66,6 +66,8 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
     'you can wait: other peers still get through, and the HTLCs end by their expiry; `runnel forwards --status inFlight` shows them, and if they are honest, raise jamming.slots_percent or jamming.liquidity_percent',
   webhook_failing:
     'no event is lost: `runnel webhook list` shows the error, and once the receiver works, `runnel webhook replay` posts what waits at once; `runnel webhook delete` ends the attempts',
+  cannot_broadcast:
+    'check that bitcoind is connected (`bitcoin-cli getpeerinfo`), and that rpcwhitelist allows sendrawtransaction and submitpackage; on a light node, add a node that relays transactions to chain.peers, or remove that setting',
   chain_away:
     'check that bitcoind runs, and that chain.rpc_url and its login are right; on a light node, check the network connection and chain.peers; deadlines do not wait',
   provider_cheated:

@@ -41,6 +41,7 @@ import { systemClock, type Clock } from '../runtime/clock.ts';
  * - `rate_refused`: sales in a currency are refused, since its exchange rate is missing or implausible;
  * - `webhook_failing`: the receiver of a webhook has not acknowledged an event for ten minutes;
  * - `tor_away`: Tor does not answer, has no circuit, or does not offer an onion service of this daemon;
+ * - `cannot_broadcast`: the chain backend gives blocks, but no transaction can reach the miners through it;
  * - `chain_away`: the chain backend does not answer, so the node cannot see deadlines pass;
  * - `chain_old`: the chain backend answers, but has had no new block for longer than is plausible.
  */
@@ -83,6 +84,7 @@ export type AlarmCode =
   | 'rate_refused'
   | 'webhook_failing'
   | 'tor_away'
+  | 'cannot_broadcast'
   | 'chain_away'
   | 'chain_old';
 

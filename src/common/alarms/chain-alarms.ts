@@ -1,6 +1,6 @@
 import type { Alarms } from './alarms.ts';
 
-/** The key of both alarms: a node has one chain. */
+/** The key of these alarms: a node has one chain. */
 const KEY = 'chain';
 
 /** Each kind of daemon says what it cannot do without a chain. */
@@ -9,11 +9,13 @@ const consequences = {
     waiting: 'the node waits for its chain and cannot see the deadlines of HTLCs',
     away: 'the chain does not answer, so the node cannot see the deadlines of HTLCs',
     old: 'the chain has no new blocks, so the node accepts and forwards no HTLC',
+    cannotBroadcast: 'the node cannot broadcast, so it could neither punish a cheater nor claim an HTLC in time',
   },
   tower: {
     waiting: 'the tower waits for its chain and cannot see a cheater',
     away: 'the chain does not answer, so the tower cannot see a cheater',
     old: 'the chain has no new blocks, so the tower may not see a cheater',
+    cannotBroadcast: 'the tower cannot broadcast, so it could not punish a cheater',
   },
 } as const;
 
@@ -45,7 +47,12 @@ export class ChainAlarms {
     this.#set('chain_old', this.#says.old, reason);
   }
 
-  #set(code: 'chain_away' | 'chain_old', what: string, reason: string | undefined): void {
+  /** The backend gives blocks, but no transaction can reach the miners through it. */
+  cannotBroadcast(reason: string | undefined): void {
+    this.#set('cannot_broadcast', this.#says.cannotBroadcast, reason);
+  }
+
+  #set(code: 'chain_away' | 'chain_old' | 'cannot_broadcast', what: string, reason: string | undefined): void {
     if (reason === undefined) this.#alarms.clear(code, KEY);
     else this.#alarms.raise(code, KEY, { message: `${what}: ${reason}` });
   }

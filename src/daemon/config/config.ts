@@ -270,6 +270,14 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
       'chain.peers: regtest has no DNS seeds, so name a Bitcoin node, such as --chain-peers 127.0.0.1:18444',
     );
   }
+  if (chain.signetChallenge !== undefined && config.network !== 'signet') {
+    problems.push('chain.signet_challenge: only a signet has one, so remove it or set network to signet');
+  }
+  if (chain.signetBlockSeconds !== undefined && chain.signetChallenge === undefined) {
+    problems.push(
+      'chain.signet_block_seconds: only a custom signet has it, so remove it or set chain.signet_challenge',
+    );
+  }
   if (chain.peers.length > 0 && backendOf(config) === 'bitcoind') {
     problems.push('chain.peers: only the p2p backend uses them, so remove them or set chain.backend to p2p');
   }

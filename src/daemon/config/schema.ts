@@ -149,6 +149,15 @@ export const configSchema = z.strictObject({
       peers: list(hostPort, 32, '192.168.1.5:8333')
         .default([])
         .describe('Bitcoin nodes that the p2p backend uses, and no others, as host:port (default: it finds eight)'),
+      signetChallenge: z
+        .string()
+        .regex(/^([0-9a-f]{2}){1,10000}$/i, { error: 'expected a script in hex, as signetchallenge in bitcoin.conf' })
+        .toLowerCase()
+        .optional()
+        .describe('Challenge of a custom signet, in hex (default: the usual signet, or the one that bitcoind is on)'),
+      signetBlockSeconds: integer(1, 86_400)
+        .optional()
+        .describe('Seconds between the blocks of a custom signet, for the p2p backend (default: 600)'),
       rpcUrl: z
         .url({ protocol: /^http$/, error: 'expected an http URL such as http://127.0.0.1:18443' })
         .optional()

@@ -10,6 +10,9 @@ import { seedFileState } from '../../adapters/files/seed-file.ts';
 import { shellWord } from '../../adapters/process/shell.ts';
 import type { Check } from '../../api/contract/doctor.ts';
 import { checkBackend } from '../../bitcoin/chain/backend.ts';
+import { broadcastProblemOf } from '../../bitcoin/chain/broadcast-watch.ts';
+import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
+import { wantedChain } from '../chain-connection.ts';
 import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
 import { DATABASE_FILE, towerFlagOf } from '../data-files.ts';
 import { askBitcoind, clockByBitcoind } from './clock-check.ts';
@@ -108,21 +111,31 @@ async function isInUse(address: string): Promise<boolean> {
   }
 }
 
+async function checkBitcoind(rpc: ChainRpc, config: Config): Promise<Finding> {
+  const { blocks, headers, initialblockdownload } = await checkBackend(rpc, wantedChain(config));
+  const at = `bitcoind is at block ${blocks} of ${config.network}`;
+  if (config.network === 'regtest') return ok(at);
+  if (initialblockdownload)
+    return warning(
+      `bitcoind still downloads the chain: block ${blocks} of ${headers}`,
+      'keep it running: the node waits for it',
+    );
+  const problem = await broadcastProblemOf(rpc);
+  if (problem === undefined) return ok(at);
+  return failed(
+    `no penalty could be broadcast: ${problem}`,
+    'check `bitcoin-cli getpeerinfo`, and rpcwhitelist in bitcoin.conf',
+  );
+}
+
 /** Asks the owner's bitcoind. Bitcoin peers are strangers, and only the daemon dials those. */
 export async function checkBackendOf(config: Config): Promise<Findings> {
   if (config.chain.backend === 'p2p') return { chain: skipped('a light node has Bitcoin peers only while it runs') };
   try {
-    return await askBitcoind(config, async (rpc) => {
-      const { blocks, headers, initialblockdownload } = await checkBackend(rpc, config.network);
-      const chain =
-        initialblockdownload && config.network !== 'regtest'
-          ? warning(
-              `bitcoind still downloads the chain: block ${blocks} of ${headers}`,
-              'keep it running: the node waits for it',
-            )
-          : ok(`bitcoind is at block ${blocks} of ${config.network}`);
-      return { chain, clock: await clockByBitcoind(rpc) };
-    });
+    return await askBitcoind(config, async (rpc) => ({
+      chain: await checkBitcoind(rpc, config),
+      clock: await clockByBitcoind(rpc),
+    }));
   } catch (error) {
     if (!(error instanceof RunnelError)) throw error;
     const [cause = ''] = error.message.split('\n');

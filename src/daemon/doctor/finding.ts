@@ -26,6 +26,7 @@ export const checksOf = (findings: Findings, otherwise: string): Check[] =>
 const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
   chain_away: 'chain',
   chain_old: 'chain',
+  cannot_broadcast: 'chain',
   tor_away: 'reachability',
   fee_reserve_low: 'feeReserve',
   no_fee_coins: 'feeReserve',

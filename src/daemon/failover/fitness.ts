@@ -6,7 +6,7 @@ import type { Database } from '../../common/storage/database.ts';
 import { NODE_MIGRATIONS } from '../../node/node-migrations.ts';
 import type { Fitness } from '../../services/failover/failover.ts';
 import { messageOf, pause } from '../../services/failover/host.ts';
-import { rpcOptions } from '../chain-connection.ts';
+import { rpcOptions, wantedChain } from '../chain-connection.ts';
 import type { Config } from '../config/config.ts';
 import type { RunningNode } from '../facade.ts';
 
@@ -54,7 +54,7 @@ export async function watchStart(
 
 async function askChain(config: Config): Promise<string | undefined> {
   const rpc = new HttpChainRpc({ ...rpcOptions(config), timeoutMs: ANSWER_MS });
-  const lack = await checkBackend(rpc, config.network).then(
+  const lack = await checkBackend(rpc, wantedChain(config)).then(
     ({ initialblockdownload }) =>
       initialblockdownload && config.network !== 'regtest' ? 'bitcoind still downloads the chain' : undefined,
     messageOf,

@@ -30,8 +30,8 @@ export function birthHeightAt(network: 'main' | 'signet', nowMs: number): number
 }
 
 /**
- * Returns a height below which no block of the network pays to an address that Runnel gave out. A light node follows
- * only the default signet, whose checkpoint is older than Runnel.
+ * Returns a height below which no block of the network pays to an address that Runnel gave out. `isLight` stands for a
+ * light node on the default signet, whose checkpoint is older than Runnel.
  */
 export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);

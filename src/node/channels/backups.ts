@@ -274,6 +274,7 @@ export class Backups {
   /** A birth height that the chain has not reached is miscopied or of another chain, and would hide all coins. */
   async #firstHeightOfSeed(birthHeight: number | undefined): Promise<number> {
     const { chain, chainName, logger } = this.#options;
+    if (chain.light?.isCustomSignet === true) return 0;
     if (birthHeight !== undefined) {
       if (birthHeight <= (await chain.tip()).height) return birthHeight;
       logger.warn({ birthHeight }, "the birth height is above the chain's last block, so the search begins earlier");

@@ -236,6 +236,12 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
       'The chain backend does not answer, or cannot be used yet. The node sees neither new blocks nor the deadlines of HTLCs.',
     see: bitcoind,
   },
+  cannot_broadcast: {
+    topic: 'The chain backend',
+    meaning:
+      'No transaction can reach the miners, so the node could neither punish a cheater nor claim an HTLC in time. Either bitcoind has no connection or forbids the calls that broadcast, or no Bitcoin peer of a light node takes transactions.',
+    see: bitcoind,
+  },
   chain_old: {
     topic: 'The chain backend',
     meaning:

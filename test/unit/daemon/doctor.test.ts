@@ -58,6 +58,7 @@ it.each([
   ['tower_refused', 'towers'],
   ['tower_check_failed', 'towers'],
   ['chain_old', 'chain'],
+  ['cannot_broadcast', 'chain'],
   ['channel_frozen', 'node'],
 ])('fails for the alarm %s its check %s, with the advice of the alarm', async (code, name) => {
   const alarm = { code, message: 'the cause', advice: 'the cure' } as Output<'getinfo'>['alarms'][number];

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkBeforeSeed, persistentChain, requireBackend } from '../../../../src/bitcoin/chain/backend.ts';
+import { DEFAULT_SIGNET_CHALLENGE } from '../../../../src/bitcoin/chain/chain-hashes.ts';
 import type { Chain, ChainRpc } from '../../../../src/bitcoin/chain/chain.ts';
 import {
   BackendTooOldError,
@@ -9,12 +10,18 @@ import {
   ChainUnavailableError,
   WrongNetworkError,
 } from '../../../../src/bitcoin/chain/errors.ts';
+import { KNOWN_BLOCKS } from '../../../../src/bitcoin/chain/identity.ts';
+import { BITCOIN_NETWORKS } from '../../../../src/bitcoin/light/networks.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 
 const starting = new ChainStartingError('the chain backend is still starting: Loading block index…');
 const away = new ChainUnavailableError('the chain backend cannot be reached');
 
+const { header } = BITCOIN_NETWORKS.regtest.checkpoint;
+const bestblockhash = '0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206';
+
 interface Info {
+  readonly signet_challenge?: string;
   readonly chain?: string;
   readonly blocks?: number;
   readonly headers?: number;
@@ -25,18 +32,24 @@ interface Info {
 async function check(
   network: string,
   states: readonly (Error | Info)[],
-  { version = 290_500, signal = new AbortController().signal } = {},
+  { version = 290_500, subversion = '/Satoshi:29.0.0/', signal = new AbortController().signal, answers = {} } = {},
 ) {
   const clock = new VirtualClock();
   const said: string[] = [];
   let asked = 0;
+  const fixed: Record<string, unknown> = {
+    getblockheader: header,
+    getblockhash: KNOWN_BLOCKS[network]?.hash,
+    ...answers,
+  };
   const rpc: ChainRpc = {
     async call(method) {
+      if (method in fixed) return fixed[method];
       const state = states[Math.min(asked, states.length - 1)]!;
       if (method === 'getblockchaininfo' || state instanceof Error) asked += 1;
       if (state instanceof Error) throw state;
-      if (method === 'getnetworkinfo') return { version };
-      return { chain: network, blocks: 10, headers: 10, initialblockdownload: false, ...state };
+      if (method === 'getnetworkinfo') return { version, subversion };
+      return { chain: network, blocks: 9_000_000, headers: 10, bestblockhash, initialblockdownload: false, ...state };
     },
   };
   let outcome: unknown = 'pending';
@@ -93,6 +106,39 @@ describe('a backend', () => {
     expect((await check('main', [{}], { version: 280_000 })).outcome()).toBe('usable');
   });
 
+  const OTHER = { getblockhash: '11'.repeat(32) };
+  const knots = (getdeploymentinfo: object) => ({
+    subversion: '/Satoshi:29.5.1/Knots:20260508/',
+    answers: { getdeploymentinfo },
+  });
+  const downloading = { initialblockdownload: true, blocks: 0 };
+
+  it.each<[string, Info, Parameters<typeof check>[2], RegExp]>([
+    [
+      'main',
+      downloading,
+      knots({ deployments: {}, blake2b: { height: 961_640 } }),
+      /another proof of work from block 961640/,
+    ],
+    ['main', downloading, knots({ deployments: { reduced_data: {} } }), /enforces BIP 110/],
+    ['main', { initialblockdownload: true }, { answers: OTHER }, /its block 965000 is 1111.*use Bitcoin Core/],
+    ['main', { blocks: 961_635 }, {}, /caught up at block 961635/],
+    ['test', {}, { answers: OTHER }, /its block 4840000 is/],
+    ['testnet4', {}, { answers: OTHER }, /its block 151604 is/],
+    ['signet', { signet_challenge: DEFAULT_SIGNET_CHALLENGE }, { answers: OTHER }, /its block 290000 is/],
+    ['regtest', {}, { answers: { getblockheader: header + '00'.repeat(84) } }, /another proof of work than SHA-256/],
+  ])('on a fork of %s is refused with the reason: %j', async (network, info, options, reason) => {
+    const { outcome } = await check(network, [info], options);
+    expect(outcome()).toMatchObject({ code: 'chain_wrong_network', message: expect.stringMatching(reason) });
+  });
+
+  it('on a custom signet is taken, and so is Bitcoin Knots with the rules and blocks of Bitcoin', async () => {
+    expect((await check('signet', [{ signet_challenge: '51', blocks: 3 }], { answers: OTHER })).outcome()).toBe(
+      'usable',
+    );
+    expect((await check('main', [{}], knots({ deployments: { taproot: {} } }))).outcome()).toBe('usable');
+  });
+
   it('is no longer waited for when the process is to end', async () => {
     const controller = new AbortController();
     const { wait, outcome } = await check('main', [starting], { signal: controller.signal });
@@ -139,7 +185,7 @@ describe('before the first seed', () => {
   const checked = (answer: () => unknown): Promise<void> =>
     checkBeforeSeed(
       { call: async (method) => (method === 'getnetworkinfo' ? { version: 290_500 } : answer()) },
-      'main',
+      { network: 'main' },
     );
   const fails = (error: Error) => () => {
     throw error;
@@ -147,13 +193,13 @@ describe('before the first seed', () => {
 
   it('a backend that refuses the login or has another network ends the start', async () => {
     await expect(checked(fails(refused))).rejects.toBe(refused);
-    const regtest = { chain: 'regtest', blocks: 1, headers: 1, initialblockdownload: false };
+    const regtest = { chain: 'regtest', blocks: 1, headers: 1, bestblockhash, initialblockdownload: false };
     await expect(checked(() => regtest)).rejects.toThrow(WrongNetworkError);
   });
 
   it('a backend that is away, starting or downloading does not', async () => {
     await checked(fails(away));
     await checked(fails(starting));
-    await checked(() => ({ chain: 'main', blocks: 1, headers: 9, initialblockdownload: true }));
+    await checked(() => ({ chain: 'main', blocks: 1, headers: 9, bestblockhash, initialblockdownload: true }));
   });
 });

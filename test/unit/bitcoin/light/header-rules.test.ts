@@ -4,7 +4,7 @@ import { readHeader, targetOf, workOf, type Header } from '../../../../protocols
 import { bytesOf, displayHash } from '../../../../protocols/hex.ts';
 import { CHAIN_HASHES } from '../../../../src/bitcoin/chain/chain-hashes.ts';
 import { faultOfHeader, requiredBits } from '../../../../src/bitcoin/light/header-rules.ts';
-import { BITCOIN_NETWORKS } from '../../../../src/bitcoin/light/networks.ts';
+import { BITCOIN_NETWORKS, signetOf } from '../../../../src/bitcoin/light/networks.ts';
 import { hasSignetSolution } from '../../../../src/bitcoin/light/signet.ts';
 import { birthdayOf } from '../../../../src/lightning/backup/birthday.ts';
 
@@ -51,6 +51,13 @@ describe('difficulty', () => {
       [height - 1, like({ time: last, bits })],
     ]);
     expect(requiredBits(main, last + 1, height, (at) => known.get(at))).toBe(expected);
+  });
+
+  it('changes every two weeks on a signet with blocks of 30 seconds', () => {
+    const bits = 0x1d00ffff;
+    const at = (height: number): Header => like({ time: height * 15, bits });
+    const changes = (height: number): boolean => requiredBits(signetOf('51', 30), 0, height, at) !== bits;
+    expect([2_016, 40_319, 40_320].map(changes)).toEqual([false, false, true]);
   });
 
   it('has the rule of 20 minutes on the testnets, and the retarget of BIP 94 on testnet4', () => {

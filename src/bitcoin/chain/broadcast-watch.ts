@@ -1,0 +1,48 @@
+/** Finds out whether a bitcoind can bring a transaction to the miners, before a penalty depends on that. */
+import type { Clock } from '../../common/runtime/clock.ts';
+import { answers, ask } from './answers.ts';
+import type { ChainRpc } from './chain.ts';
+import { ChainForbiddenError, ChainRpcError } from './errors.ts';
+
+const LOOK_INTERVAL_MS = 10_000;
+const METHOD_NOT_FOUND = -32_601;
+/** These bytes are no transaction, so a bitcoind that allows the call only answers that it cannot decode them. */
+const TRIALS = { sendrawtransaction: ['00'], submitpackage: [['00']] };
+
+/**
+ * Says why bitcoind cannot broadcast, or returns undefined. Rejects if it does not answer. Do not use this on regtest,
+ * where a bitcoind mines by itself and needs no connection.
+ */
+export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefined> {
+  const { connections } = await ask(rpc, answers.connections, 'getnetworkinfo');
+  if (connections === 0) return 'bitcoind is connected to no other node';
+  for (const [method, params] of Object.entries(TRIALS)) {
+    try {
+      await rpc.call(method, params);
+    } catch (error) {
+      if (
+        error instanceof ChainForbiddenError ||
+        (error instanceof ChainRpcError && error.rpcCode === METHOD_NOT_FOUND)
+      )
+        return `bitcoind does not allow the call ${method}`;
+      if (!(error instanceof ChainRpcError)) throw error;
+    }
+  }
+  return undefined;
+}
+
+/** Tells `onLook` what `broadcastProblemOf` says, now and every ten seconds. Resolves after the first look. */
+export async function watchBroadcasts(
+  options: { readonly rpc: ChainRpc; readonly clock: Clock; readonly signal: AbortSignal },
+  onLook: (problem: string | undefined) => void,
+): Promise<void> {
+  const { rpc, clock, signal } = options;
+  let cancel = (): void => {};
+  signal.addEventListener('abort', () => cancel(), { once: true });
+  const look = async (): Promise<void> => {
+    // The follower of the chain reports a backend that is away.
+    await broadcastProblemOf(rpc).then(onLook, () => {});
+    if (!signal.aborted) cancel = clock.setTimer(LOOK_INTERVAL_MS, () => void look());
+  };
+  await look();
+}

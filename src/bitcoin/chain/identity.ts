@@ -1,0 +1,67 @@
+/** Tells Bitcoin's chain from forks of it, whose nodes give the same name for their network. */
+import type { z } from 'zod';
+import { hash256 } from '../../../protocols/crypto/hash.ts';
+import { bytesOf, displayHash } from '../../../protocols/hex.ts';
+import { answers, ask } from './answers.ts';
+import { DEFAULT_SIGNET_CHALLENGE } from './chain-hashes.ts';
+import type { BlockRef, ChainRpc } from './chain.ts';
+import { OtherChainError } from './errors.ts';
+
+/**
+ * Bitcoin Core 32 names these blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it assumes
+ * valid. Bitcoin Knots left mainnet at block 961,632, and changed the proof of work of testnet4 at block 150,308.
+ */
+export const KNOWN_BLOCKS: Readonly<Record<string, BlockRef>> = {
+  main: { height: 965_000, hash: '00000000000000000001595977e6000ce56129f5c9b4073e31ccc30b90b97da9' },
+  test: { height: 4_840_000, hash: '00000000000000f4971a7fb37fbdff89315b69a2e1920c467654a382f0d64786' },
+  testnet4: { height: 151_604, hash: '0000000021df65b91665a342e26ceb05e54826ad7d8fcd40316230058fa3b865' },
+  signet: { height: 290_000, hash: '0000000577f2741bb30cd9d39d6d71b023afbeb9764f6260786a97969d5c9ac0' },
+};
+
+/** The chain that a node is set to follow. */
+export interface WantedChain {
+  /** The network's name in `getblockchaininfo`. */
+  readonly network: string;
+  /** In hex. Without it, a bitcoind may be on any signet. */
+  readonly signetChallenge?: string | undefined;
+}
+
+const USE_CORE = 'use Bitcoin Core, or run a light node (--chain-backend p2p)';
+
+/** Rejects with `OtherChainError` if a backend of the right network follows another chain, or is going to. */
+export async function checkIdentity(
+  rpc: ChainRpc,
+  { network, signetChallenge }: WantedChain,
+  { subversion = '' }: z.infer<typeof answers.networkInfo>,
+  { blocks, bestblockhash, initialblockdownload, signet_challenge: challenge }: z.infer<typeof answers.progress>,
+): Promise<void> {
+  const refuse = (reason: string, advice = USE_CORE): never => {
+    throw new OtherChainError(network, reason, advice);
+  };
+  // Bitcoin Core 28 does not tell its challenge.
+  if (signetChallenge !== undefined && challenge !== undefined && challenge !== signetChallenge)
+    refuse(
+      `its signet has the challenge ${challenge}`,
+      'correct chain.signet_challenge, or signetchallenge in bitcoin.conf',
+    );
+
+  // The rules show the fork before days of downloading do. Others are not asked, since `rpcwhitelist` may forbid it.
+  if (network !== 'regtest' && /knots|bip-?110/i.test(subversion)) {
+    const { blake2b, deployments } = await ask(rpc, answers.deployments, 'getdeploymentinfo');
+    if (blake2b !== undefined) refuse(`Bitcoin Knots has another proof of work from block ${blake2b.height} on`);
+    if ('reduced_data' in deployments) refuse('Bitcoin Knots enforces BIP 110, and so refuses the blocks of Bitcoin');
+  }
+
+  const known = network === 'signet' && challenge !== DEFAULT_SIGNET_CHALLENGE ? undefined : KNOWN_BLOCKS[network];
+  if (known !== undefined && blocks >= known.height) {
+    const hash = await ask(rpc, answers.hash, 'getblockhash', [known.height]);
+    if (hash !== known.hash) refuse(`its block ${known.height} is ${hash}, and Bitcoin's is ${known.hash}`);
+  }
+  if (initialblockdownload && network !== 'regtest') return;
+  if (known !== undefined && blocks < known.height)
+    refuse(`it has caught up at block ${blocks}, but Bitcoin is past block ${known.height}`);
+
+  const header = bytesOf(await ask(rpc, answers.hex, 'getblockheader', [bestblockhash, false]));
+  if (displayHash(hash256(header)) !== bestblockhash)
+    refuse(`its block ${blocks} has another proof of work than SHA-256, as the blocks of Bitcoin Knots have`);
+}
