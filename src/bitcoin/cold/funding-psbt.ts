@@ -1,5 +1,5 @@
 /**
- * Makes the funding transaction of channels from the PSBT of an outside wallet (BIP 174).
+ * Makes the funding transaction of channels from the PSBT of an outside wallet (BIP 174 and BIP 370).
  *
  * The owner's *draft* pays each channel's capacity to an address of the node's wallet. The node puts the funding outputs
  * in the place of those. So the owner sees no funding address before the peers have signed, and a draft that is
@@ -13,6 +13,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { isPsbt } from '../../common/input/psbt-text.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
+import { asVersion0 } from './psbt-version-2.ts';
 
 /** A coin of the outside wallet. */
 export interface OutsideCoin extends Payment {
@@ -208,11 +209,8 @@ const isNativeSegwit = (script: Uint8Array): boolean =>
 
 function parse(bytes: Uint8Array): Psbt {
   try {
-    return Psbt.fromBuffer(bytes);
+    return Psbt.fromBuffer(asVersion0(bytes));
   } catch (error) {
-    // Version 2 (BIP 370) has no unsigned transaction.
-    if (String(error).includes('UNSIGNED_TX'))
-      throw psbtError('expected a PSBT of version 0, got version 2, which is not supported: export it as version 0');
     throw unreadable('PSBT', error);
   }
 }

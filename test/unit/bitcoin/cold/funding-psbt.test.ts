@@ -1,4 +1,4 @@
-import { Transaction } from 'bitcoinjs-lib';
+import { Transaction, type Psbt } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import {
   leastWeight,
@@ -6,6 +6,7 @@ import {
   readUnsigned,
   signedTransaction,
   withFundings,
+  type UnsignedPsbt,
 } from '../../../../src/bitcoin/cold/funding-psbt.ts';
 import { psbtBytes, psbtText } from '../../../../src/common/input/psbt-text.ts';
 import {
@@ -53,11 +54,74 @@ describe('a saved PSBT', () => {
     ['{"error":1}', /without a field/],
     [base64.slice(0, 100), /cut short/],
     [hex.slice(0, 101), /cut short/],
-    ['70736274ff01fb040200000000', /got version 2/],
+    ['70736274ff01fb040200000000', /PSBT_GLOBAL_TX_VERSION is missing/],
     [finished(base64).toBuffer(), /got a transaction/],
     [signed(base64).toBase64(), /is signed/],
   ])('is refused as a draft with its cause (%#)', (content, cause) => {
     expect(() => readUnsigned(read(content))).toThrow(cause);
+  });
+});
+
+describe('a PSBT of version 2 (BIP 370)', () => {
+  const sized = (value: Uint8Array): number[] => [value.length, ...value];
+  const field = (type: number, value: Uint8Array): number[] => [1, type, ...sized(value)];
+  const number = (type: number, value: number | bigint, length = 4): number[] =>
+    field(
+      type,
+      Uint8Array.from({ length }, (_, at) => Number((BigInt(value) >> BigInt(8 * at)) & 0xffn)),
+    );
+
+  /** Writes a PSBT with one input anew, with more fields for that input. */
+  function version2(psbt: Psbt, ...more: number[][]): Uint8Array {
+    const { hash, index, sequence = 0 } = psbt.txInputs[0]!;
+    const { witnessUtxo, nonWitnessUtxo, partialSig = [] } = psbt.data.inputs[0]!;
+    const coin = witnessUtxo ?? Transaction.fromBuffer(nonWitnessUtxo!).outs[index]!;
+    const global = [
+      number(2, psbt.version),
+      number(3, psbt.locktime),
+      number(4, 1, 1),
+      number(5, psbt.txOutputs.length, 1),
+    ];
+    const input = [
+      field(1, Uint8Array.of(...number(0, coin.value, 8).slice(3), ...sized(coin.script))),
+      ...partialSig.map(({ pubkey, signature }) => [...sized(Uint8Array.of(2, ...pubkey)), ...sized(signature)]),
+      field(0x0e, hash),
+      number(0x0f, index),
+      number(0x10, sequence),
+    ];
+    const outputs = psbt.txOutputs.map(({ value, script }) => [number(3, value, 8), field(4, script)]);
+    const maps = [[...global, number(6, 3, 1), number(0xfb, 2)], [...input, ...more], ...outputs];
+    return Uint8Array.from([...psbt.toBuffer().subarray(0, 5), ...maps.flatMap((map) => [...map.flat(), 0])]);
+  }
+  const [time, height] = [number(0x11, 1_657_048_460), number(0x12, 10_000)];
+
+  it('gives the same funding as version 0, and completes it when it is signed', () => {
+    const [funding, usual] = [version2(draft), draft.toBuffer()].map((bytes) =>
+      withFundings(readUnsigned(bytes), new Map([[1, FUNDING]])),
+    ) as [UnsignedPsbt, UnsignedPsbt];
+    expect([funding.transaction.toHex(), funding.feeSat]).toEqual([usual.transaction.toHex(), usual.feeSat]);
+    const text = Buffer.from(funding.bytes).toString('base64');
+    expect(signedTransaction(funding, version2(signed(text))).toHex()).toBe(finished(text).toHex());
+  });
+
+  it.each([
+    [[time], 1_657_048_460],
+    [[height], 10_000],
+    [[time, height], 10_000],
+  ])('has the lock time that its input requires (%#)', (fields, locktime) => {
+    expect(readUnsigned(version2(draft, ...fields)).transaction.locktime).toBe(locktime);
+  });
+
+  it.each([
+    [version2(signed(base64)), /is signed/],
+    [version2(draft, number(3, 0x81)), /another sighash type than ALL/],
+    [version2(draftOf(coinAt(Uint8Array.of(0xa9, 20, ...new Uint8Array(20), 0x87)), payments)), /not native segwit/],
+    [version2(draft, number(0x0f, 1)), /stands twice/],
+    [version2(draft, number(0x12, 500_000_000)), /out of range/],
+    [version2(draft).subarray(0, -9), /cut short/],
+    [Buffer.from('70736274ff01fb040300000000', 'hex'), /expected version 0 or 2, got 3/],
+  ])('is refused as a draft with its cause (%#)', (bytes, cause) => {
+    expect(() => readUnsigned(bytes)).toThrow(cause);
   });
 });
 
