@@ -31,7 +31,9 @@ export interface NextHop extends HtlcTerms {
 export type Instruction =
   | { readonly type: 'forward'; readonly next: NextHop }
   | { readonly type: 'receive'; readonly payload: FinalPayload }
-  | { readonly type: 'fail'; readonly failure: FailureMessage };
+  | { readonly type: 'fail'; readonly failure: FailureMessage }
+  /** This node is the payee of one of lnd's atomic multi-path payments, which it does not take. */
+  | { readonly type: 'amp' };
 
 export interface ReadOnion {
   readonly instruction: Instruction;
@@ -41,6 +43,8 @@ export interface ReadOnion {
   /** The onion could come again in an HTLC that expires as late as this. */
   readonly lastExpiry: number;
 }
+
+const AMP_RECORD = 14n;
 
 type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 
@@ -64,7 +68,13 @@ export function readOnion(htlc: HtlcDetails, signer: Signer): ReadOnion {
     return { sharedSecret, introducedOnionHash, ...readBlinded(htlc, onion, unblind(pathKey, ecdh), signer) };
   } catch (error) {
     if (!(error instanceof OnionPayloadError)) throw error;
-    return { instruction: { type: 'fail', failure: error.failure }, sharedSecret, lastExpiry: htlc.cltvExpiry };
+    const { failure } = error;
+    const isAmp = onion.next === undefined && failure.tlvType === AMP_RECORD;
+    return {
+      instruction: isAmp ? { type: 'amp' } : { type: 'fail', failure },
+      sharedSecret,
+      lastExpiry: htlc.cltvExpiry,
+    };
   }
 }
 

@@ -135,6 +135,8 @@ export class Receiver {
     // Only the sender of the first onion can read this failure, so whoever replays the onion learns nothing from it.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
+    // BOLT 4 has `invalid_onion_payload` for the unknown record, but lnd then avoids this node for all payments.
+    if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
     if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward')) return this.#unwelcome(instruction);

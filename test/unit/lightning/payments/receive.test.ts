@@ -145,6 +145,26 @@ describe('an onion that is wrong', () => {
     expect(sender.endings(evenType)[2]).toMatchObject({ type: 'invalid_onion_payload', tlvType: 100n });
   });
 
+  it('with the record of AMP is an unknown payment to its payee, and a fault of the payload to a forwarder', async () => {
+    const net = lineOf(BALANCE);
+    const sender = new Sender(net);
+    const payload = Uint8Array.of(2, 1, 1, 4, 1, 9, 14, 65, ...new Uint8Array(65));
+    const toBob = sender.onion([['bob', payload]], hash);
+    await sender.send(toBob, 1_000n);
+    expect(sender.endings(toBob)).toEqual([
+      { type: 'incorrect_or_unknown_payment_details', htlcMsat: 1_000n, height: net.height },
+    ]);
+    const onward = sender.onion(
+      [
+        ['bob', payload],
+        ['carol', final(net, 1_000n)],
+      ],
+      hash,
+    );
+    await sender.send(onward, 2_000n);
+    expect(sender.endings(onward)[1]).toMatchObject({ type: 'invalid_onion_payload', tlvType: 14n });
+  });
+
   it('for a channel that is not ours, or asks too much of ours, is refused', async () => {
     const net = lineOf(BALANCE);
     const sender = new Sender(net);
