@@ -3,10 +3,12 @@ interface Feature {
   readonly bit: number;
   /** BOLT 9 assumes that every node has the feature, whether or not it says so. */
   readonly assumed?: true;
+  /** The feature says what its sender refuses, and asks nothing of others. So it may be compulsory. */
+  readonly isRestriction?: true;
   readonly dependsOn?: string;
 }
 
-/** These are the features of BOLT 9, "Assigned Feature Flags", and of bLIPs 3, 39 and 50. */
+/** These are the features of BOLT 9, "Assigned Feature Flags", of the extension for taproot channels, and of bLIPs 3, 39 and 50. */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
   option_upfront_shutdown_script: { bit: 4 },
@@ -24,6 +26,7 @@ export const FEATURES = {
   option_quiesce: { bit: 34 },
   option_attribution_data: { bit: 36 },
   option_onion_messages: { bit: 38 },
+  zero_fee_commitments: { bit: 40 },
   option_provide_storage: { bit: 42 },
   option_channel_type: { bit: 44, assumed: true },
   option_scid_alias: { bit: 46 },
@@ -32,6 +35,9 @@ export const FEATURES = {
   keysend: { bit: 54 },
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
+  // eclair sets this in place of `option_onion_messages`, so it does not depend on that.
+  option_onion_messages_only_channels: { bit: 66, isRestriction: true },
+  option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },
   option_supports_lsps: { bit: 728 },
 } as const satisfies Readonly<Record<string, Feature>>;
@@ -120,7 +126,7 @@ export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] 
   return featureBits(theirs).flatMap((bit) => {
     if (bit % 2 === 1 || hasFeatureBit(ours, bit) || hasFeatureBit(ours, bit + 1)) return [];
     const feature = byBit.get(bit);
-    return feature?.assumed === true ? [] : [feature?.name ?? `bit ${bit}`];
+    return feature?.assumed === true || feature?.isRestriction === true ? [] : [feature?.name ?? `bit ${bit}`];
   });
 }
 

@@ -77,6 +77,11 @@ export class Sender {
     }
     if (hops !== undefined)
       return { named, target, rest, hops, connected: dialler.use(hops[0] ?? target) && hops.length === 0 };
+    if (around.demandsChannel(target) && !around.isConnected(target)) {
+      if (last !== undefined) return { ...last, named, rest };
+      const message = `no way for onion messages leads to ${target}, which takes them only from peers with a channel`;
+      throw new OnionMessageError('message_no_way', message, { nodeId: target });
+    }
     if (!mayConnect)
       throw new OnionMessageError('message_no_way', `no way for onion messages leads to ${target}`, { nodeId: target });
     try {
@@ -135,7 +140,10 @@ export class Sender {
     const bringer = sure.includes(target) ? undefined : all.find((peer) => peer === hiddenBehind);
     const hops = (bringer === undefined ? undefined : from([bringer])) ?? from(sure);
     const isGood = hops !== undefined && (!hide || hops.length > 0);
-    return isGood || sure.length === all.length ? hops : from(all);
+    const best = isGood || sure.length === all.length ? hops : from(all);
+    // eclair demands a channel only for messages that it is to pass on, so a link to the target is a last resort.
+    const isLinked = around.demandsChannel(target) && around.isConnected(target) && isSafe(target) && !avoidsDirect;
+    return best ?? (isLinked ? [] : undefined);
   }
 
   /**

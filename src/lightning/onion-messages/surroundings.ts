@@ -22,6 +22,14 @@ export interface SurroundingsOptions {
   readonly peerOfChannel: (shortChannelId: bigint) => NodeId | undefined;
 }
 
+/** A node takes onion messages from these of its peers (BOLT 9, "Assigned Feature Flags"). */
+type Senders = 'all' | 'withChannel' | 'none';
+
+function sendersOf(features: Uint8Array): Senders {
+  if (hasFeature(features, 'option_onion_messages_only_channels')) return 'withChannel';
+  return hasFeature(features, 'option_onion_messages') ? 'all' : 'none';
+}
+
 /** The number of nodes of which the feature is kept in memory. */
 const MAX_REMEMBERED = 50_000;
 
@@ -32,7 +40,9 @@ export class Surroundings {
   readonly hasChannel: SurroundingsOptions['hasChannel'];
   readonly #options: SurroundingsOptions;
   /** A search asks about thousands of nodes, and their announcements are on disk. */
-  readonly #announced = new BoundedMap<NodeId, { readonly timestamp: number; readonly has: boolean }>(MAX_REMEMBERED);
+  readonly #announced = new BoundedMap<NodeId, { readonly timestamp: number; readonly senders: Senders }>(
+    MAX_REMEMBERED,
+  );
 
   constructor(options: SurroundingsOptions) {
     this.#options = options;
@@ -45,24 +55,36 @@ export class Surroundings {
     return this.#options.peers.isUp(nodeId);
   }
 
-  /** Returns whether a node has `option_onion_messages`, or undefined if it is neither connected nor announced. */
+  /** Returns whether a node takes onion messages at all, or undefined if it is neither connected nor announced. */
   takesMessages(nodeId: NodeId): boolean | undefined {
+    const senders = this.#sendersOf(nodeId);
+    return senders && senders !== 'none';
+  }
+
+  /** Returns whether a node takes onion messages only from peers with a channel, and this node is none of them. */
+  demandsChannel(nodeId: NodeId): boolean {
+    return this.#sendersOf(nodeId) === 'withChannel' && !this.hasChannel(nodeId);
+  }
+
+  #sendersOf(nodeId: NodeId): Senders | undefined {
     const { peers, gossip } = this.#options;
-    if (peers.isUp(nodeId)) return hasFeature(peers.features(nodeId), 'option_onion_messages');
+    if (peers.isUp(nodeId)) return sendersOf(peers.features(nodeId));
     const timestamp = gossip.nodeTimestamp(nodeId);
     if (timestamp === undefined) return undefined;
     const known = this.#announced.get(nodeId);
-    if (known?.timestamp === timestamp) return known.has;
+    if (known?.timestamp === timestamp) return known.senders;
     const features = knownNode(gossip, nodeId)?.message.features ?? new Uint8Array();
-    const has = hasFeature(features, 'option_onion_messages');
-    this.#announced.set(nodeId, { timestamp, has });
-    return has;
+    const senders = sendersOf(features);
+    this.#announced.set(nodeId, { timestamp, senders });
+    return senders;
   }
 
-  /** Returns the peers that take onion messages. Those with a channel are among them also while they are away. */
+  /** Returns the peers that take our onion messages. Those with a channel are among them also while they are away. */
   peers(): NodeId[] {
     const known = this.#options.peers.list().filter(({ isApart }) => !isApart);
-    return known.map(({ nodeId }) => nodeId).filter((nodeId) => this.takesMessages(nodeId) === true);
+    return known
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => this.takesMessages(nodeId) === true && !this.demandsChannel(nodeId));
   }
 
   /** Returns the node that a hop's data names as the next one. */

@@ -1,10 +1,11 @@
 import { fromString, toString } from 'uint8arrays';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { BlindedPath } from '../../../../protocols/onion/blinded-path.ts';
 import { blindPath } from '../../../../protocols/onion/blinding.ts';
 import { createOnionMessage } from '../../../../protocols/onion/onion-message.ts';
 import { encodeRecipientData, type RecipientData } from '../../../../protocols/onion/recipient-data.ts';
+import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import {
   INTAKE_RATES,
@@ -69,6 +70,31 @@ afterEach(async () => {
   for (const each of mesh.nodes) each.loses = () => false;
   await mesh.runFor(30_000);
   expect(mesh.problems).toEqual([]);
+});
+
+describe('a node with option_onion_messages_only_channels', () => {
+  const ONLY_CHANNELS = encodeFeatures({ option_onion_messages_only_channels: 'optional' });
+  const restrict = (viewer: string, name: string): void => {
+    const { peers } = node(viewer);
+    const features = peers.features.bind(peers);
+    const spy = vi
+      .spyOn(peers, 'features')
+      .mockImplementation((of) => (of === id(name) ? ONLY_CHANNELS : features(of)));
+    onTestFinished(() => spy.mockRestore());
+  };
+
+  it('passes on the messages of a peer with a channel', async () => {
+    restrict('a', 'b');
+    expect(await send('a', id('c'), 'hello')).toEqual({ hops: 'b', connected: false });
+    expect(texts()).toEqual(['c: hello']);
+  });
+
+  it('is reached along channels by a peer without one', async () => {
+    await mesh.outcome(mesh.connect(mesh.named('a'), mesh.named('c')));
+    restrict('a', 'c');
+    expect(await send('a', id('c'), 'hello')).toEqual({ hops: 'b', connected: false });
+    await mesh.outcome(node('a').peers.disconnect(id('c'), 'the test is over'));
+  });
 });
 
 describe('a message to a node id', () => {

@@ -76,6 +76,7 @@ describe('what was negotiated', () => {
     expect(missingRequired(theirs, optional)).toEqual(['bit 100']);
     expect(missingRequired(theirs, required)).toEqual(['bit 100']);
     expect(missingRequired(none, required)).toEqual([]);
+    expect(missingRequired(encodeFeatureBits([66]), none)).toEqual([]);
   });
 
   test('misses what a feature depends on', () => {
