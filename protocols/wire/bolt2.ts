@@ -73,7 +73,11 @@ export const bolt2Messages = {
       firstPerCommitmentPoint: curvePoint,
       channelFlags: u8,
     },
-    openingRecords,
+    {
+      ...openingRecords,
+      /** Only taproot channels have this record. It is read so that such a channel is refused, and the link stays. */
+      nextLocalNonce: record(4, bytes(66)),
+    },
   ),
   accept_channel: message(
     33,

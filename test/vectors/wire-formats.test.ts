@@ -94,10 +94,13 @@ function writeRecord(fields: Format['fields'], value: unknown): number[] {
 /** bLIP 25 adds this record to `update_add_htlc`. */
 const EXTRA_FEE: Format['records'] = { extra_fee_msat: { type: 65537, fields: [['u64', 'amount_msat']] } };
 
+/** The extension for taproot channels adds this record to `open_channel`. */
+const NONCE: Format['records'] = { next_local_nonce: { type: 4, fields: [['66*byte', 'public_nonce']] } };
+
 /** The message as its format has it, written without any of the code under test. */
 function writeMessage(format: Format, message: Message): Uint8Array {
   const values = message as unknown as Readonly<Record<string, unknown>>;
-  const records = Object.entries({ ...format.records, ...EXTRA_FEE }).flatMap(([name, { type, fields }]) => {
+  const records = Object.entries({ ...format.records, ...NONCE, ...EXTRA_FEE }).flatMap(([name, { type, fields }]) => {
     const value = values[RENAMED[`${name}_record`] ?? camelCase(name)];
     if (value === undefined) return [];
     const bytes = writeRecord(fields, value);

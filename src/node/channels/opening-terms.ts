@@ -3,10 +3,14 @@ import { hasVariation, variations, variedType, type Variation } from '../../../m
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { wantsAnnouncement } from '../../../machines/channel/opening.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 
 type Terms = Pick<ChannelData, 'features' | 'channelType' | 'isZeroConf'>;
 type OpenChannel = MessageOf<'open_channel'>;
+
+/** Other implementations may ask for these kinds of channel, which Runnel lacks. */
+const LACKING = ['option_simple_taproot', 'zero_fee_commitments'] as const;
 
 /** Returns the terms of a channel that this node opens. A private one hides its real id if the peer can do so. */
 export function offeredTerms(
@@ -22,6 +26,11 @@ export function offeredTerms(
 
 /** Returns the reason why this node refuses the channel type that a peer asks for (BOLT 2, "The open_channel Message"). */
 export function typeRefusal(message: OpenChannel, isTrusted: boolean): string | undefined {
+  const { channelType = new Uint8Array(), nextLocalNonce } = message;
+  // Taproot channels had other bits before they were specified, but always the nonce.
+  const lacking = nextLocalNonce === undefined ? LACKING.find((name) => hasFeature(channelType, name)) : LACKING[0];
+  if (lacking !== undefined)
+    return `the accepter does not support the channel_type ${lacking}: open a channel with option_anchors`;
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
     return (
       'the accepter takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +

@@ -106,7 +106,7 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
       ...limits,
       ...basepoints,
     },
-    openingRecords,
+    { ...openingRecords, nextLocalNonce: bytes(66) },
   ),
   accept_channel: message(
     'accept_channel',

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { fromString, toString } from 'uint8arrays';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
+import { encodeFeatureBits } from '../../../protocols/wire/features.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
@@ -68,6 +69,18 @@ describe('a peer', () => {
     const logged = lone.lines.filter((line) => line.includes('the peer sent a warning'));
     expect(logged).toHaveLength(20 + 1);
     await expectWell(lone);
+  });
+
+  it.each([
+    ['option_simple_taproot', { channelType: encodeFeatureBits([80]), nextLocalNonce: new Uint8Array(66) }],
+    ['zero_fee_commitments', { channelType: encodeFeatureBits([40]) }],
+  ])('hears that the node lacks %s, and stays connected', async (name, changes) => {
+    const lone = await started('eclair');
+    const answers = await lone.say('eclair', openChannel(changes));
+    expect(answers.map((answer) => answer.type === 'error' && toString(answer.data))).toEqual([
+      expect.stringContaining(`does not support the channel_type ${name}`),
+    ]);
+    expect(lone.isLinked('eclair')).toBe(true);
   });
 
   it('hears why its opening is refused, and stays connected', async () => {
