@@ -150,8 +150,9 @@ export const forwardingMachine = setup({
     },
     waiting: {
       description:
-        'Other forwards of the incoming peer take its share of the outgoing channel, or a splice has paused that ' +
-        'channel. This one waits for half a minute at most. (BOLT 2, "Forwarding HTLCs")',
+        'Other forwards of the incoming peer take its share of the outgoing channel, a splice has paused that ' +
+        'channel, or its peer is not back yet after a start. This one waits for half a minute at most. ' +
+        '(BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [
           { guard: 'breaksRule', target: 'failing', actions: ['noteChannel', 'refuse'] },

@@ -93,6 +93,14 @@ export class Waking {
     return phase === 'woken' || (all.length > 0 && !all.some(({ nodeId }) => peers.isUp(nodeId)));
   }
 
+  /** Whether the node has just started and meets its peers, and this channel has been offline ever since. */
+  isAwaitedAtStart(channelIndex: number): boolean {
+    const channel = this.#parts.channels.get(channelIndex);
+    if (channel === undefined || channel.hasBeenOnline || channel.lifecycle !== 'normal') return false;
+    const { cause, phase } = this.#state();
+    return cause === 'start' && phase === 'meeting' && channel.isFunded && this.#parts.peers.isSought(channel.nodeId);
+  }
+
   /**
    * Whether a block counts as one that the node has missed: see `BlockConnected.wasMissed`. After a sleep the backend
    * may get such blocks late, since it lost its network too.

@@ -92,6 +92,8 @@ export class LiveChannel {
   isAwaitedAfterSleep = false;
   /** The channel has accepted no HTLCs since this time, or since this process has loaded it then. */
   unusableSinceMs: number | undefined;
+  /** The channel has been online since this process has loaded it. */
+  hasBeenOnline = false;
   readonly #policy: ChannelPolicy;
   readonly #actor: ChannelActor;
   #fault: unknown;
@@ -305,6 +307,7 @@ export class LiveChannel {
     });
     const transitions = changedRegions(before.value as ChannelStateValue, this.value);
     this.unusableSinceMs = this.isUsable ? undefined : (this.unusableSinceMs ?? time);
+    this.hasBeenOnline ||= this.value.connection === 'online';
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
     this.#note(time, this.#journalEvent(event), {

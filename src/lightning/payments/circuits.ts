@@ -222,6 +222,8 @@ export class Circuits {
     const blockHeight = directory.blockHeight();
     const isBarred = ({ channelIndex }: OwnChannel): boolean =>
       this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
+    // After one failure lnd avoids the route for long, so a restart of seconds must not cause any.
+    if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
       named &&

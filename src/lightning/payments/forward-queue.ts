@@ -17,6 +17,8 @@ export const isPassing = (state: CircuitState): boolean => PLACES[state] === 'pa
 
 export interface ForwardQueueOptions extends LanesOptions {
   readonly directory: ChannelDirectory;
+  /** Tells whether the node has just started, and the channel's peer is not back yet. Default: never. */
+  readonly awaitsPeer?: (channelIndex: number) => boolean;
   /** Runs `work` soon, in a turn of its own. */
   readonly later: (work: () => void) => void;
 }
@@ -24,16 +26,18 @@ export interface ForwardQueueOptions extends LanesOptions {
 /** Keeps each circuit at its place in its lane, and says when the wait of one is over. */
 export class ForwardQueue {
   readonly lanes: Lanes<LiveCircuit>;
+  readonly awaitsPeer: (channelIndex: number) => boolean;
   readonly #directory: ChannelDirectory;
   readonly #clock: ForwardQueueOptions['clock'];
   readonly #timers: Timers;
-  /** Circuits wait in these lanes because a splice has paused the channel. */
+  /** Circuits wait in these lanes because a splice has paused the channel, or its peer is expected back. */
   readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
 
   /** `resume` gets the key of a waiting circuit once its lane has room, or it has waited for too long. */
   constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
     this.lanes = new Lanes(options);
+    this.awaitsPeer = options.awaitsPeer ?? (() => false);
     this.#directory = options.directory;
     this.#clock = options.clock;
     this.#timers = new Timers(options.clock, options.later);
@@ -45,14 +49,13 @@ export class ForwardQueue {
     return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
   }
 
-  /** Returns what the incoming peer's share of a channel allows the circuit. It waits while a splice pauses the channel. */
+  /** Returns what the incoming peer's share of a channel allows the circuit. It waits while the channel is paused. */
   admission(circuit: LiveCircuit, channelIndex: number): Admission {
     const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
     if (lane === undefined) return 'pass';
     const admission = this.lanes.admission(lane, circuit);
     if (admission !== 'pass' && admission !== 'wait') return admission;
-    if (!this.#directory.isPaused(channelIndex) || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS)
-      return admission;
+    if (!this.#isPaused(channelIndex) || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS) return admission;
     this.#paused.add(lane);
     return 'wait';
   }
@@ -64,7 +67,7 @@ export class ForwardQueue {
   /** Resumes the circuits that have waited for a pause which is over. */
   continuePaused(): void {
     for (const lane of this.#paused) {
-      if (this.#directory.isPaused(lane.channelIndex)) continue;
+      if (this.#isPaused(lane.channelIndex)) continue;
       this.#paused.delete(lane);
       this.#resumeWaiting(lane);
     }
@@ -83,6 +86,10 @@ export class ForwardQueue {
     this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
     if (from === 'waiting' && to !== 'waiting') this.#timers.cancel(key);
     if (from === 'passing') this.#resumeWaiting(lane);
+  }
+
+  #isPaused(channelIndex: number): boolean {
+    return this.#directory.isPaused(channelIndex) || this.awaitsPeer(channelIndex);
   }
 
   #resumeWaiting(lane: Lane<LiveCircuit>): void {

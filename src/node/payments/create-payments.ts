@@ -117,6 +117,7 @@ export function createPayments(
     chainHash: options.chainHash,
     router,
     peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
+    awaitsPeer: (channelIndex) => waking.isAwaitedAtStart(channelIndex),
     directory: channelDirectory({
       channels,
       policies,
@@ -129,7 +130,9 @@ export function createPayments(
         return said.length > 0 ? said : (knownNode(gossip.store, id)?.message.features ?? said);
       },
       blockHeight: () => feed.height,
-      announceUnusable: (channel) => announcements.disable(channel),
+      announceUnusable(channel) {
+        if (!waking.isAwaitedAtStart(channel.index)) announcements.disable(channel);
+      },
       isChainOld: () => waking.isChainOld,
       currentHeight: () => waking.currentHeight(),
     }),
