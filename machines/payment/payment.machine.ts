@@ -53,6 +53,13 @@ const CHANNELS_FULL: PaymentFailure = {
   cause: FULL,
 };
 
+const BUSY = 'a channel on the way to the payee stayed full, or has too little balance';
+const ROUTE_BUSY: PaymentFailure = {
+  code: 'no_route',
+  message: `No route: ${BUSY}. Try again when fewer payments are in flight.`,
+  cause: BUSY,
+};
+
 const AWAY = 'the peer of the channel that leads to the payee is not connected';
 const PEER_AWAY: PaymentFailure = {
   code: 'no_route',
@@ -113,6 +120,7 @@ export const paymentMachine = setup({
       outstanding(data).reduce((sum, { route }) => sum + route.amountMsat, 0n) < data.amountMsat,
     isChainOld: ({ event }) => event.type === 'giveUp' && event.isChainOld === true,
     isPeerAway: ({ event }) => event.type === 'giveUp' && event.isPeerAway === true,
+    isRouteBusy: ({ event }) => event.type === 'giveUp' && event.isRouteBusy === true,
     isNothingOut: ({ context: { data } }) => outstanding(data).length === 0,
     isProbeAnswered: ({ context: { data }, event }) =>
       data.purpose === 'probe' && event.type === 'partFailed' && event.isUnknownToPayee,
@@ -148,6 +156,8 @@ export const paymentMachine = setup({
     awaitChannel: step('channelFull', (_, { shortChannelId }) => ({
       effects: [{ type: 'awaitChannel', shortChannelId }],
     })),
+    awaitRoute: always(() => ({ effects: [{ type: 'awaitRoute' }] })),
+    noteBusy: always((data) => ({ data: { failure: afterAttempts(data, ROUTE_BUSY) } })),
     noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
     notePeerAway: always((data) => ({ data: { failure: afterAttempts(data, PEER_AWAY) } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
@@ -173,6 +183,7 @@ export const paymentMachine = setup({
           { guard: 'isNothingOut', target: 'queued', actions: 'awaitChannel' },
           { target: 'failing', actions: 'noteFull' },
         ],
+        routeBusy: { target: 'queued', actions: 'awaitRoute' },
         noRoute: [
           { guard: 'isNothingOut', target: 'failed', actions: 'noteNoRoute' },
           { target: 'failing', actions: 'noteNoRoute' },
@@ -183,16 +194,20 @@ export const paymentMachine = setup({
     },
     queued: {
       description:
-        'The channel that leads to the payee has as many HTLCs as the peer accepts, or the node must first read ' +
-        'the chain or meet that peer. Nothing is in flight, and the payment waits for its turn. ' +
+        'A channel on the way to the payee has as many HTLCs as it takes, or the node must first read the chain or ' +
+        'meet its peer. The payment waits for its turn. ' +
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
         giveUp: [
+          { guard: not('isNothingOut'), target: 'failing', actions: 'noteBusy' },
+          { guard: 'isRouteBusy', target: 'failed', actions: 'noteBusy' },
           { guard: 'isChainOld', target: 'failed', actions: 'noteChainOld' },
           { guard: 'isPeerAway', target: 'failed', actions: 'notePeerAway' },
           { target: 'failed', actions: 'noteFull' },
         ],
+        htlcFulfilled: fulfilled,
+        partFailed: [stale, ...end, { target: 'routing', actions: ['notePartFailure', 'findRoutes'] }],
       },
     },
     sending: {

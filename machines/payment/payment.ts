@@ -66,8 +66,15 @@ export type PaymentEvent =
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure }
   /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
+  /** The only routes lead over channels further on that have refused a part while other payments of ours used them. */
+  | { readonly type: 'routeBusy' }
   /** The payment cannot wait for the channel: its time is up, or too many others wait. */
-  | { readonly type: 'giveUp'; readonly isChainOld?: boolean; readonly isPeerAway?: boolean }
+  | {
+      readonly type: 'giveUp';
+      readonly isChainOld?: boolean;
+      readonly isPeerAway?: boolean;
+      readonly isRouteBusy?: boolean;
+    }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }
   | { readonly type: 'htlcFulfilled'; readonly part: number; readonly paymentPreimage: Uint8Array }
   /**
@@ -86,12 +93,14 @@ export type PaymentEvent =
 
 export type PaymentEffect =
   /**
-   * Asks for routes for the whole amount that is not in flight. `routesFound`, `channelFull` or `noRoute` answers it.
-   * `isFirst` says that the payment has neither waited nor tried a route yet.
+   * Asks for routes for the whole amount that is not in flight. `routesFound`, `channelFull`, `routeBusy` or `noRoute`
+   * answers it. `isFirst` says that the payment has neither waited nor tried a route yet.
    */
   | { readonly type: 'findRoutes'; readonly isFirst: boolean }
   /** Asks for `search` once the channel takes an HTLC again, or for `giveUp` at the payment's deadline. */
   | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
+  /** Asks for `search` once a busy channel further on may have room, or for `giveUp` at the payment's deadline. */
+  | { readonly type: 'awaitRoute' }
   /** `htlcOffered` or `partFailed` answers it. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }
   | Unexpected;

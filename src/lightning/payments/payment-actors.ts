@@ -7,18 +7,20 @@ import { acceptedHtlcs, type AcceptedHtlc } from './accepted-htlcs.ts';
 import type { Spenders } from './budget.ts';
 import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
+import type { ForwardQueueOptions } from './forward-queue.ts';
 import { HtlcKeeper } from './htlc-keeper.ts';
 import type { Purchases } from './http-records/purchases.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
 import { Invoices, type InvoicesOptions } from './invoices.ts';
 import type { Labels } from './labels.ts';
-import type { LaneCounts, LanesOptions } from './lanes.ts';
+import type { LaneCounts } from './lanes.ts';
 import { MaskedFailures } from './masked-failures.ts';
 import { OnionsSeen } from './onions-seen.ts';
 import { PaymentKeys } from './payment-keys.ts';
 import { planKeysend, type Moment } from './payment-request.ts';
+import type { PaymentsOptions } from './payments-options.ts';
 import type { PaymentStores } from './payments-reader.ts';
-import { Payments, type PaymentsOptions } from './payments.ts';
+import { Payments } from './payments.ts';
 import { PresentTurn } from './present-turn.ts';
 import { Receiver } from './receiver.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
@@ -31,7 +33,7 @@ export interface PaymentActorsOptions
     Omit<InvoiceMakerOptions, 'signer'>,
     Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
     Pick<InvoicesOptions, 'onSettled' | 'onMoney' | 'jit'>,
-    Pick<LanesOptions, 'peerShares'> {
+    Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'> {
   readonly stores: PaymentStores;
   readonly labels: Labels;
   readonly purchases: Purchases;

@@ -2,18 +2,16 @@ import { equals } from 'uint8arrays';
 import type { ReturnCode } from '../../../machines/channel/effects.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
-import type { PaymentEffect, PaymentEvent, PaymentFailure, PaymentPart } from '../../../machines/payment/payment.ts';
+import { outstanding, type PaymentEvent } from '../../../machines/payment/payment.ts';
+import type { PaymentEffect, PaymentFailure, PaymentPart } from '../../../machines/payment/payment.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
-import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
-import type { Spenders } from './budget.ts';
-import { Budgets, type BudgetsOptions } from './budgets.ts';
-import { isBolt12, type PaymentsListener } from './desk.ts';
-import type { ChannelDirectory } from './directory.ts';
+import { Budgets } from './budgets.ts';
+import { BusyHops } from './busy-hops.ts';
+import { isBolt12 } from './desk.ts';
 import { stillInFlight } from './errors.ts';
 import { htlcKey } from './htlc-key.ts';
-import type { Purchases } from './http-records/purchases.ts';
 import { hashKey } from './invoice-store.ts';
 import {
   livePayment,
@@ -25,7 +23,7 @@ import {
   type LivePayment,
 } from './live-payment.ts';
 import { LivePayments } from './live-payments.ts';
-import { paymentChange, type MoneyListener } from './money-changes.ts';
+import { paymentChange } from './money-changes.ts';
 import { makePartOnion } from './part-onion.ts';
 import {
   isUnknownToPayee,
@@ -38,31 +36,10 @@ import {
 import { PaymentQueue } from './payment-queue.ts';
 import { noticeOf } from './payment-record.ts';
 import type { PaymentPlan } from './payment-request.ts';
-import type { PartSecrets, PaymentStore, StoredPayment } from './payment-store.ts';
-import type { PresentTurn } from './present-turn.ts';
-import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
-import { giveUp, searchRoutes, type PaymentRouter } from './search-routes.ts';
+import type { PartSecrets, StoredPayment } from './payment-store.ts';
+import type { PaymentsOptions } from './payments-options.ts';
+import { giveUp, searchRoutes } from './search-routes.ts';
 import { Timers } from './timers.ts';
-
-export interface PaymentsOptions {
-  readonly store: PaymentStore;
-  readonly tokens: Spenders;
-  readonly purchases: Purchases;
-  readonly lockedSince: BudgetsOptions['lockedSince'];
-  readonly presentTurn: PresentTurn;
-  readonly directory: ChannelDirectory;
-  readonly router: PaymentRouter;
-  readonly clock: Clock;
-  readonly randomBytes: RandomBytes;
-  /** Runs `work` soon, in a turn of its own. */
-  readonly later: (work: () => void) => void;
-  /** Hears that a rebalancing payment has failed. It may hear so more than once. */
-  readonly onRebalancingFailed: (paymentHash: Uint8Array) => void;
-  readonly onEnded: PaymentsListener['ended'];
-  readonly publish: (notice: PaymentsNotice) => void;
-  readonly onMoney?: MoneyListener;
-  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
-}
 
 /** The payments of this node that are in flight. */
 export class Payments {
@@ -71,6 +48,7 @@ export class Payments {
   readonly #touched = new Set<LivePayment>();
   readonly #written = new Map<string, StoredPayment>();
   readonly #queue: PaymentQueue;
+  readonly #busy: BusyHops;
   readonly budgets: Budgets;
 
   constructor(options: PaymentsOptions) {
@@ -79,6 +57,7 @@ export class Payments {
     this.#queue = new PaymentQueue(timers, (payment, channel) =>
       this.#send(payment, giveUp(options.directory, channel)),
     );
+    this.#busy = new BusyHops(options.clock, new Timers(options.clock, options.later));
     this.budgets = new Budgets({ ...options, live: () => this.live() });
     this.#load();
   }
@@ -140,7 +119,9 @@ export class Payments {
   fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
     const found = this.#live.byHtlc(htlc) ?? this.#failedBefore(htlc, sha256(paymentPreimage));
     if (found === undefined) return false;
-    this.#learn(found, readPartSuccess(found.part.route, sharedSecretsOf(found), attribution));
+    const outcome = readPartSuccess(found.part.route, sharedSecretsOf(found), attribution);
+    this.#busy.ended(found, outcome);
+    this.#learn(found, outcome);
     this.#send(found.payment, { type: 'htlcFulfilled', part: found.part.number, paymentPreimage });
     return true;
   }
@@ -180,21 +161,26 @@ export class Payments {
   }
 
   get hasQueued(): boolean {
-    return this.#queue.channels().length > 0;
+    return this.#queue.channels().length > 0 || this.#busy.hasWaiting;
   }
 
   /** Continues one payment whose channel is not full any more. Returns false if there is none. */
   continueQueued(): boolean {
-    const payment = this.#queue.takeNext(this.#options.directory.fullChannels());
+    const queued = this.#queue.takeNext(this.#options.directory.fullChannels());
+    const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
+    // A part may have ended since the payment was loaded.
+    if (payment.actor.state !== 'queued') return true;
     // The timer of the deadline may not have had its turn yet.
-    this.#send(payment, { type: this.#options.clock.now() < payment.actor.data.deadlineMs ? 'search' : 'giveUp' });
+    const isLate = this.#options.clock.now() >= payment.actor.data.deadlineMs;
+    this.#send(payment, isLate ? { type: 'giveUp', isRouteBusy: queued === undefined } : { type: 'search' });
     return true;
   }
 
   /** Stops all timers. */
   stop(): void {
     this.#queue.clear();
+    this.#busy.clear();
   }
 
   persist(): void {
@@ -236,6 +222,7 @@ export class Payments {
       const payment = livePayment(row);
       purchases.resume(payment);
       this.#live.add(payment);
+      for (const part of outstanding(row.data)) this.#busy.sent(payment, part);
       // The disk does not say which channel was full. No channel has the id 0, so the next turn searches again.
       // After a restart no peer is connected by then, and the payment fails.
       if (row.state === 'queued') this.#queue.add(0n, payment);
@@ -257,6 +244,7 @@ export class Payments {
     this.#touch(payment);
     const before = payment.actor.state;
     const effects = payment.actor.send(event);
+    if (payment.actor.state !== 'queued') this.#busy.stopWaiting(payment);
     if (payment.actor.state !== before) this.#tellEnd(payment);
     for (const effect of effects) this.#perform(payment, effect);
     this.#live.index(payment);
@@ -284,11 +272,14 @@ export class Payments {
   #perform(payment: LivePayment, effect: PaymentEffect): void {
     switch (effect.type) {
       case 'findRoutes':
-        this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst)));
+        this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst), this.#busy));
         return;
       case 'awaitChannel':
         if (this.#queue.hasRoom) this.#queue.add(effect.shortChannelId, payment);
         else this.#send(payment, giveUp(this.#options.directory, effect.shortChannelId));
+        return;
+      case 'awaitRoute':
+        if (!this.#busy.wait(payment)) this.#send(payment, { type: 'giveUp', isRouteBusy: true });
         return;
       case 'sendPart':
         this.#sendPart(payment, effect.part);
@@ -334,6 +325,7 @@ export class Payments {
         randomBytes,
       );
       payment.partSecrets.set(part.number, { channelIndex, ...secrets });
+      this.#busy.sent(payment, part);
       const reference = referenceOf(payment, part);
       presentTurn.offerHtlc(channelIndex, {
         reference,
@@ -354,9 +346,11 @@ export class Payments {
   }
 
   #failed(found: LivePart, { outcome, failure }: PartReport): void {
-    const advice = this.#learn(found, outcome);
+    const busyHop = this.#busy.ended(found, outcome);
+    const advice = this.#learn(found, { isBusy: busyHop !== undefined, ...outcome });
     const { search } = found.payment;
-    found.payment.search = { ...search, request: withAdvice(search.request, advice) };
+    if (busyHop === undefined) found.payment.search = { ...search, request: withAdvice(search.request, advice) };
+    else this.#busy.avoid(found, busyHop, advice.exclude);
     this.#partFailed(found, { failure, mayRetry: advice.retry, isUnknownToPayee: isUnknownToPayee(outcome) });
   }
 
@@ -379,6 +373,7 @@ export class Payments {
     { payment, part }: LivePart,
     how: Pick<Extract<PaymentEvent, { type: 'partFailed' }>, 'failure' | 'mayRetry' | 'isUnknownToPayee'>,
   ): void {
+    this.#busy.ended({ payment, part });
     this.#send(payment, { type: 'partFailed', part: part.number, ...how, nowMs: this.#options.clock.now() });
   }
 

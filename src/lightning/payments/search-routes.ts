@@ -3,11 +3,15 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
 import type { NoRoute } from '../routing/no-route.ts';
 import type { FoundParts } from '../routing/parts/find-parts.ts';
-import type { RouteRequest } from '../routing/route-request.ts';
+import type { Exclusions, RouteRequest } from '../routing/route-request.ts';
 import type { Router } from '../routing/router.ts';
+import type { BusyHops } from './busy-hops.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { LivePayment } from './live-payment.ts';
 import { requestAt, requestForRest } from './next-request.ts';
+
+/** A search looks past so many parallel channels of busy hops. An invoice's hints may name hundreds. */
+const MAX_DETOURS = 10;
 
 /** The calls that payments make to the router. */
 export interface PaymentRouter extends Pick<Router, 'nodeAt'> {
@@ -17,25 +21,43 @@ export interface PaymentRouter extends Pick<Router, 'nodeAt'> {
 
 /**
  * Finds routes for the amount of a payment that is not in flight, and returns the result as an event of its chart. A
- * route over one of our `busy` channels counts only if there is no other, and then the payment has to wait.
+ * route over one of our `busy` channels counts only if there is no other, and then the payment has to wait. The same
+ * holds for a route over a busy hop further on.
  */
 export function searchRoutes(
   { router, directory }: { readonly router: PaymentRouter; readonly directory: ChannelDirectory },
-  { search, actor: { data } }: LivePayment,
+  payment: LivePayment,
   busy: readonly bigint[],
+  busyHops: Pick<BusyHops, 'exclusionsOf' | 'avoidedIn'>,
 ): PaymentEvent {
+  const { search } = payment;
+  const { data } = payment.actor;
   try {
     const request = requestAt(requestForRest(search.request, data), directory.blockHeight());
     const maxParts = Math.max(1, search.maxParts - outstanding(data).length);
-    const best = router.findParts(request, maxParts);
-    if (!best.found)
-      return { type: 'noRoute', failure: { code: 'no_route', message: best.message, cause: best.cause } };
+    const plain = router.findParts(request, maxParts);
+    if (!plain.found)
+      return { type: 'noRoute', failure: { code: 'no_route', message: plain.message, cause: plain.cause } };
+    const detours = busyHops.exclusionsOf(payment);
+    const findWithout = (exclusions: readonly Exclusions[]): FoundParts | undefined => {
+      let narrowed = exclusions.reduce(without, request);
+      for (let round = 0; round < MAX_DETOURS; round++) {
+        const found = router.findParts(narrowed, maxParts);
+        if (!found.found) break;
+        const directions = found.parts.flatMap(({ route }) => busyHops.avoidedIn(payment, route));
+        if (directions.length === 0) return found;
+        narrowed = without(narrowed, { directions });
+      }
+      return undefined;
+    };
+    const best = detours.length === 0 ? plain : findWithout(detours);
+    if (best === undefined) return { type: 'routeBusy' };
     const shortChannelId = busy.find((id) => best.parts.some(({ route }) => route.hops[0]?.shortChannelId === id));
     if (shortChannelId === undefined) return routesFound(best);
     // A search that finds nothing takes the longest, so it is left out where no other channel could help.
     if ([...directory.channels()].filter(({ isUsable }) => isUsable).length > busy.length) {
-      const other = router.findParts(withAdvice(request, { retry: true, exclude: { channels: busy } }), maxParts);
-      if (other.found) return routesFound(other);
+      const other = findWithout([...detours, { channels: busy }]);
+      if (other !== undefined) return routesFound(other);
     }
     return { type: 'channelFull', shortChannelId };
   } catch (error) {
@@ -51,6 +73,9 @@ export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): Pay
   isChainOld: directory.isChainOld(),
   isPeerAway: directory.byShortChannelId(shortChannelId)?.isOffline === true,
 });
+
+const without = (request: RouteRequest, exclude: Exclusions): RouteRequest =>
+  withAdvice(request, { retry: true, exclude });
 
 const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   type: 'routesFound',

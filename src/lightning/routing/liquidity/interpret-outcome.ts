@@ -16,6 +16,8 @@ import { heightAhead } from './payee-height.ts';
 export type AttemptOutcome = {
   /** The first hops of the route signed these hold times, and what they passed on (`readHoldTimes`). */
   readonly heldMs?: readonly number[] | undefined;
+  /** Other HTLCs of this node may have filled the channel that refused, so the failure says nothing of its balance. */
+  readonly isBusy?: boolean;
 } &
   /** The preimage came back. */
   (
@@ -197,7 +199,7 @@ function fromPayee(recorder: FindingRecorder, { route, failure }: Failed): Verdi
 function fromForwarder(
   context: LearningContext,
   recorder: FindingRecorder,
-  { route, hopIndex, failure, policyOverrides = [] }: Failed,
+  { route, hopIndex, failure, policyOverrides = [], isBusy = false }: Failed,
 ): Verdict {
   const node = route.hops[hopIndex];
   const edge = edgesOf(route)[hopIndex];
@@ -232,7 +234,7 @@ function fromForwarder(
   // This is `temporary_channel_failure` or an unknown failure. The channel may work later, or carry a smaller amount
   // now.
   if (perm) recorder.failed(edge, { lasts: 'permanently' });
-  else recorder.lacked(edge);
+  else if (!isBusy) recorder.lacked(edge);
   return { retry: true, exclude: perm ? exclude : excludeAmount };
 }
 

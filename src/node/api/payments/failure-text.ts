@@ -9,7 +9,7 @@ type ChannelText = (from: string, to: string) => string;
 
 const OF_CHANNEL: Readonly<Record<string, ChannelText>> = {
   temporary_channel_failure: (from, to) =>
-    `their channel has too little balance on ${from}'s side, or ${to} is offline`,
+    `their channel has too little balance on ${from}'s side or too many payments in flight, or ${to} is offline`,
   permanent_channel_failure: () => 'their channel is closed',
   required_channel_feature_missing: () => 'their channel demands a feature that this payment lacks',
   unknown_next_peer: (_, to) => `${to} is offline, or their channel is closed`,

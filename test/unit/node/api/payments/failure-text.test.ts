@@ -20,7 +20,7 @@ describe('the reason of a failed payment', () => {
     ],
     [
       said('temporary_channel_failure', 'bob'),
-      "bob could not pass it on to carol: their channel has too little balance on bob's side, or carol is offline",
+      "bob could not pass it on to carol: their channel has too little balance on bob's side or too many payments in flight, or carol is offline",
     ],
     [
       said('fee_insufficient', 'bob'),
