@@ -1,5 +1,5 @@
 import { equals, fromString } from 'uint8arrays';
-import { assertEvent, assign, setup, stateIn } from 'xstate';
+import { and, assertEvent, assign, not, or, setup, stateIn } from 'xstate';
 import { ALL_CHANNELS } from '../../protocols/wire/bolt1.ts';
 import { combineFeatures, missingDependencies, missingRequired } from '../../protocols/wire/features.ts';
 import type { Message, MessageOf } from '../../protocols/wire/messages.ts';
@@ -48,9 +48,12 @@ export type PeerEvent =
   /** A message of the peer has arrived while others wait in one direction of the link. */
   | { readonly type: 'linkBusy' }
   | { readonly type: 'connectFailed' }
-  /** This node wants the connection: it has a channel with the peer, or the user asked. */
+  /** This node needs the connection for a channel or a purchase. */
   | { readonly type: 'want' }
   | { readonly type: 'unwant' }
+  /** The user has named the peer with `connect`, or has taken that back with `disconnect`. */
+  | { readonly type: 'name' }
+  | { readonly type: 'unname' }
   /** The user wants no connection with the peer, whichever side makes it. */
   | { readonly type: 'keepApart' }
   /** The user allows a connection again. */
@@ -114,6 +117,7 @@ const peerSetup = setup({
   types: { context: {} as PeerContext, events: {} as PeerEvent, input: {} as PeerInput },
   guards: {
     isWanted: stateIn({ interest: 'wanted' }),
+    isNamed: stateIn({ choice: 'named' }),
     isInit: ({ event }) => isMessage(event, 'init'),
     isRefusedInit: ({ context, event }) => {
       const init = initOf(event);
@@ -204,19 +208,29 @@ export const peerMachine = peerSetup.createMachine({
   type: 'parallel',
   states: {
     interest: {
-      description: 'Does this node want a connection?',
+      description: 'Does this node need a connection?',
       initial: 'unwanted',
       states: {
         unwanted: {
-          description: 'This node has no reason to connect. It accepts a connection that the peer makes.',
+          description: 'No channel needs the peer. This node accepts a connection that the peer makes.',
           on: { want: 'wanted' },
         },
         wanted: {
           description:
-            'This node has a channel with the peer, or its user asked for the connection. It reconnects when the ' +
-            'connection is lost. ' +
+            'This node has a channel with the peer, or buys one from it. It reconnects when the connection is lost. ' +
             '(BOLT 2, "Message Retransmission")',
           on: { unwant: 'unwanted' },
+        },
+      },
+    },
+    choice: {
+      description: 'Has the user named the peer?',
+      initial: 'unnamed',
+      states: {
+        unnamed: { description: 'The user has not asked for this peer.', on: { name: 'named' } },
+        named: {
+          description: 'The user has connected to the peer. This node reconnects, also after a restart.',
+          on: { unname: 'unnamed' },
         },
       },
     },
@@ -238,7 +252,7 @@ export const peerMachine = peerSetup.createMachine({
             keepApart: {},
             suspend: {},
             admit: [
-              { guard: 'isWanted', target: 'waiting', actions: ['waitAnew', 'scheduleRetry'] },
+              { guard: or(['isWanted', 'isNamed']), target: 'waiting', actions: ['waitAnew', 'scheduleRetry'] },
               { target: 'down' },
             ],
           },
@@ -254,11 +268,18 @@ export const peerMachine = peerSetup.createMachine({
         },
         down: {
           description: 'There is no connection, and this node does not try to make one.',
-          on: { want: { target: 'connecting', actions: 'connect' } },
+          on: {
+            want: { target: 'connecting', actions: 'connect' },
+            name: { target: 'connecting', actions: 'connect' },
+          },
         },
         connecting: {
           description: 'This node is dialling the peer.',
-          on: { connectFailed: { target: 'waiting', actions: ['scheduleRetry', 'waitLonger'] }, unwant: 'down' },
+          on: {
+            connectFailed: { target: 'waiting', actions: ['scheduleRetry', 'waitLonger'] },
+            unwant: { guard: not('isNamed'), target: 'down' },
+            unname: { guard: not('isWanted'), target: 'down' },
+          },
         },
         waiting: {
           description:
@@ -267,7 +288,8 @@ export const peerMachine = peerSetup.createMachine({
           on: {
             timer: { target: 'connecting', actions: 'connect' },
             resume: { target: 'connecting', actions: ['waitAnew', 'connect'] },
-            unwant: 'down',
+            unwant: { guard: not('isNamed'), target: 'down' },
+            unname: { guard: not('isWanted'), target: 'down' },
           },
         },
         initializing: {
@@ -296,7 +318,7 @@ export const peerMachine = peerSetup.createMachine({
             ],
             linkDown: 'lost',
             // A connection stays if this node did not want it: the peer or the user made it.
-            unwant: { guard: 'isWanted', actions: 'disconnect' },
+            unwant: { guard: and(['isWanted', not('isNamed')]), actions: 'disconnect' },
           },
           states: {
             fresh: {
@@ -340,7 +362,7 @@ export const peerMachine = peerSetup.createMachine({
           description:
             'The connection ended. This node makes a new one if it still wants one. (BOLT 2, "Message Retransmission")',
           always: [
-            { guard: 'isWanted', target: 'waiting', actions: ['scheduleRetry', 'waitLonger'] },
+            { guard: or(['isWanted', 'isNamed']), target: 'waiting', actions: ['scheduleRetry', 'waitLonger'] },
             { target: 'down' },
           ],
         },

@@ -3,6 +3,7 @@ import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { JsonError } from '../../protocols/json.ts';
 import { loadScriptVerifier } from '../adapters/bitcore/load-verifier.ts';
 import { LightningNetwork } from '../adapters/bolt8/lightning-network.ts';
+import { DnsSources } from '../adapters/dns-seeds/dns-sources.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
 import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
 import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
@@ -36,6 +37,7 @@ import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
+import { discoveryOf } from './discovery.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
 import { loadSigner } from './load-signer.ts';
@@ -131,6 +133,7 @@ async function startWith(
     release.push(() => addresses.close());
     const addressWatch = new AddressWatch();
     release.push(() => addressWatch.stop());
+    const publicNetwork = discoveryOf(config);
     const started = (node = createNode({
       version: packageVersion(),
       loadScriptVerifier,
@@ -146,6 +149,7 @@ async function startWith(
       chainName: config.network,
       chainHash,
       network,
+      peerSources: publicNetwork && new DnsSources(publicNetwork, dialer),
       towerTransport: new TcpTowerTransport(systemClock, dialer),
       nostr: nostrOf(config, dialer),
       sendWebhook: httpSender({ dialer }),

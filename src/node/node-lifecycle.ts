@@ -62,6 +62,8 @@ export class NodeLifecycle {
     if (signal.aborted) await network.stop();
     signal.throwIfAborted();
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
+    peers.dialNamed();
+    this.#parts.discovery?.start();
     peerStreams.start();
     this.#parts.nwc.start();
     this.#parts.buyer.start();
@@ -92,6 +94,7 @@ export class NodeLifecycle {
     parts.buyer.stop();
     parts.webhooks.stop();
     parts.peerStorage.stop();
+    parts.discovery?.stop();
     parts.peers.stop();
     parts.announcer.stop();
     parts.balanceFees.stop();

@@ -14,6 +14,7 @@ import type { Gate } from '../common/runtime/gate.ts';
 import type { Database } from '../common/storage/database.ts';
 import type { BackupFile } from '../lightning/backup/backup-writer.ts';
 import type { JournalLimits } from '../lightning/channels/journal.ts';
+import type { PeerSources } from '../lightning/discovery/peer-sources.ts';
 import type { AnnouncerTimes } from '../lightning/gossip/announcer-times.ts';
 import type { SignatureChecker } from '../lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../lightning/network/network.ts';
@@ -50,6 +51,8 @@ export interface NodeOptions {
   readonly chainName: string;
   readonly chainHash: Uint8Array;
   readonly network: Network;
+  /** The node finds gossip peers through these. Without them it looks for none. */
+  readonly peerSources?: PeerSources | undefined;
   readonly towerTransport: TowerTransport;
   /** The node checks an own tower's penalties with this. */
   readonly loadScriptVerifier: () => Promise<ScriptVerifier>;

@@ -6,6 +6,7 @@ import { RunnelError } from '../../protocols/errors.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { SleepWatch } from '../common/runtime/sleep-watch.ts';
 import type { ChannelManager } from '../lightning/channels/channel-manager.ts';
+import type { Discovery } from '../lightning/discovery/discovery.ts';
 import type { PeerManager } from '../lightning/peers/peer-manager.ts';
 import type { ChainFeed } from './chain/chain-feed.ts';
 import type { ChainFollower } from './chain/chain-follower.ts';
@@ -19,6 +20,7 @@ interface Parts {
   readonly feed: ChainFeed;
   readonly follower: Pick<ChainFollower, 'isCurrent'>;
   readonly peers: PeerManager;
+  readonly discovery: Discovery | undefined;
 }
 
 /** On some systems timers run on during a sleep. The chart's timers run in such steps, so a sleep takes at most one. */
@@ -142,15 +144,17 @@ export class Waking {
 
   #perform(effect: WakingEffect): void {
     const { chain, logger } = this.#options;
-    const { channels, dispatcher, feed, peers } = this.#parts;
+    const { channels, dispatcher, feed, peers, discovery } = this.#parts;
     switch (effect.type) {
       case 'endLinks':
         logger.info(`${effect.reason}: the node reads the chain, and then connects to its peers again`);
         peers.suspend();
+        discovery?.suspend();
         chain.refresh?.();
         return;
       case 'dialPeers':
         peers.resume();
+        discovery?.resume();
         // Payments may wait for a channel that is online already. Any turn continues them.
         if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
         return;

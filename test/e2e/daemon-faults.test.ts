@@ -311,6 +311,7 @@ describe('a chain that stands still', () => {
     const { daemon, client } = await startedDaemon(
       '--network',
       'signet',
+      '--lightning-no-discovery',
       '--chain-rpc-url',
       `http://127.0.0.1:${port}`,
     );

@@ -8,6 +8,7 @@ export const checkNames = [
   'failover',
   'chain',
   'clock',
+  'peers',
   'reachability',
   'feeReserve',
   'backup',
@@ -32,7 +33,7 @@ export type Check = z.output<typeof check>;
 
 export const doctorMethods = {
   doctor: methodForPrograms({
-    summary: 'Check chain, clock, reachability, fee reserve, backup, towers, disk and liquidity',
+    summary: 'Check chain, clock, peers, reachability, fee reserve, backup, towers, disk and liquidity',
     description: 'A daemon answers this also while it syncs, and if it is only a tower. It asks no public service.',
     http: { method: 'GET', path: '/v1/doctor' },
     needs: ['read'],

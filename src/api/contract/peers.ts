@@ -33,7 +33,8 @@ export const peersMethods = {
     summary: 'Connect to a node',
     description:
       'Without an address, the node looks for one in the mesh and in gossip. Returns once the connection is ready ' +
-      'for use. The node reconnects by itself to peers that it has channels with.\n\n' +
+      'for use. The node reconnects by itself to peers that it has channels with. It also reconnects to a peer that ' +
+      'you name here by its full id, even after a restart, until `runnel disconnect`.\n\n' +
       'Alias and first digits of an id are enough for peers and nodes with channels only.',
     http: { method: 'POST', path: '/v1/peers' },
     needs: 'all',
@@ -59,6 +60,7 @@ export const peersMethods = {
   disconnect: method({
     summary: 'Disconnect from a peer',
     description:
+      'The node forgets that you have connected to the peer. ' +
       'A peer that has channels with this node needs --force or --stay, since its channels cannot be used ' +
       'meanwhile. With --force the node soon reconnects to such a peer. With --stay it keeps away from the peer, ' +
       'and refuses its connections, until `runnel connect` or a restart.',
@@ -80,7 +82,7 @@ export const peersMethods = {
     example: { input: { nodeId: BOB, force: true }, output: {} },
   }),
   peers: method({
-    summary: 'List connected peers, and peers that have channels with this node',
+    summary: 'List connected peers, and those that the node reconnects to',
     http: { method: 'GET', path: '/v1/peers' },
     needs: ['read'],
     input: z.strictObject({}),

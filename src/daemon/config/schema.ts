@@ -87,6 +87,10 @@ export const configSchema = z.strictObject({
             'others can reach them)',
         ),
       unlisted: toggle.describe('Announce no Lightning address; the mesh addresses are still announced'),
+      noDiscovery: toggle.describe(
+        'Do not look for gossip peers (default: outside regtest the node keeps three, from DNS seeds, a built-in ' +
+          'list and the graph)',
+      ),
       gossipFlushMs: integer(10, 600_000)
         .default(defaultNetworkLimits.gossipFlushMs)
         .describe('Milliseconds between two batches of gossip to Lightning peers'),

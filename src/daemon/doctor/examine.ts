@@ -34,6 +34,7 @@ import {
   checkTowers,
   LIGHT_ADVICE,
 } from './node-checks.ts';
+import { checkPeers, knowsProvider } from './peers-check.ts';
 
 export type Examined = Pick<RunningNode, 'api' | 'startup' | 'sync' | 'failover' | 'premises'>;
 
@@ -109,13 +110,16 @@ async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination
   // A node that has not read all blocks knows neither its coins nor its channels.
   if (!isUp) return { findings: {}, alarms: info.alarms };
   const overview = await daemon.api.overview({});
+  const { peers } = await daemon.api.peers({});
+  const config = daemon.premises?.config;
   const findings = {
     chain: checkChain(info),
+    peers: checkPeers(peers, config),
     reachability: checkReachability(info),
     feeReserve: checkFeeReserve(overview),
     backup: await checkBackup(daemon),
     towers: checkTowers(overview),
-    liquidity: checkLiquidity(overview, await daemon.api.receivable({})),
+    liquidity: checkLiquidity(overview, await daemon.api.receivable({}), knowsProvider(peers, config)),
   };
   return { findings, alarms: info.alarms };
 }

@@ -58,7 +58,7 @@ export function checkReachability({
     return warning('the node can dial others, but has no onion service', "set tor.control to Tor's control port");
   return warning(
     message,
-    'open a channel with a public Runnel node, which then relays for this one; or forward its port, and set `announce`',
+    'that is enough to pay and be paid; to let others connect, forward its port, and set lightning.announce',
   );
 }
 
@@ -113,7 +113,11 @@ export function checkTowers(overview: Overview): Finding {
 export function checkLiquidity(
   { numChannels, liquidity, onchain, spendableMsat }: Overview,
   { channels, purchase }: Output<'receivable'>,
+  knowsProvider: boolean,
 ): Finding {
+  const toBePaid = knowsProvider
+    ? 'buy a channel with `runnel liquidity buy <sat>`'
+    : "ask a node's operator for a channel, or name a provider in liquidity.providers and buy one";
   const buying =
     purchase && `a payment of ${toSatCeil(purchase.minMsat)} to ${toSatFloor(purchase.maxMsat)} sat buys a channel`;
   if (numChannels.normal === 0) {
@@ -125,7 +129,7 @@ export function checkLiquidity(
       return warning(message, 'wait until your coins are in a block, then `runnel open`');
     return warning(
       message,
-      'send coins to an address of `runnel newaddress`, and open one with `runnel open`; to be paid, buy one with `runnel liquidity buy <sat>`',
+      `send coins to an address of \`runnel newaddress\`, and open one with \`runnel open\`; to be paid, ${toBePaid}`,
     );
   }
   const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);
@@ -142,6 +146,6 @@ export function checkLiquidity(
       'to pay or refund, be paid until your balance exceeds the channel reserve, which `runnel channel <channel>` shows, or open a channel with `runnel open`',
     );
   if (receivableSat === 0n && buying === undefined)
-    return warning(message, 'to be paid, buy a channel with `runnel liquidity buy <sat>`, or spend from one');
+    return warning(message, `to be paid, spend from a channel, or ${toBePaid}`);
   return ok(message);
 }

@@ -13,7 +13,7 @@ import { MAX_WAITING_BYTES } from './limits.ts';
 
 export interface SurroundingsOptions {
   readonly self: NodeId;
-  readonly peers: Pick<PeerManager, 'isUp' | 'features' | 'list' | 'send'>;
+  readonly peers: Pick<PeerManager, 'isUp' | 'isWanted' | 'features' | 'list' | 'send'>;
   readonly network: Pick<Network, 'queuedBytes'>;
   readonly gossip: Pick<GossipStore, 'graph' | 'nodeAnnouncement' | 'nodeTimestamp'>;
   /** Returns whether the peer has a channel that is funded in a block, or trusted without one. */
@@ -81,8 +81,10 @@ export class Surroundings {
 
   /** Returns the peers that take our onion messages. Those with a channel are among them also while they are away. */
   peers(): NodeId[] {
-    const known = this.#options.peers.list().filter(({ isApart }) => !isApart);
-    return known
+    const { peers } = this.#options;
+    return peers
+      .list()
+      .filter(({ nodeId, isConnected, isApart }) => !isApart && (isConnected || peers.isWanted(nodeId)))
       .map(({ nodeId }) => nodeId)
       .filter((nodeId) => this.takesMessages(nodeId) === true && !this.demandsChannel(nodeId));
   }

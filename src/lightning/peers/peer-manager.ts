@@ -52,6 +52,20 @@ export class PeerManager {
     return this.#peers.get(nodeId)?.isUp === true;
   }
 
+  /** Whether there is a connection, though the `init` messages may not be exchanged yet. */
+  isLinked(nodeId: NodeId): boolean {
+    return this.#peers.get(nodeId)?.isLinked === true;
+  }
+
+  /** Whether the peer is connected, is being dialled, or is kept apart. */
+  has(nodeId: NodeId): boolean {
+    return this.#peers.has(nodeId);
+  }
+
+  get isSuspended(): boolean {
+    return this.#isSuspended;
+  }
+
   /** Returns whether there is a channel with the peer. */
   isWanted(nodeId: NodeId): boolean {
     return this.#peers.get(nodeId)?.isWanted === true;
@@ -104,6 +118,26 @@ export class PeerManager {
     if (peer === undefined) return;
     peer.unwant();
     this.#forgetIfIdle(peer);
+  }
+
+  /** Keeps a connection to a peer that the user has named, also after a restart. It gains none of a channel's rights. */
+  name(nodeId: NodeId, address?: string): void {
+    if (this.#peers.get(nodeId)?.isNamed !== true) this.#options.store.saveNamed(nodeId);
+    this.#peer(nodeId).name(address);
+  }
+
+  /** Takes `name` back. A connection stays. */
+  unname(nodeId: NodeId): void {
+    this.#options.store.forgetNamed(nodeId);
+    const peer = this.#peers.get(nodeId);
+    if (peer?.isNamed !== true) return;
+    peer.unname();
+    this.#forgetIfIdle(peer);
+  }
+
+  /** Dials the peers that the user has named before this start. */
+  dialNamed(): void {
+    for (const nodeId of this.#options.store.named()) this.#peer(nodeId).name();
   }
 
   /**

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../../protocols/hex.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 
@@ -11,13 +11,14 @@ export const peerMigrations: readonly Migration[] = [
     name: 'said addresses',
     sql: 'CREATE TABLE peers_said (node_id BLOB PRIMARY KEY, address TEXT NOT NULL) STRICT, WITHOUT ROWID;',
   },
+  { name: 'named peers', sql: 'CREATE TABLE peers_named (node_id BLOB PRIMARY KEY) STRICT, WITHOUT ROWID;' },
 ];
 
 type Table = 'peers' | 'peers_said';
 
 /**
  * Stores where peers were last reached and which address they gave for themselves, so that channels find them after a
- * restart.
+ * restart. It also stores which peers the user has named.
  */
 export class PeerStore {
   readonly #database: Database;
@@ -47,6 +48,21 @@ export class PeerStore {
 
   forgetSaidAddress(nodeId: NodeId): void {
     this.#database.run('DELETE FROM peers_said WHERE node_id = ?', bytesOf(nodeId));
+  }
+
+  /** Returns the peers that the user has connected to, and has not disconnected since. */
+  named(): NodeId[] {
+    return this.#database
+      .all<{ node_id: Uint8Array }>('SELECT node_id FROM peers_named ORDER BY node_id')
+      .map((row) => hexOf(row.node_id));
+  }
+
+  saveNamed(nodeId: NodeId): void {
+    this.#database.run('INSERT INTO peers_named (node_id) VALUES (?) ON CONFLICT DO NOTHING', bytesOf(nodeId));
+  }
+
+  forgetNamed(nodeId: NodeId): void {
+    this.#database.run('DELETE FROM peers_named WHERE node_id = ?', bytesOf(nodeId));
   }
 
   #read(table: Table, nodeId: NodeId): string | undefined {

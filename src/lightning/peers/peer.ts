@@ -94,6 +94,15 @@ export class Peer {
     return typeof this.#actor.getSnapshot().value.link === 'object';
   }
 
+  /** There is a connection, though the `init` messages may not be exchanged yet. */
+  get isLinked(): boolean {
+    return this.isUp || this.#actor.getSnapshot().value.link === 'initializing';
+  }
+
+  get isNamed(): boolean {
+    return this.#actor.getSnapshot().value.choice === 'named';
+  }
+
   /** There is a channel with the peer. */
   get isWanted(): boolean {
     return this.#actor.getSnapshot().value.interest === 'wanted';
@@ -128,7 +137,19 @@ export class Peer {
 
   unwant(): void {
     this.#send({ type: 'unwant' });
-    this.addresses.forgetSaid();
+    if (!this.isNamed) this.addresses.forgetSaid();
+  }
+
+  /** `address` is tried later if the peer has dialled in, and has given none for itself. */
+  name(address?: string): void {
+    if (address !== undefined && this.addresses.all().length === 0) this.addresses.noteSaid(address);
+    this.#send({ type: 'name' });
+    this.#saveAddresses();
+  }
+
+  unname(): void {
+    this.#send({ type: 'unname' });
+    if (!this.isWanted) this.addresses.forgetSaid();
   }
 
   /**
@@ -277,9 +298,9 @@ export class Peer {
     await network.connect(this.nodeId);
   }
 
-  /** Saves the addresses only of peers with channels, since there may be any number of others. */
+  /** Saves the addresses only of peers that this node dials again, since there may be any number of others. */
   #saveAddresses(): void {
-    if (this.isWanted) this.addresses.save();
+    if (this.isWanted || this.isNamed) this.addresses.save();
   }
 }
 

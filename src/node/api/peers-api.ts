@@ -11,7 +11,7 @@ type PeerMethods = Pick<NodeApi, 'connect' | 'disconnect' | 'peers'>;
 
 /** The parts of a node that these methods use. */
 export interface PeersApiParts extends KnownNodes {
-  readonly peers: Pick<PeerManager, 'admit' | 'connect' | 'disconnect' | 'keepApart' | 'list'>;
+  readonly peers: Pick<PeerManager, 'admit' | 'connect' | 'disconnect' | 'keepApart' | 'list' | 'name' | 'unname'>;
   readonly chosenPeers: Pick<Set<NodeId>, 'add' | 'has'>;
   readonly channels: Pick<ChannelManager, 'all' | 'ofPeer'>;
 }
@@ -39,7 +39,10 @@ export function peersApi(node: PeersApiParts): PeerMethods {
       const wasConnected = view(nodeId).connected;
       node.peers.admit(nodeId);
       await node.peers.connect(nodeId, address);
-      if (ref.trim().toLowerCase() === nodeId) node.chosenPeers.add(nodeId);
+      if (ref.trim().toLowerCase() === nodeId) {
+        node.peers.name(nodeId, address);
+        node.chosenPeers.add(nodeId);
+      }
       const peer = view(nodeId);
       const isUntried = wasConnected && address !== undefined && address !== peer.address;
       return { ...peer, ...(isUntried && { untriedAddress: address }) };
@@ -47,6 +50,7 @@ export function peersApi(node: PeersApiParts): PeerMethods {
     disconnect: async ({ nodeId: ref, force, stay }) => {
       const nodeId = findNode(node, ref);
       if (stay === true) {
+        node.peers.unname(nodeId);
         await node.peers.keepApart(nodeId);
         return {};
       }
@@ -59,6 +63,7 @@ export function peersApi(node: PeersApiParts): PeerMethods {
           { hint: 'disconnect it all the same with --force, or for longer than a moment with --stay' },
         );
       }
+      node.peers.unname(nodeId);
       await node.peers.disconnect(nodeId, 'asked to by the user');
       return {};
     },

@@ -7,11 +7,11 @@ import type { NodeOptions } from '../node-options.ts';
 import type { NetworkParts } from './create-network.ts';
 
 type Earlier = { readonly nodeId: NodeId } & Pick<ChannelParts, 'channels'> &
-  Pick<NetworkParts, 'peers' | 'waking' | 'chosenPeers' | 'gossip'>;
+  Pick<NetworkParts, 'peers' | 'waking' | 'isNeeded' | 'gossip'>;
 
 export function createMessenger(
   { network, signer, clock, randomBytes, logger }: NodeOptions,
-  { nodeId: self, waking, channels, peers, chosenPeers, gossip }: Earlier,
+  { nodeId: self, waking, channels, peers, isNeeded, gossip }: Earlier,
 ): Messenger {
   const around = new Surroundings({
     self,
@@ -25,8 +25,6 @@ export function createMessenger(
         ({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid),
       )?.nodeId,
   });
-  const isNeeded = (nodeId: NodeId): boolean =>
-    peers.isWanted(nodeId) || chosenPeers.has(nodeId) || channels.ofPeer(nodeId).length > 0;
   const dialler = new Dialler({ peers, clock, isNeeded });
   const awaitsPeers = (): boolean => waking.awaitsPeers;
   return new Messenger({ awaitsPeers, around, dialler, signer: signer.node, clock, randomBytes, logger });

@@ -3,6 +3,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { StorageError } from '../../common/storage/database.ts';
+import { Discovery } from '../../lightning/discovery/discovery.ts';
 import type { Announcer } from '../../lightning/gossip/announcer.ts';
 import type { Stake } from '../../lightning/gossip/direct-gossip.ts';
 import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
@@ -34,9 +35,13 @@ import { OwnAnnouncements } from './own-announcements.ts';
 /** The node's peers, the network as gossip describes it, and what the node announces of itself. */
 export interface NetworkParts {
   readonly peers: PeerManager;
+  /** Absent if the node looks for no peers by itself. */
+  readonly discovery: Discovery | undefined;
   readonly waking: Waking;
   /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
   readonly isKept: (nodeId: NodeId) => boolean;
+  /** Whether the connection to the peer serves a channel or a purchase, or the user chose it. */
+  readonly isNeeded: (nodeId: NodeId) => boolean;
   readonly backlog: Backlog;
   readonly peerLog: PeerLog;
   /** The peers that the user connected to by their full id. The network also dials peers that nobody chose. */
@@ -68,27 +73,29 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const { nodeId: self, dispatcher, channels, policies, closingScript, feed, funding } = earlier;
   const onStorageError = (error: StorageError): void =>
     logger.warn({ err: error }, 'data about the network could not be saved');
-  const chosenPeers = new Set<NodeId>();
+  const store = new PeerStore(database);
+  const chosenPeers = new Set<NodeId>(store.named());
   const isKept = (nodeId: NodeId): boolean => {
     if (!peers.isWanted(nodeId)) return false;
     // A peer that is wanted and has no channel is paid through a stream channel.
     const theirs = channels.ofPeer(nodeId);
     return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
   };
+  const isTrusted = (nodeId: NodeId): boolean => isKept(nodeId) || chosenPeers.has(nodeId);
+  const isNeeded = (nodeId: NodeId): boolean =>
+    peers.isWanted(nodeId) || chosenPeers.has(nodeId) || channels.ofPeer(nodeId).length > 0;
   const log = peerLog(logger, clock, isKept);
   const peers: PeerManager = new PeerManager({
     peerLog: log,
     network,
     clock,
     logger,
-    store: new PeerStore(database),
+    store,
     features: asChosen(initFeatures, options),
     chainHash,
     ...(peerTiming && { timing: peerTiming }),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
   });
-  const waking = new Waking(options, { channels, dispatcher, feed, follower: earlier.follower, peers });
-  feed.isMissed = () => waking.postponesDeadlines;
   const graph = new ChannelGraph();
   const liquidity = new Liquidity(clock);
   const router = new Router({
@@ -101,13 +108,18 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   });
   const light = options.chain.light && {
     ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),
-    isTrusted: (nodeId: NodeId) => isKept(nodeId) || chosenPeers.has(nodeId),
+    isTrusted,
   };
   const stakeOf = (nodeId: NodeId): Stake => {
     if (!isKept(nodeId)) return 'none';
     return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';
   };
   const gossip = createGossip(options, { self, graph, router, light, stakeOf });
+  const { peerSources: sources } = options;
+  const discovery =
+    sources && new Discovery({ ...options, sources, peers, graph, store: gossip.store, isTrusted, isNeeded });
+  const waking = new Waking(options, { channels, dispatcher, feed, follower: earlier.follower, peers, discovery });
+  feed.isMissed = () => waking.postponesDeadlines;
   const updates = new ChannelUpdates({
     self,
     chainHash,
@@ -140,8 +152,10 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   };
   return {
     peers,
+    discovery,
     waking,
     isKept,
+    isNeeded,
     backlog: new Backlog(dispatcher, isKept),
     peerLog: log,
     chosenPeers,

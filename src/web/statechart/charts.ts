@@ -21,6 +21,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   order: async () => (await import('../../../machines/liquidity/order.machine.ts')).orderMachine,
   'jit-sale': async () => (await import('../../../machines/liquidity/jit-sale.machine.ts')).jitSaleMachine,
   peer: async () => (await import('../../../machines/peer/peer.machine.ts')).peerMachine,
+  discovery: async () => (await import('../../../machines/discovery/discovery.machine.ts')).discoveryMachine,
   waking: async () => (await import('../../../machines/waking/waking.machine.ts')).wakingMachine,
   role: async () => (await import('../../../machines/failover/role.machine.ts')).roleMachine,
   'peer-copy': async () => (await import('../../../machines/backup/peer-copy.machine.ts')).peerCopyMachine,

@@ -13,6 +13,7 @@ export const chartTitles = {
   order: 'Channel order',
   'jit-sale': 'Just-in-time sale',
   peer: 'Peer',
+  discovery: 'Search for gossip peers',
   waking: 'Start and waking of a node',
   role: 'Role of a machine in failover',
   'peer-copy': 'Copy of the backup at a peer',

@@ -2,8 +2,10 @@
 import { expect, it } from 'vitest';
 import type { Output } from '../../../src/api/contract.ts';
 import type { Sync } from '../../../src/api/contract/sync.ts';
+import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { clockByPeers } from '../../../src/daemon/doctor/clock-check.ts';
 import { examine } from '../../../src/daemon/doctor/examine.ts';
+import { checkPeers, knowsProvider } from '../../../src/daemon/doctor/peers-check.ts';
 import { exampleOutput, fakeNode } from '../../harness/api/fake-node.ts';
 
 type Info = Partial<Output<'getinfo'>>;
@@ -21,7 +23,7 @@ const circuit = '/ip4/1.2.3.4/tcp/9736/p2p/16Uiu2/p2p-circuit';
 
 it.each<[Info, RegExp]>([
   [{ addresses: ['/ip4/192.168.1.20/tcp/9736', '127.0.0.1:9735', '[fe80::1]:9735', '100.64.0.1:9735'] }, /^warning/],
-  [{ addresses: [] }, /^warning.*relays for this one/],
+  [{ addresses: [] }, /^warning.*enough to pay and be paid.*lightning\.announce/],
   [{ addresses: ['127.0.0.1:9735'], network: 'regtest' }, /^ok/],
   [{ addresses: ['192.168.1.20:9735', '/ip4/1.2.3.4/tcp/9736'] }, /^ok.*1\.2\.3\.4/],
   [{ addresses: ['node.example:9735'] }, /^ok/],
@@ -74,4 +76,19 @@ it.each([
 ])('judges the clock by peers whose own are %j seconds ahead', (offsets, status) => {
   const peers = () => offsets.map((clockOffsetSeconds) => ({ address: '', hasFilters: true, clockOffsetSeconds }));
   expect(clockByPeers({ peers }).status).toBe(status);
+});
+
+const GOSSIPING = { nodeId: '02', connected: true, features: '80', numChannels: 0 };
+
+it.each<[Output<'peers'>['peers'], Record<string, string>, RegExp]>([
+  [[], { network: 'signet' }, /^warning: .*no Lightning peer → it looks.*DNS/],
+  [[], { network: 'signet', 'tor.mode': 'strict' }, /^warning.*check Tor/],
+  [[{ ...GOSSIPING, connected: false }], { network: 'regtest' }, /^warning.*no Lightning peer → connect/],
+  [[{ ...GOSSIPING, features: '' }], { network: 'regtest' }, /^warning.*none that shares gossip/],
+  [[GOSSIPING, { ...GOSSIPING, features: '' }], { network: 'signet' }, /^ok.*2 Lightning peers.*gossip from 1/],
+])('judges the Lightning peers %j with the settings %j', (peers, flags, expected) => {
+  const { config } = loadConfig({ dataDir: '/nowhere', flags });
+  const { status, message, advice } = checkPeers(peers, config);
+  expect(`${status}: ${message} → ${advice}`).toMatch(expected);
+  expect(knowsProvider(peers, config)).toBe(false);
 });

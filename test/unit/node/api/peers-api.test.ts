@@ -8,7 +8,15 @@ import { idOf } from '../../../harness/node/bench.ts';
 describe('connect', () => {
   it('blames the node id, and not the other node, where no key has that id', async () => {
     const connect = vi.fn<PeersApiParts['peers']['connect']>();
-    const peers = { admit: vi.fn(), connect, disconnect: vi.fn(), keepApart: vi.fn(), list: () => [] };
+    const peers = {
+      admit: vi.fn(),
+      connect,
+      disconnect: vi.fn(),
+      keepApart: vi.fn(),
+      name: vi.fn(),
+      unname: vi.fn(),
+      list: () => [],
+    };
     const node: PeersApiParts = {
       ...knownNodes(),
       peers,
@@ -38,6 +46,8 @@ describe('connect', () => {
       connect: vi.fn(),
       disconnect: vi.fn(),
       keepApart: vi.fn(),
+      name: vi.fn(),
+      unname: vi.fn(),
       list: () => [peer],
     };
     const node: PeersApiParts = {
@@ -60,14 +70,40 @@ describe('connect', () => {
     const digits = bob.nodeId.slice(0, 12);
     // The network may dial a peer for its own purposes.
     await mesh.outcome(mesh.connect(alice, bob));
-    const { connect } = peersApi(alice.node);
+    const { connect, disconnect } = peersApi(alice.node);
     await mesh.outcome(connect({ nodeId: digits }));
     expect(() => findPayee(alice.node, digits)).toThrow(expect.objectContaining({ code: 'node_id_needed' }));
     await mesh.outcome(connect({ nodeId: bob.nodeId }));
     expect(findPayee(alice.node, digits)).toBe(bob.nodeId);
-    // Without a channel the node forgets a peer that has gone, and the user's choice with it.
-    await mesh.outcome(alice.node.peers.disconnect(bob.nodeId, 'done'));
+    // Without a channel the node forgets a peer that the user disconnects, and the user's choice with it.
+    await mesh.outcome(disconnect({ nodeId: bob.nodeId }));
     await mesh.outcome(mesh.connect(alice, bob));
     expect(() => findPayee(alice.node, digits)).toThrow(expect.objectContaining({ code: 'node_id_needed' }));
+  });
+
+  it('is remembered through a crash of either node, until disconnect', async () => {
+    const mesh = await Mesh.create({ seed: 'named', nodes: ['alice', 'bob'] });
+    const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+    const isUpAfter = async (crashed?: typeof alice): Promise<boolean> => {
+      crashed?.crash();
+      await mesh.runFor(5_000);
+      crashed?.start();
+      await mesh.runFor(90_000);
+      return alice.node.peers.isUp(bob.nodeId);
+    };
+    await mesh.outcome(peersApi(alice.node).connect({ nodeId: bob.nodeId }));
+    expect([await isUpAfter(alice), await isUpAfter(bob)]).toEqual([true, true]);
+    // The peer stays chosen, and gets none of the shares that a channel earns.
+    expect([alice.node.chosenPeers.has(bob.nodeId), alice.node.isKept(bob.nodeId)]).toEqual([true, false]);
+    // A channel that ends does not end the connection.
+    alice.node.peers.want(bob.nodeId);
+    alice.node.peers.unwant(bob.nodeId);
+    await mesh.runFor(500);
+    expect(alice.node.peers.isUp(bob.nodeId)).toBe(true);
+    bob.crash();
+    await mesh.runFor(5_000);
+    await mesh.outcome(peersApi(alice.node).disconnect({ nodeId: bob.nodeId }));
+    expect([await isUpAfter(bob), await isUpAfter(alice)]).toEqual([false, false]);
+    expect([alice.node.peers.list(), mesh.problems]).toEqual([[], []]);
   });
 });

@@ -1,0 +1,90 @@
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { expect, it, onTestFinished } from 'vitest';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { nodeOfHostname } from '../../../../protocols/gossip/dns-seed.ts';
+import { fromHostPort } from '../../../../protocols/gossip/node-address.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import { DnsSources } from '../../../../src/adapters/dns-seeds/dns-sources.ts';
+import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
+import { loadConfig } from '../../../../src/daemon/config/config.ts';
+import { discoveryOf } from '../../../../src/daemon/discovery.ts';
+import { PUBLIC_NETWORKS } from '../../../../src/lightning/discovery/public-networks.ts';
+
+/** This label is from the examples of BOLT 10. */
+const LABEL = 'ln1qwktpe6jxltmpphyl578eax6fcjc2m807qalr76a5gfmx7k9qqfjwy4mctz';
+const [A, SRV] = [1, 33];
+const { signal } = new AbortController();
+
+const u16 = (...values: number[]): Buffer => Buffer.from(values.flatMap((value) => [value >> 8, value & 0xff]));
+const nameOf = (text: string): Buffer =>
+  Buffer.concat([...text.split('.'), ''].map((label) => Buffer.from([label.length, ...Buffer.from(label)])));
+
+/** Starts a DNS server on loopback, which knows the seed only under the alias that lnd asks for. */
+async function startResolver(): Promise<{ readonly servers: string[]; readonly queries: number[] }> {
+  const zone: [string, number, Buffer][] = [
+    ...[`${LABEL}.seed.test`, `${LABEL.slice(0, -1)}q.seed.test`, 'localhost'].map(
+      (target): [string, number, Buffer] => [
+        '_nodes._tcp.seed.test',
+        SRV,
+        Buffer.concat([u16(10, 10, 6331), nameOf(target)]),
+      ],
+    ),
+    [`${LABEL}.seed.test`, A, Buffer.of(203, 0, 113, 5)],
+  ];
+  const queries: number[] = [];
+  const socket = createSocket('udp4', (query, { port, address }) => {
+    const end = query.indexOf(0, 12) + 1;
+    const [asked, type] = [query.subarray(12, end).toString('latin1').toLowerCase(), query.readUInt16BE(end)];
+    queries.push(type);
+    const answers = zone
+      .filter((record) => nameOf(record[0]).toString('latin1') === asked && record[1] === type)
+      .map(([, , data]) => Buffer.concat([u16(0xc00c, type, 1, 0, 60, data.length), data]));
+    const header = u16(query.readUInt16BE(0), 0x8180, 1, answers.length, 0, 0);
+    socket.send(Buffer.concat([header, query.subarray(12, end + 4), ...answers]), port, address);
+  }).bind(0, '127.0.0.1');
+  await once(socket, 'listening');
+  onTestFinished(() => void socket.close());
+  return { servers: [`127.0.0.1:${socket.address().port}`], queries };
+}
+
+const network = { seeds: ['seed.test'], nodes: [] };
+
+it('reads the nodes that a seed names, skips what is none, and looks up their addresses', async () => {
+  const { servers } = await startResolver();
+  const sources = new DnsSources(network, new Dialer(), servers);
+  const found = await sources.askSeed('seed.test', signal);
+  expect(found).toEqual([
+    { nodeId: expect.stringMatching(/^03acb0e7/), address: fromHostPort(`${LABEL}.seed.test:6331`) },
+  ]);
+  expect(nodeOfHostname(`Ln${LABEL.slice(2)}.seed.test`)).toBe(found[0]!.nodeId);
+  expect(await sources.resolve(found[0]!.address, signal)).toEqual([fromHostPort('203.0.113.5:6331')]);
+  await expect(sources.askSeed('other.test', signal)).rejects.toThrow('ENODATA');
+});
+
+it("makes no query in Tor's strict mode, and leaves names to Tor", async () => {
+  const { servers, queries } = await startResolver();
+  const dialer = new Dialer({ tor: { socks: fromHostPort('127.0.0.1:1')!, isStrict: true } });
+  const sources = new DnsSources(network, dialer, servers);
+  const address = fromHostPort('node.test:9735')!;
+  await expect(sources.askSeed('seed.test', signal)).rejects.toThrow('strict');
+  expect([sources.seeds, await sources.resolve(address, signal), queries]).toEqual([[], [address], []]);
+  const given = ['node.test:1', `${'a'.repeat(56)}.onion:1`, '10.0.0.1:1'];
+  expect(given.map((text) => sources.mayDial(fromHostPort(text)!))).toEqual([true, true, false]);
+});
+
+it('has built-in nodes that can all be read', () => {
+  for (const each of Object.values(PUBLIC_NETWORKS)) {
+    const { builtIn } = new DnsSources(each!, new Dialer());
+    expect(builtIn.filter(({ nodeId }) => secp256k1.isPublicKey(bytesOf(nodeId)))).toHaveLength(each!.nodes.length);
+  }
+});
+
+it.each([
+  [{ network: 'main' }, true],
+  [{ network: 'signet' }, true],
+  [{ network: 'regtest' }, false],
+  [{ network: 'main', 'lightning.no_discovery': 'true' }, false],
+])('with the settings %j, whether a node looks for peers is %s', (flags, isOn) => {
+  expect(discoveryOf(loadConfig({ dataDir: '/nowhere', flags }).config) !== undefined).toBe(isOn);
+});
