@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import type { EventSubscription } from '../../../src/sdk/client/client.ts';
 import { ForeignWorld } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 import { Stranger } from './stranger.ts';
@@ -24,12 +25,14 @@ export function gossipFlows(program: ForeignProgram): void {
     let world: ForeignWorld;
     const stranger = new Stranger();
     const channels: bigint[] = [];
+    let numCuts = 0;
 
     beforeAll(async () => {
       world = await ForeignWorld.start(program);
       for (let i = 0; i < 5; i++) channels.push(await stranger.fund(world.chain));
       await world.mine(ANNOUNCEMENT_DEPTH);
       await world.foreign.hearGossipOf?.(world.runnel.id);
+      countCuts(await world.runnel.client.events(['peer'])).catch(() => {});
       await stranger.start();
       await stranger.greet(world.foreign.nodeId, world.foreign.address);
     }, TIMEOUT_MS);
@@ -57,8 +60,15 @@ export function gossipFlows(program: ForeignProgram): void {
       });
     }
 
-    /** Without a channel between them neither dials again: a link that was cut stays so. */
+    /** The stream of events ends with the node. */
+    async function countCuts(events: EventSubscription): Promise<void> {
+      for await (const event of events)
+        if (event.type === 'peer' && event.nodeId === world.foreign.nodeId && !event.connected) numCuts += 1;
+    }
+
+    /** Runnel dials its peer again, so only the count shows a link that was cut. */
     async function expectLinked(): Promise<void> {
+      expect(numCuts).toBe(0);
       const { peers } = await world.runnel.client.peers();
       expect(peers.find(({ nodeId }) => nodeId === world.foreign.nodeId)).toMatchObject({ connected: true });
       expect(await world.foreign.isConnected(world.runnel.id)).toBe(true);
