@@ -2,6 +2,7 @@ import { PUBLIC_NETWORKS, type PublicNetwork } from '../lightning/discovery/publ
 import type { Config } from './config/config.ts';
 
 /** Returns where a node looks for gossip peers, or undefined if it dials only those that its owner gives it. */
-export function discoveryOf({ network, lightning }: Config): PublicNetwork | undefined {
-  return lightning.noDiscovery ? undefined : PUBLIC_NETWORKS[network];
+export function discoveryOf({ network, chain, lightning }: Config): PublicNetwork | undefined {
+  // A custom signet has the default signet's chain hash, so only the setting tells their nodes apart.
+  return lightning.noDiscovery || chain.signetChallenge !== undefined ? undefined : PUBLIC_NETWORKS[network];
 }

@@ -84,6 +84,7 @@ it.each([
   [{ network: 'main' }, true],
   [{ network: 'signet' }, true],
   [{ network: 'regtest' }, false],
+  [{ network: 'signet', 'chain.signet_challenge': '51' }, false],
   [{ network: 'main', 'lightning.no_discovery': 'true' }, false],
 ])('with the settings %j, whether a node looks for peers is %s', (flags, isOn) => {
   expect(discoveryOf(loadConfig({ dataDir: '/nowhere', flags }).config) !== undefined).toBe(isOn);

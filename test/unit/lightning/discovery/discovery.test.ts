@@ -149,10 +149,10 @@ describe('the search for gossip peers', () => {
       let first = 0;
       const world = setUp({ seed: () => nodes((first += 500), 500), builtIn: nodes(0, 250), conduct: () => does });
       world.discovery.start();
-      await world.pass(HOUR_MS);
-      expect(world.dials.length).toBeGreaterThan(60);
-      expect(world.dials.length).toBeLessThanOrEqual(3 * 66);
-      expect(world.queries.length).toBeLessThanOrEqual(6);
+      await world.pass(20 * MINUTE_MS);
+      expect(world.dials.length).toBeGreaterThan(30);
+      expect(world.dials.length).toBeLessThanOrEqual(3 * 26);
+      expect(world.queries.length).toBeLessThanOrEqual(5);
       expect(world.peers.list().length).toBeLessThanOrEqual(3);
     },
   );
