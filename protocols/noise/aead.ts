@@ -34,7 +34,7 @@ export function decryptWithAd(
 }
 
 /** Returns 32 zero bits, then the nonce in 64 bits, little-endian. */
-function nonceBytes(nonce: number): Uint8Array {
+export function nonceBytes(nonce: number): Uint8Array {
   const bytes = new Uint8Array(12);
   new DataView(bytes.buffer).setUint32(4, nonce, true);
   return bytes;
