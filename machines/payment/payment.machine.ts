@@ -121,6 +121,7 @@ export const paymentMachine = setup({
     isChainOld: ({ event }) => event.type === 'giveUp' && event.isChainOld === true,
     isPeerAway: ({ event }) => event.type === 'giveUp' && event.isPeerAway === true,
     isRouteBusy: ({ event }) => event.type === 'giveUp' && event.isRouteBusy === true,
+    mayWaitForGraph: ({ event }) => event.type === 'noRoute' && event.mayWait === true,
     isNothingOut: ({ context: { data } }) => outstanding(data).length === 0,
     isProbeAnswered: ({ context: { data }, event }) =>
       data.purpose === 'probe' && event.type === 'partFailed' && event.isUnknownToPayee,
@@ -158,6 +159,7 @@ export const paymentMachine = setup({
     })),
     awaitRoute: always(() => ({ effects: [{ type: 'awaitRoute' }] })),
     noteBusy: always((data) => ({ data: { failure: afterAttempts(data, ROUTE_BUSY) } })),
+    awaitGraph: always(() => ({ effects: [{ type: 'awaitGraph' }] })),
     noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
     notePeerAway: always((data) => ({ data: { failure: afterAttempts(data, PEER_AWAY) } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
@@ -185,6 +187,7 @@ export const paymentMachine = setup({
         ],
         routeBusy: { target: 'queued', actions: 'awaitRoute' },
         noRoute: [
+          { guard: and(['isNothingOut', 'mayWaitForGraph']), target: 'queued', actions: 'awaitGraph' },
           { guard: 'isNothingOut', target: 'failed', actions: 'noteNoRoute' },
           { target: 'failing', actions: 'noteNoRoute' },
         ],
@@ -194,8 +197,8 @@ export const paymentMachine = setup({
     },
     queued: {
       description:
-        'A channel on the way to the payee has as many HTLCs as it takes, or the node must first read the chain or ' +
-        'meet its peer. The payment waits for its turn. ' +
+        'A channel on the way to the payee has as many HTLCs as it takes, or the node must first read the chain, ' +
+        'meet its peer or load the graph. The payment waits for its turn. ' +
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },

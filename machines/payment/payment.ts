@@ -63,7 +63,8 @@ export type PaymentEvent =
   | { readonly type: 'search' }
   /** The router found routes for the whole amount that is not in flight, one for each part. */
   | { readonly type: 'routesFound'; readonly routes: readonly Route[] }
-  | { readonly type: 'noRoute'; readonly failure: PaymentFailure }
+  /** `mayWait` says that the graph is loading, which may bring a route, and that the payment has time left. */
+  | { readonly type: 'noRoute'; readonly failure: PaymentFailure; readonly mayWait?: boolean }
   /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
   /** The only routes lead over channels further on that have refused a part while other payments of ours used them. */
@@ -101,6 +102,8 @@ export type PaymentEffect =
   | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
   /** Asks for `search` once a busy channel further on may have room, or for `giveUp` at the payment's deadline. */
   | { readonly type: 'awaitRoute' }
+  /** Asks for `search` when more of the graph may have come, and at the payment's deadline at the latest. */
+  | { readonly type: 'awaitGraph' }
   /** `htlcOffered` or `partFailed` answers it. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }
   | Unexpected;

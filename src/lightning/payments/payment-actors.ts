@@ -31,7 +31,7 @@ import { Upstream } from './upstream.ts';
 export interface PaymentActorsOptions
   extends
     Omit<InvoiceMakerOptions, 'signer'>,
-    Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince'>,
+    Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading'>,
     Pick<InvoicesOptions, 'onSettled' | 'onMoney' | 'jit'>,
     Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'> {
   readonly stores: PaymentStores;

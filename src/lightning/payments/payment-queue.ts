@@ -4,12 +4,16 @@ import type { Timers } from './timers.ts';
 /** Each waiting payment is an actor in memory. One stream of calls cannot have this many under way. */
 export const MAX_QUEUED = 5_000;
 
-/** Holds the payments that wait for a full channel, in the order of their arrival. */
+/** A search that finds nothing is slow. So the more payments wait for the graph, the more rarely each searches again. */
+const GRAPH_WAIT = { leastMs: 1_000, perPaymentMs: 200 };
+
+/** Holds the payments that wait for a full channel, in the order of their arrival, and those that wait for the graph. */
 export class PaymentQueue {
   readonly #timers: Timers;
   readonly #onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void;
   /** The keys are short channel ids. A channel for which no payment waits has no entry. */
   readonly #byChannel = new Map<bigint, Set<LivePayment>>();
+  readonly #forGraph = new Set<LivePayment>();
 
   constructor(timers: Timers, onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void) {
     this.#timers = timers;
@@ -32,6 +36,14 @@ export class PaymentQueue {
     });
   }
 
+  /** Calls `search` after a while, and at the payment's deadline at the latest. */
+  addForGraph(payment: LivePayment, nowMs: number, search: () => void): void {
+    const waitMs = Math.max(GRAPH_WAIT.leastMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
+    this.#timers.set(payment.key, Math.min(nowMs + waitMs, payment.actor.data.deadlineMs), () => {
+      if (this.#forGraph.delete(payment)) search();
+    });
+  }
+
   /** Takes out the first payment of a channel that is not among the full ones. */
   takeNext(fullChannels: readonly bigint[]): LivePayment | undefined {
     for (const [shortChannelId, [payment]] of this.#byChannel) {
@@ -46,6 +58,7 @@ export class PaymentQueue {
   clear(): void {
     this.#timers.clear();
     this.#byChannel.clear();
+    this.#forGraph.clear();
   }
 
   /** Returns false if the payment did not wait for this channel any more. */

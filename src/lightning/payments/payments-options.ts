@@ -1,24 +1,20 @@
-import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
 import type { Spenders } from './budget.ts';
 import type { BudgetsOptions } from './budgets.ts';
 import type { PaymentsListener } from './desk.ts';
-import type { ChannelDirectory } from './directory.ts';
 import type { Purchases } from './http-records/purchases.ts';
 import type { MoneyListener } from './money-changes.ts';
 import type { PaymentStore } from './payment-store.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
-import type { PaymentRouter } from './search-routes.ts';
+import type { RouteSources } from './search-routes.ts';
 
-export interface PaymentsOptions {
+export interface PaymentsOptions extends RouteSources {
   readonly store: PaymentStore;
   readonly tokens: Spenders;
   readonly purchases: Purchases;
   readonly lockedSince: BudgetsOptions['lockedSince'];
   readonly presentTurn: PresentTurn;
-  readonly directory: ChannelDirectory;
-  readonly router: PaymentRouter;
-  readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a turn of its own. */
   readonly later: (work: () => void) => void;

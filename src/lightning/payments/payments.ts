@@ -281,6 +281,9 @@ export class Payments {
       case 'awaitRoute':
         if (!this.#busy.wait(payment)) this.#send(payment, { type: 'giveUp', isRouteBusy: true });
         return;
+      case 'awaitGraph':
+        this.#queue.addForGraph(payment, this.#options.clock.now(), () => this.#send(payment, { type: 'search' }));
+        return;
       case 'sendPart':
         this.#sendPart(payment, effect.part);
         return;

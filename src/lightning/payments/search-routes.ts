@@ -1,5 +1,6 @@
 import { outstanding, type PaymentEvent } from '../../../machines/payment/payment.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
 import type { NoRoute } from '../routing/no-route.ts';
 import type { FoundParts } from '../routing/parts/find-parts.ts';
@@ -19,13 +20,23 @@ export interface PaymentRouter extends Pick<Router, 'nodeAt'> {
   reportOutcome(outcome: AttemptOutcome): RetryAdvice;
 }
 
+export interface RouteSources {
+  readonly router: PaymentRouter;
+  readonly directory: ChannelDirectory;
+  readonly clock: Clock;
+  /** Whether a sync of the graph is running that may bring new routes. */
+  readonly isGraphLoading?: () => boolean;
+}
+
+const STILL_LOADING = 'this node is still loading the graph';
+
 /**
  * Finds routes for the amount of a payment that is not in flight, and returns the result as an event of its chart. A
  * route over one of our `busy` channels counts only if there is no other, and then the payment has to wait. The same
  * holds for a route over a busy hop further on.
  */
 export function searchRoutes(
-  { router, directory }: { readonly router: PaymentRouter; readonly directory: ChannelDirectory },
+  { router, directory, clock, isGraphLoading }: RouteSources,
   payment: LivePayment,
   busy: readonly bigint[],
   busyHops: Pick<BusyHops, 'exclusionsOf' | 'avoidedIn'>,
@@ -36,6 +47,11 @@ export function searchRoutes(
     const request = requestAt(requestForRest(search.request, data), directory.blockHeight());
     const maxParts = Math.max(1, search.maxParts - outstanding(data).length);
     const plain = router.findParts(request, maxParts);
+    if (!plain.found && isGraphLoading?.() === true && mayBeInGraph(plain)) {
+      const message = `${plain.message} Try again later: ${STILL_LOADING}, and \`runnel getinfo\` shows how far it is.`;
+      const failure = { code: 'no_route', message, cause: `${plain.cause}, and ${STILL_LOADING}` };
+      return { type: 'noRoute', failure, mayWait: clock.now() < data.deadlineMs };
+    }
     if (!plain.found)
       return { type: 'noRoute', failure: { code: 'no_route', message: plain.message, cause: plain.cause } };
     const detours = busyHops.exclusionsOf(payment);
@@ -76,6 +92,13 @@ export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): Pay
 
 const without = (request: RouteRequest, exclude: Exclusions): RouteRequest =>
   withAdvice(request, { retry: true, exclude });
+
+/** Tells whether more of the graph could help. It cannot where our own channels are the cause (see `causeOf`). */
+function mayBeInGraph({ reason, ruledOut }: NoRoute): boolean {
+  if (reason === 'constrained')
+    return ruledOut.local_balance + ruledOut.local_offline + ruledOut.local_htlc_limits === 0;
+  return reason === 'payee_unknown' || reason === 'disconnected' || reason === 'limited';
+}
 
 const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   type: 'routesFound',

@@ -116,6 +116,7 @@ export function createPayments(
     currency: currencyOf(chainName),
     chainHash: options.chainHash,
     router,
+    isGraphLoading: () => gossip.progress.isLoading,
     peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
     awaitsPeer: (channelIndex) => waking.isAwaitedAtStart(channelIndex),
     directory: channelDirectory({
