@@ -1,5 +1,5 @@
 import { HEADER_BYTES, readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
-import { MAX_HEADERS, NO_HASH, PROTOCOL_VERSION } from '../../../protocols/bitcoin/messages.ts';
+import { MAX_HEADERS, NO_HASH, PROTOCOL_VERSION, type BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
@@ -44,6 +44,8 @@ export class HeaderSync {
   /** The peers that are being asked, each with whether it must be asked once more after that. */
   readonly #asking = new Map<Peer, boolean>();
   readonly #heard = new WeakSet<Peer>();
+  /** The first request to each peer, until it is answered or repeated. */
+  readonly #unanswered = new WeakMap<Peer, BitcoinMessage>();
   /** Resolves when the last peer in line has had its turn. */
   #lastTurn: Promise<void> = Promise.resolve();
 
@@ -59,6 +61,7 @@ export class HeaderSync {
   /** Asks a peer for new headers. Calls that come while it is being asked make one more round. */
   poke(peer: Peer): void {
     const isBusy = this.#asking.has(peer);
+    if (this.#asking.get(peer) === false) void this.#repeatIfIgnored(peer);
     this.#asking.set(peer, isBusy);
     if (isBusy) return;
     void this.#readAll(peer)
@@ -73,6 +76,14 @@ export class HeaderSync {
         if (isDue && peer.isReady) this.poke(peer);
         this.#options.onChange();
       });
+  }
+
+  /** btcd ignores the request until it has caught up. A node answers in order, so a pong without headers shows that. */
+  async #repeatIfIgnored(peer: Peer): Promise<void> {
+    const request = this.#unanswered.get(peer);
+    if (request === undefined) return;
+    await peer.ping();
+    if (this.#unanswered.delete(peer)) peer.send(request);
   }
 
   async #readAll(peer: Peer): Promise<void> {
@@ -104,7 +115,9 @@ export class HeaderSync {
     const last = branch?.headers.at(-1);
     const locator = last === undefined ? own : [last.hash, ...own];
     const request = { command: 'getheaders', version: PROTOCOL_VERSION, locator, stopHash: NO_HASH } as const;
+    if (peer.best === undefined && !this.hasHeard(peer)) this.#unanswered.set(peer, request);
     const raw = await peer.ask(request, (each) => (each.command === 'headers' ? { value: each.headers } : undefined));
+    this.#unanswered.delete(peer);
     const headers = raw.map(readHeader);
     const [first] = headers;
     if (first === undefined || !peer.isReady) return undefined;

@@ -73,6 +73,18 @@ it('gets a block elsewhere after a minute if a peer drips an endless one, and dr
 });
 
 describe('headers', () => {
+  it('are asked for again when a peer that ignored the request announces a block', async () => {
+    const world = new LightWorld();
+    const peer = world.peer();
+    peer.ignores = ({ command }) => command === 'getheaders';
+    world.start();
+    await world.runFor(2_000);
+    peer.ignores = () => false;
+    world.truth.mine(1);
+    await world.expectTruth();
+    expect(peer.numDials).toBe(1);
+  });
+
   it('come only once, past a peer that is silent, and a peer that is far behind sends next to none', async () => {
     const world = new LightWorld();
     world.truth.mine(300);
