@@ -87,7 +87,8 @@ describe.each(isThorough ? [8, 483] : [8])('a channel with %i slots', { timeout:
     ]);
     await mesh.runFor(90_000);
     await restart();
-    expect([await pay(mallory, carol), await pay(alice, carol)]).toEqual([['failed'], ['succeeded']]);
+    // Bob refuses Mallory's payment, which then waits for her held ones to end.
+    expect([await pay(mallory, carol), await pay(alice, carol)]).toEqual([['inFlight'], ['succeeded']]);
     expect([await states(), alarms()]).toEqual([times(share, 'offered'), ['channel_jammed']]);
     const { text } = await new NodeMetrics().scrape(bob.node);
     expect(text).toContain(`runnel_forwards_held ${share}\n`);
@@ -115,7 +116,8 @@ describe('the limits by peer', () => {
     await pay(mallory, carol);
     expect(await states()).toEqual(['offered', 'offered', 'waiting']);
     await mesh.runFor(90_000);
-    expect([await pay(mallory, carol), await pay(alice, carol)]).toEqual([['failed'], ['succeeded']]);
+    // Bob refuses Mallory's payment, which then waits for her held ones to end.
+    expect([await pay(mallory, carol), await pay(alice, carol)]).toEqual([['inFlight'], ['succeeded']]);
     expect((await forwards('failed'))[0]).toMatchObject({ limit: 'liquidity' });
     await end();
   });

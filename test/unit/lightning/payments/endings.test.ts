@@ -112,10 +112,12 @@ describe('an HTLC of a forward that came to nothing in our own channel', () => {
     else net.reconnect(toCarol);
     run(net);
     expect(bob.hub.listForwards().forwards.map(({ status, outgoingMsat }) => [status, outgoingMsat])).toEqual([
+      // Alice took the channel for busy with her second payment, and has tried the first again.
+      ['settled', AMOUNT],
       ['settled', 2n * AMOUNT],
       ['failed', AMOUNT],
     ]);
-    expect(alice.hub.listPayments().payments.map(({ status }) => status)).toEqual(['succeeded', 'failed']);
+    expect(alice.hub.listPayments().payments.map(({ status }) => status)).toEqual(['succeeded', 'succeeded']);
   });
 
   it('changes nothing where the preimage is known already', () => {
