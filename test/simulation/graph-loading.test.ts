@@ -1,6 +1,7 @@
 /** Tests payments and the owner's views while a node loads the graph. */
 import { expect, it, onTestFinished } from 'vitest';
 import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
+import { checkPeers } from '../../src/daemon/doctor/peers-check.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/node/api/node-api.ts';
 
@@ -36,6 +37,11 @@ it('a payment without a route waits for a running sync, and no longer than its t
   const api = nodeApi(laptop.node);
   const shown = async () => [(await mesh.outcome(api.getinfo({}))).graphSync, (await api.overview({})).graphSync];
   expect(await shown()).toEqual(Array(2).fill({ text: 'asks its peers which channels there are' }));
+  const { peers } = await api.peers({});
+  expect(checkPeers(peers, undefined, (await shown())[0])).toMatchObject({
+    status: 'warning',
+    message: 'the node has 1 Lightning peer, and asks its peers which channels there are',
+  });
   answer();
   await mesh.runFor(5_000);
   expect([patient().status, await shown()]).toEqual(['succeeded', [undefined, undefined]]);

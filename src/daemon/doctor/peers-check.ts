@@ -1,7 +1,8 @@
-/** Judges the node's Lightning peers. */
+/** Judges the node's Lightning peers, and the graph that it loads from them. */
 import { bytesOf } from '../../../protocols/hex.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { Output } from '../../api/contract.ts';
+import type { GraphSync } from '../../api/contract/sync.ts';
 import type { Config } from '../config/config.ts';
 import { discoveryOf } from '../discovery.ts';
 import { counted, ok, warning, type Finding } from './finding.ts';
@@ -14,12 +15,14 @@ const offering = (peers: Peers, feature: Parameters<typeof hasFeature>[1]): Peer
   peers.filter(({ connected, features = '' }) => connected && hasFeature(bytesOf(features), feature));
 
 /** A simulated node has no `config`. */
-export function checkPeers(peers: Peers, config: Config | undefined): Finding {
+export function checkPeers(peers: Peers, config: Config | undefined, graphSync?: GraphSync): Finding {
   const numConnected = peers.filter(({ connected }) => connected).length;
   const numGossiping = offering(peers, 'gossip_queries').length;
   if (numConnected === 0) return warning('the node has no Lightning peer', adviceFor(config));
   const message = `the node has ${counted(numConnected, 'Lightning peer')}`;
   if (numGossiping === 0) return warning(`${message}, but none that shares gossip`, adviceFor(config));
+  if (graphSync !== undefined)
+    return warning(`${message}, and ${graphSync.text}`, 'keep it running; until then a payment may find no route');
   return ok(numGossiping === numConnected ? message : `${message}, and gets gossip from ${numGossiping}`);
 }
 
