@@ -36,7 +36,8 @@ it('a payment without a route waits for a running sync, and no longer than its t
   expect(patient().status).toBe('inFlight');
   const api = nodeApi(laptop.node);
   const shown = async () => [(await mesh.outcome(api.getinfo({}))).graphSync, (await api.overview({})).graphSync];
-  expect(await shown()).toEqual(Array(2).fill({ text: 'asks its peers which channels there are' }));
+  const listing = { text: 'asks its peers which channels there are' };
+  expect(await shown()).toEqual([listing, listing]);
   const { peers } = await api.peers({});
   expect(checkPeers(peers, undefined, (await shown())[0])).toMatchObject({
     status: 'warning',
