@@ -71,6 +71,7 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.funding signing': 1507,
   'channel.funding all': 6025,
   forwarding: 1005,
+  payment: 8535,
   'stream-payer': 252,
   'stream-payee': 252,
   'client-session': 3515,

@@ -26,7 +26,6 @@ const PAGE_WIDTH = 1_012;
 const mostCrossings: Partial<Record<ChartName, number>> = {
   channel: 4,
   interactive: 1,
-  payment: 1,
   forwarding: 2,
   invoice: 1,
   'client-session': 1,
