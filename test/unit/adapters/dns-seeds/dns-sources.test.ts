@@ -10,6 +10,7 @@ import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { loadConfig } from '../../../../src/daemon/config/config.ts';
 import { discoveryOf } from '../../../../src/daemon/discovery.ts';
 import { PUBLIC_NETWORKS } from '../../../../src/lightning/discovery/public-networks.ts';
+import { FakeTor } from '../../../harness/tor/fake-tor.ts';
 
 /** This label is from the examples of BOLT 10. */
 const LABEL = 'ln1qwktpe6jxltmpphyl578eax6fcjc2m807qalr76a5gfmx7k9qqfjwy4mctz';
@@ -64,7 +65,9 @@ it('reads the nodes that a seed names, skips what is none, and looks up their ad
 
 it("makes no query in Tor's strict mode, and leaves names to Tor", async () => {
   const { servers, queries } = await startResolver();
-  const dialer = new Dialer({ tor: { socks: fromHostPort('127.0.0.1:1')!, isStrict: true } });
+  const tor = await new FakeTor().start();
+  onTestFinished(() => tor.stop());
+  const dialer = new Dialer({ tor: { socks: tor.socks, isStrict: true } });
   const sources = new DnsSources(network, dialer, servers);
   const address = fromHostPort('node.test:9735')!;
   await expect(sources.askSeed('seed.test', signal)).rejects.toThrow('strict');

@@ -119,19 +119,23 @@ it.each([
   expect(await outcome).toBe(`Tor made no connection: ${reason}`);
 });
 
-it("is the only way out for the adapters, apart from those to the owner's bitcoind and PostgreSQL", () => {
+it("is the only way out for the adapters, apart from the owner's bitcoind, PostgreSQL and resolvers", () => {
   const folder = join(import.meta.dirname, '../../../../src/adapters');
   const wayOut =
-    /import \{[^}]*\b(?:connect|createConnection|get|request)\b[^}]*\} from 'node:(?:net|https?)'|node:(?:dgram|http2)|\bfetch\(/;
+    /import \{[^}]*\b(?:connect|createConnection|get|request)\b[^}]*\} from 'node:(?:net|https?)'|node:(?:dgram|dns|http2)|\bfetch\(/;
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
   // These speak HTTP over a socket that they get from the dialer.
   const overDialer = ['lightning-address/web-client.ts', 'rates/sources.ts', 'webhooks/http-sender.ts'];
   for (const name of overDialer)
     for (const mark of ['.dial(', 'createConnection']) expect(textOf(name)).toContain(mark);
+  // Three of these ask the system's resolvers. The tests of each show that it does not in Tor's strict mode.
   expect(files.filter((name) => wayOut.test(textOf(name)) && !overDialer.includes(name)).toSorted()).toEqual([
+    'bitcoin-p2p/tcp-transport.ts',
     'bitcoind/rpc.ts',
     'bitcoind/zmq.ts',
+    'dns-seeds/dns-sources.ts',
+    'lightning-address/dns/system-resolvers.ts',
     'postgres/cancel.ts',
     'tcp/dialer.ts',
   ]);
