@@ -12,8 +12,8 @@ const SLOW = { timeout: 240_000 };
 const NEVER_MS = 600_000;
 
 const amountsIn = (text: string): bigint[] =>
-  [...text.matchAll(/([\d\u202f]+)(?:\.(\d{3}))? sat/g)].map(([, whole, msat = '000']) =>
-    BigInt(whole!.replaceAll('\u202f', '') + msat),
+  [...text.matchAll(/([\d\u202f]+)(?:\.(\d+))? sat/g)].map(([, whole, decimals = '']) =>
+    BigInt(whole!.replaceAll('\u202f', '') + decimals.padEnd(3, '0').slice(0, 3)),
   );
 
 async function expectInOrder({ mesh, hushes }: TestClassroom, numChannels: number): Promise<void> {
