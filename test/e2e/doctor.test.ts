@@ -109,7 +109,7 @@ describe('a daemon that runs', SLOW, () => {
     });
     expect(await doctor(dataDir, '--strict')).toMatchObject({ exit: 1 });
     const { stdout } = await run(['--datadir', dataDir, 'doctor']);
-    expect(stdout.trimEnd().split('\n')).toHaveLength(9);
+    expect(stdout.trimEnd().split('\n')).toHaveLength(10);
     expect(stdout).toContain(`\`runnel --datadir ${dataDir} newaddress\``);
 
     writeFileSync(join(dataDir, 'channel.backup'), 'torn');

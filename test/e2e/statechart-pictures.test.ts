@@ -39,10 +39,10 @@ describeInBrowser('the pictures of the charts', () => {
 
   it('light an arrow on hover, and tell its actions', async () => {
     await open('payment.svg');
-    await page.getByText('give up', { exact: true }).hover();
+    await page.getByText('give up', { exact: true }).last().hover();
     expect(await styleOf('.edge:hover .wire', 'strokeWidth')).toBe('2.6px');
     expect(await page.locator('.edge:hover title').textContent()).toMatch(
-      /^(?:giveUp \[\w+\] \/ \w+\n){2}giveUp \/ \w/,
+      /^(?:giveUp \[\w+\] \/ \w+\n){3}giveUp \/ \w/,
     );
   });
 
