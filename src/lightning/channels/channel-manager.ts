@@ -16,7 +16,8 @@ import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelWorld } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
 import type { JournalLimits } from './journal.ts';
-import { LiveChannel, type Lifecycle } from './live-channel.ts';
+import type { Lifecycle } from './lifecycle.ts';
+import { LiveChannel } from './live-channel.ts';
 import { writeChannel } from './write-channel.ts';
 
 /** The state of a channel before this turn, and the HTLCs that the turn has changed. */

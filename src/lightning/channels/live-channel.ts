@@ -12,7 +12,6 @@ import { negotiated, type ChannelEnvironment } from '../../../machines/channel/c
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
-import { isImmature } from '../../../machines/channel/maturity.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { localCommitment, prepareKeys } from '../../../machines/channel/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
@@ -43,6 +42,7 @@ import {
   type JournalHead,
   type NewEntry,
 } from './journal.ts';
+import { isFunded, lifecycleOf, type Lifecycle } from './lifecycle.ts';
 
 /** The effects that one event caused, in their order, each with the wire bytes that it became, if any. */
 export interface Outcome {
@@ -57,28 +57,8 @@ export interface Outcome {
 /** The fields of an entry that the event itself does not give. */
 type Noted = Partial<Pick<JournalEntry, 'wire' | 'signed' | 'points' | 'transitions'>>;
 
-/** The top states of the chart's lifecycle, without the states inside them. */
-export type Lifecycle =
-  | keyof UnionToIntersection<Exclude<ChannelStateValue['lifecycle'], string>>
-  | Extract<ChannelStateValue['lifecycle'], string>;
-
-/** Returns the top state of the lifecycle, such as `opening` or `normal`. */
-export const lifecycleOf = ({ lifecycle }: ChannelStateValue): Lifecycle =>
-  (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
-
-/**
- * Tells whether this node counts on the funding: a block holds it and a commitment can spend it, or the channel is
- * zero-conf and nothing speaks against it.
- */
-export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
-  confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
-
 /** Tells whether a splice is being negotiated, signed or aborted. */
 const isSplicing = ({ funding }: ChannelStateValue): boolean => funding === 'aborting' || typeof funding === 'object';
-
-type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
-  ? I
-  : never;
 
 /** A channel in memory: its actor, its keys, and the journal entries of the present turn. */
 export class LiveChannel {

@@ -6,7 +6,7 @@ import { MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-r
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { NodeEvent } from '../../api/events.ts';
-import { lifecycleOf } from '../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../lightning/channels/lifecycle.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { mayLackReplacements } from './splice-plans.ts';
 

@@ -8,7 +8,7 @@ import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { toMsat, type NodeId } from '../../../protocols/units.ts';
 import { networkOf } from '../../bitcoin/chain/chain-hashes.ts';
 import { isoTime } from '../../common/iso-time.ts';
-import { lifecycleOf } from '../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../lightning/channels/lifecycle.ts';
 import type { ChannelReplay } from '../../lightning/channels/replay.ts';
 import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
 import type { AuditHeader } from './header.ts';

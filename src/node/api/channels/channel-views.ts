@@ -12,7 +12,7 @@ import { minOf, toMsat } from '../../../../protocols/units.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
-import { isFunded, lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { isFunded, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import type { Towers } from '../../../services/watchtower/client/towers.ts';
 import { awaitsSplice } from '../../channels/splice-exposure.ts';

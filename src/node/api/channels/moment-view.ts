@@ -12,7 +12,7 @@ import type { Output } from '../../../api/contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { decodedMessage, decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
-import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { Moment } from '../../../lightning/channels/moment.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { leadingSplice, spliceProgress } from '../../channels/splice-progress.ts';

@@ -8,7 +8,7 @@ import type { Output } from '../../../api/contract.ts';
 import { decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { sentWith } from '../../../lightning/channels/entry-words.ts';
 import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
-import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 
 type JournalEntryView = Output<'journal'>['entries'][number];
 

@@ -9,7 +9,7 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
-import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { awaitsSplice } from '../../channels/splice-exposure.ts';
 import { leastFeerateAfter } from '../../channels/splice-plans.ts';
 import { leadingSplice, spliceProgress, whyNotReplaceable } from '../../channels/splice-progress.ts';

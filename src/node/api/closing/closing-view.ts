@@ -14,7 +14,7 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { StateValue } from '../../../api/fields.ts';
 import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
-import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
 

@@ -10,7 +10,7 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { peersWords } from '../../../lightning/channels/entry-words.ts';
-import { lifecycleOf } from '../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { offlineNote } from '../channels/splice-views.ts';

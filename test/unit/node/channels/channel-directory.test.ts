@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
-import type { Lifecycle } from '../../../../src/lightning/channels/live-channel.ts';
+import type { Lifecycle } from '../../../../src/lightning/channels/lifecycle.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { channelDirectory } from '../../../../src/node/channels/channel-directory.ts';
 import type { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts';

@@ -1,4 +1,4 @@
-import { lifecycleOf } from '../../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../../lightning/channels/lifecycle.ts';
 import type { Scene } from './scene.ts';
 
 /** The event's own words already give the reason for these failures. */

@@ -9,7 +9,7 @@ import {
 } from '../../../../../machines/channel/deadlines.ts';
 import { depthNeeded } from '../../../../../machines/channel/maturity.ts';
 import { listed } from '../../../../common/listed.ts';
-import { lifecycleOf } from '../../../../lightning/channels/live-channel.ts';
+import { lifecycleOf } from '../../../../lightning/channels/lifecycle.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { chainNext } from './on-chain.ts';
 import { confirmations, named, type Scene } from './scene.ts';

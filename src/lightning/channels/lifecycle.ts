@@ -1,0 +1,23 @@
+/** Reads from a channel's state where it stands in its life. Stored channels and moments of a journal need that too. */
+import type { ChannelSnapshot, ChannelStateValue } from '../../../machines/channel/channel.ts';
+import { isImmature } from '../../../machines/channel/maturity.ts';
+
+type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
+  ? I
+  : never;
+
+/** The top states of the chart's lifecycle, without the states inside them. */
+export type Lifecycle =
+  | keyof UnionToIntersection<Exclude<ChannelStateValue['lifecycle'], string>>
+  | Extract<ChannelStateValue['lifecycle'], string>;
+
+/** Returns the top state of the lifecycle, such as `opening` or `normal`. */
+export const lifecycleOf = ({ lifecycle }: ChannelStateValue): Lifecycle =>
+  (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
+
+/**
+ * Tells whether this node counts on the funding: a block holds it and a commitment can spend it, or the channel is
+ * zero-conf and nothing speaks against it.
+ */
+export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
+  confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
