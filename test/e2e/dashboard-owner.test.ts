@@ -92,6 +92,8 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await submits(visitor, 'Receive', { Description: 'Coffee', Amount: '$2.50' });
     await visitor.sees('$ stands for several currencies');
+    await visitor.fills('Amount', '12.500');
+    await visitor.sees(/12\.500 is read as 12\.5 sat/);
     await visitor.fills('Amount', '2.50usd');
     await visitor.press('Enter');
     const invoice = await scans(visitor);
