@@ -233,6 +233,6 @@ export const alarm = z
     channelId: channelId.optional(),
     ...withIso({ sinceMs: unixMs.meta({ description: 'Unix time in milliseconds when the problem began' }) }),
     advice: z.string().meta({ description: 'What to do next' }),
-    mild: z.literal(true).optional().meta({ description: 'Present if no money is at risk now' }),
+    mild: z.literal(true).optional().meta({ description: 'Present if the problem is not urgent' }),
   })
   .meta({ id: 'Alarm', description: 'A problem that the node cannot solve by itself' });

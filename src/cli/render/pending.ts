@@ -40,7 +40,7 @@ export function renderAlarms(alarms: readonly Alarm[]): string {
   return alarms
     .map(({ code, sinceMs, channelId, message, advice, mild }) => {
       const where = channelId === undefined ? '' : `, channel ${channelId.slice(0, 16)}`;
-      const title = `${code}${where}, since ${localTime(sinceMs)}${mild ? ' (no money is at risk now)' : ''}`;
+      const title = `${code}${where}, since ${localTime(sinceMs)}${mild ? ' (not urgent)' : ''}`;
       return section(title, paragraph(`${message}\nWhat to do: ${advice}`));
     })
     .join('\n');

@@ -94,7 +94,7 @@ export interface AlarmDetails {
   /** Replaces the advice for the code, where that does not fit the cause. */
   readonly advice?: string | undefined;
   readonly channelIndex?: number;
-  /** True if no money is at risk. */
+  /** True if the problem is not urgent. */
   readonly isMild?: boolean;
 }
 
