@@ -37,7 +37,7 @@ import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
-import { discoveryOf } from './discovery.ts';
+import { dialableOf, discoveryOf } from './discovery.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
 import { loadSigner } from './load-signer.ts';
@@ -124,7 +124,8 @@ async function startWith(
         listen: lightning.listen,
         dialer,
         chainHash,
-        findAddresses: (nodeId) => (node === undefined ? [] : announcedAddresses(node.gossip.store, nodeId)),
+        findAddresses: (nodeId) =>
+          dialableOf(config, dialer, node === undefined ? [] : announcedAddresses(node.gossip.store, nodeId)),
         limits: { gossipFlushMs: lightning.gossipFlushMs },
       }),
     );

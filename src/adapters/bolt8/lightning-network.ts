@@ -18,7 +18,7 @@ export interface LightningNetworkOptions {
   readonly listen: readonly string[];
   readonly chainHash: Uint8Array;
   /** Returns the addresses that a peer announces, as `host:port`. They are used if no address is given. */
-  readonly findAddresses: (nodeId: NodeId) => readonly string[];
+  readonly findAddresses: (nodeId: NodeId) => Iterable<string> | AsyncIterable<string>;
   readonly limits?: Partial<NetworkLimits>;
   readonly clock?: Clock;
   /** Default: one that dials directly. */
@@ -111,8 +111,9 @@ export class LightningNetwork implements Network {
     if (links.isLinked(nodeId)) return;
     // A peer that this node dials is wanted for more than its gossip, so its lies no longer keep it out.
     this.#liars.refuse(nodeId, false);
+    if (address !== undefined) return links.connect(nodeId, address);
     let failure: unknown;
-    for (const candidate of address === undefined ? this.#options.findAddresses(nodeId) : [address]) {
+    for await (const candidate of this.#options.findAddresses(nodeId)) {
       try {
         return await links.connect(nodeId, candidate);
       } catch (error) {

@@ -1,13 +1,16 @@
 import { Resolver } from 'node:dns/promises';
 import { nodeOfHostname } from '../../../protocols/gossip/dns-seed.ts';
-import { fromHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import type { Candidate, PeerSources } from '../../lightning/discovery/peer-sources.ts';
 import type { PublicNetwork } from '../../lightning/discovery/public-networks.ts';
+import { messageOf, NetworkError } from '../../lightning/network/errors.ts';
 import { isPublicAddress } from '../lightning-address/public-address.ts';
 import type { Dialer } from '../tcp/dialer.ts';
 
 /** A query has this long in all, however many resolvers the system names. */
 const QUERY_MS = 10_000;
+/** An announcement has room for hundreds of addresses, with which its maker could have the node scan a host. */
+const MAX_ANNOUNCED = 8;
 
 /** Finds Lightning nodes through the system's resolver. In Tor's strict mode it makes no query. */
 export class DnsSources implements PeerSources {
@@ -40,7 +43,9 @@ export class DnsSources implements PeerSources {
     const { host, port } = address;
     const ipv4 = await this.#query(signal, (resolver) => resolver.resolve4(host)).catch(() => []);
     if (ipv4.length > 0) return ipv4.map((ip) => ({ type: 'ipv4', host: ip, port }));
-    const ipv6 = await this.#query(signal, (resolver) => resolver.resolve6(host));
+    const ipv6 = await this.#query(signal, (resolver) => resolver.resolve6(host)).catch((cause: unknown) => {
+      throw new NetworkError('peer_unreachable', `could not look up ${host}: ${messageOf(cause)}`, { host }, { cause });
+    });
     return ipv6.map((ip) => ({ type: 'ipv6', host: ip, port }));
   }
 
@@ -49,6 +54,26 @@ export class DnsSources implements PeerSources {
     if (port === 0) return false;
     if (type === 'dns') return this.#dialer.isStrict;
     return type === 'tor_v3' ? this.#dialer.hasTor : isPublicAddress(host);
+  }
+
+  /**
+   * Yields those of a node's announced addresses that may be dialled, with a hostname replaced by its IP addresses.
+   * Throws `NetworkError` if the node announces only others.
+   */
+  async *dialable(announced: readonly string[]): AsyncGenerator<string, void> {
+    let count = 0;
+    for (const address of announced.flatMap((text) => fromHostPort(text) ?? [])) {
+      const all =
+        address.type === 'dns' ? await this.resolve(address, AbortSignal.timeout(QUERY_MS)).catch(() => []) : [address];
+      // The dialer tells the owner of a node without Tor what an onion address needs.
+      for (const each of all.filter((one) => one.type === 'tor_v3' || this.mayDial(one))) {
+        yield toHostPort(each);
+        if (++count >= MAX_ANNOUNCED) return;
+      }
+    }
+    if (count > 0 || announced.length === 0) return;
+    const advice = 'give one with `runnel connect <node id>@<host>:<port>`';
+    throw new NetworkError('peer_unreachable', `the node's announcement leads to no public address: ${advice}`);
   }
 
   /** Each query has a new resolver, which reads the system's settings of the moment. */

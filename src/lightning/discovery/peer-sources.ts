@@ -14,7 +14,7 @@ export interface PeerSources {
   readonly builtIn: readonly Candidate[];
   /** Returns the nodes that a seed names. Rejects if it does not answer. */
   askSeed(seed: string, signal: AbortSignal): Promise<readonly Candidate[]>;
-  /** Returns the addresses that a hostname stands for. Rejects if the DNS does not answer. */
+  /** Returns the addresses that a hostname stands for. Rejects with `NetworkError` if the DNS does not answer. */
   resolve(address: NodeAddress, signal: AbortSignal): Promise<readonly NodeAddress[]>;
   /** Whether the node may dial an address on a stranger's word. Each dial passes this check. */
   mayDial(address: NodeAddress): boolean;

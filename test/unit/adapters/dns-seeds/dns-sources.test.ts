@@ -8,7 +8,7 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import { DnsSources } from '../../../../src/adapters/dns-seeds/dns-sources.ts';
 import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { loadConfig } from '../../../../src/daemon/config/config.ts';
-import { discoveryOf } from '../../../../src/daemon/discovery.ts';
+import { dialableOf, discoveryOf } from '../../../../src/daemon/discovery.ts';
 import { PUBLIC_NETWORKS } from '../../../../src/lightning/discovery/public-networks.ts';
 import { FakeTor } from '../../../harness/tor/fake-tor.ts';
 
@@ -32,6 +32,8 @@ async function startResolver(): Promise<{ readonly servers: string[]; readonly q
       ],
     ),
     [`${LABEL}.seed.test`, A, Buffer.of(203, 0, 113, 5)],
+    ['home.test', A, Buffer.of(192, 168, 1, 1)],
+    ['node.test', A, Buffer.of(44, 1, 0, 1)],
   ];
   const queries: number[] = [];
   const socket = createSocket('udp4', (query, { port, address }) => {
@@ -74,6 +76,27 @@ it("makes no query in Tor's strict mode, and leaves names to Tor", async () => {
   expect([sources.seeds, await sources.resolve(address, signal), queries]).toEqual([[], [address], []]);
   const given = ['node.test:1', `${'a'.repeat(56)}.onion:1`, '10.0.0.1:1'];
   expect(given.map((text) => sources.mayDial(fromHostPort(text)!))).toEqual([true, true, false]);
+});
+
+async function listed(addresses: Iterable<string> | AsyncIterable<string>): Promise<string[]> {
+  const all = [];
+  for await (const address of addresses) all.push(address);
+  return all;
+}
+
+it('leaves a dial by node id only public addresses, and few of them', async () => {
+  const { servers } = await startResolver();
+  const sources = new DnsSources(network, new Dialer(), servers);
+  const announced = ['127.0.0.1:1', '44.2.0.1:1', '[fd00::1]:1', 'home.test:1', 'gone.test:1', 'node.test:1'];
+  expect(await listed(sources.dialable(announced))).toEqual(['44.2.0.1:1', '44.1.0.1:1']);
+  const ports = Array.from({ length: 200 }, (_, index) => `44.2.0.1:${1 + index}`);
+  expect(await listed(sources.dialable(ports))).toHaveLength(8);
+  const on = (name: string) =>
+    listed(
+      dialableOf(loadConfig({ dataDir: '/nowhere', flags: { network: name } }).config, new Dialer(), ['10.0.0.1:1']),
+    );
+  await expect(on('signet')).rejects.toThrow('no public address');
+  expect(await on('regtest')).toEqual(['10.0.0.1:1']);
 });
 
 it('has built-in nodes that can all be read', () => {
