@@ -10,6 +10,12 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
  */
 const MAX_WAITING_BYTES = 4 * 1024 * 1024;
 
+/**
+ * lnd paces its answers one by one. The reader gets them so many at a time, or after this time, so that their signatures
+ * are checked in batches.
+ */
+const GATHERED = { answers: 128, ms: 500 };
+
 export const typeOf = (message: Uint8Array): number => ((message[0] ?? 0) << 8) | (message[1] ?? 0);
 
 const { reply_channel_range, reply_short_channel_ids_end } = MESSAGE_TYPE_NUMBERS;
@@ -34,6 +40,7 @@ export class GossipQuestion {
   #isLeft = false;
   #failure: NetworkError | undefined;
   #wake = (): void => {};
+  #cancelGathering: (() => void) | undefined;
 
   /** @throws WireError if the query is not a message */
   constructor(query: Uint8Array, isAnswer: (message: Uint8Array) => boolean, clock: Clock, limits: NetworkLimits) {
@@ -66,11 +73,18 @@ export class GossipQuestion {
     this.#bytes += message.length;
     if (this.#bytes > this.#limits.maxSyncBytes) this.fail(`more than ${this.#limits.maxSyncBytes} bytes of answers`);
     if (this.#waitingBytes > MAX_WAITING_BYTES) this.fail(`more than ${MAX_WAITING_BYTES} bytes of answers wait`);
-    this.#wake();
+    if (!isBroadcast(message) || this.#answers.length >= GATHERED.answers) this.#handOver();
+    else this.#cancelGathering ??= this.#clock.setTimer(GATHERED.ms, () => this.#handOver());
   }
 
   fail(reason: string): void {
     this.#failure ??= new NetworkError('stream_failed', `sync failed: ${reason}`, { reason });
+    this.#handOver();
+  }
+
+  #handOver(): void {
+    this.#cancelGathering?.();
+    this.#cancelGathering = undefined;
     this.#wake();
   }
 
@@ -92,13 +106,14 @@ export class GossipQuestion {
         if (this.#failure !== undefined) throw this.#failure;
         if (this.#isAnswered) return;
         const cancelIdle = this.#clock.setTimer(syncIdleTimeoutMs, () =>
-          this.fail(`nothing happened for ${syncIdleTimeoutMs} ms`),
+          this.#answers.length > 0 ? this.#handOver() : this.fail(`nothing happened for ${syncIdleTimeoutMs} ms`),
         );
         await new Promise<void>((resolve) => (this.#wake = resolve));
         cancelIdle();
       }
     } finally {
       cancel();
+      this.#cancelGathering?.();
       this.#isLeft = true;
       this.#answers.length = 0;
     }
