@@ -39,7 +39,7 @@ it('a payment without a route waits for a running sync, and no longer than its t
   const listing = { text: 'asks its peers which channels there are' };
   expect(await shown()).toEqual([listing, listing]);
   const { peers } = await api.peers({});
-  expect(checkPeers(peers, undefined, (await shown())[0])).toMatchObject({
+  expect(checkPeers(peers, undefined, await mesh.outcome(api.getinfo({})))).toMatchObject({
     status: 'warning',
     message: 'the node has 1 Lightning peer, and asks its peers which channels there are',
   });

@@ -114,7 +114,7 @@ async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination
   const config = daemon.premises?.config;
   const findings = {
     chain: checkChain(info),
-    peers: checkPeers(peers, config, info.graphSync),
+    peers: checkPeers(peers, config, info),
     reachability: checkReachability(info),
     feeReserve: checkFeeReserve(overview),
     backup: await checkBackup(daemon),

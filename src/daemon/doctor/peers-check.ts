@@ -2,12 +2,13 @@
 import { bytesOf } from '../../../protocols/hex.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { Output } from '../../api/contract.ts';
-import type { GraphSync } from '../../api/contract/sync.ts';
 import type { Config } from '../config/config.ts';
 import { discoveryOf } from '../discovery.ts';
 import { counted, ok, warning, type Finding } from './finding.ts';
 
 type Peers = Output<'peers'>['peers'];
+
+type Graph = Partial<Pick<Output<'getinfo'>, 'graphSync' | 'numGraphChannels'>>;
 
 const CONNECT = '`runnel connect <node id>@<host>:<port>`';
 
@@ -15,7 +16,11 @@ const offering = (peers: Peers, feature: Parameters<typeof hasFeature>[1]): Peer
   peers.filter(({ connected, features = '' }) => connected && hasFeature(bytesOf(features), feature));
 
 /** A simulated node has no `config`. */
-export function checkPeers(peers: Peers, config: Config | undefined, graphSync?: GraphSync): Finding {
+export function checkPeers(
+  peers: Peers,
+  config: Config | undefined,
+  { graphSync, numGraphChannels }: Graph = {},
+): Finding {
   const numConnected = peers.filter(({ connected }) => connected).length;
   const numGossiping = offering(peers, 'gossip_queries').length;
   if (numConnected === 0) return warning('the node has no Lightning peer', adviceFor(config));
@@ -23,6 +28,8 @@ export function checkPeers(peers: Peers, config: Config | undefined, graphSync?:
   if (numGossiping === 0) return warning(`${message}, but none that shares gossip`, adviceFor(config));
   if (graphSync !== undefined)
     return warning(`${message}, and ${graphSync.text}`, 'keep it running; until then a payment may find no route');
+  if (numGraphChannels === 0 && config !== undefined && config.network !== 'regtest')
+    return warning(`${message}, but knows no channel of the network`, adviceFor(config));
   return ok(numGossiping === numConnected ? message : `${message}, and gets gossip from ${numGossiping}`);
 }
 

@@ -92,3 +92,12 @@ it.each<[Output<'peers'>['peers'], Record<string, string>, RegExp]>([
   expect(`${status}: ${message} → ${advice}`).toMatch(expected);
   expect(knowsProvider(peers, config)).toBe(false);
 });
+
+it.each([
+  ['signet', 0, 'warning'],
+  ['signet', 500, 'ok'],
+  ['regtest', 0, 'ok'],
+])('judges peers on %s that have told of %d channels', (network, numGraphChannels, status) => {
+  const { config } = loadConfig({ dataDir: '/nowhere', flags: { network } });
+  expect(checkPeers([GOSSIPING], config, { numGraphChannels }).status).toBe(status);
+});
