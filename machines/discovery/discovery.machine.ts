@@ -1,4 +1,4 @@
-import { and, assign, setup, stateIn } from 'xstate';
+import { and, assign, not, setup, stateIn } from 'xstate';
 
 /** The node wants this many gossip peers, as lnd does, so that no single one decides what it learns. */
 export const GOSSIP_PEERS = 3;
@@ -67,6 +67,7 @@ export const discoveryMachine = setup({
     isGraphEmpty: ({ event }) => event.isGraphEmpty,
     isSuspended: ({ event }) => event.isSuspended,
     areSeedsDue: stateIn({ seeds: 'due' }),
+    hasEnough: stateIn({ search: 'enough' }),
     isPausing: stateIn({ search: 'pausing' }),
   },
   actions: {
@@ -152,9 +153,14 @@ export const discoveryMachine = setup({
           on: { step: { guard: and(['isPausing', 'lacksPeers']), target: 'resting' } },
         },
         resting: {
-          description: 'The seeds were asked. The time until the next query doubles, from a minute to an hour.',
+          description:
+            'The seeds were asked. The time until the next query doubles, from a minute to an hour. A sleep ends it, and so do peers that have lasted.',
           entry: ['scheduleSeeds', 'restLonger'],
-          on: { seedsRested: 'due' },
+          on: {
+            seedsRested: 'due',
+            resume: 'due',
+            lasted: { guard: and(['hasEnough', not('isGraphEmpty')]), target: 'due' },
+          },
         },
       },
     },

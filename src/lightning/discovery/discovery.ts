@@ -6,12 +6,13 @@ import type {
   DiscoveryEvent,
   DiscoveryTimer,
 } from '../../../machines/discovery/discovery.machine.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
 import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import { groupOf } from '../../bitcoin/light/address-book.ts';
 import type { Logger } from '../../common/logging.ts';
-import { messageOf } from '../network/errors.ts';
+import { messageOf, NetworkError } from '../network/errors.ts';
 import type { Network } from '../network/network.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
 import { Candidates, type CandidatesOptions } from './candidates.ts';
@@ -24,6 +25,8 @@ export interface DiscoveryOptions extends CandidatesOptions {
   readonly isTrusted: (nodeId: NodeId) => boolean;
   /** Whether the connection serves something other than gossip. */
   readonly isNeeded: (nodeId: NodeId) => boolean;
+  /** Whether the syncs with a connected peer have shown that it gives no graph. */
+  readonly isOfNoUse: (nodeId: NodeId) => boolean;
   readonly logger: Logger;
 }
 
@@ -65,6 +68,11 @@ export class Discovery {
     this.#send('start');
   }
 
+  /** Whether the node has dialled this peer for its gossip. */
+  has(nodeId: NodeId): boolean {
+    return this.#found.has(nodeId);
+  }
+
   suspend(): void {
     this.#send('suspend');
   }
@@ -90,8 +98,8 @@ export class Discovery {
   #review(): void {
     const { peers } = this.#options;
     for (const [nodeId, { isDialling }] of this.#found) {
-      const isOfNoUse = peers.isUp(nodeId) ? !this.#hasGossip(nodeId) : !peers.isLinked(nodeId);
-      if (isOfNoUse && !isDialling) this.#drop(nodeId, 'it has no gossip to share');
+      const isLost = peers.isUp(nodeId) ? !this.#hasGossip(nodeId) : !peers.isLinked(nodeId);
+      if (isLost && !isDialling) this.#drop(nodeId, 'it has no gossip to share');
     }
   }
 
@@ -163,7 +171,8 @@ export class Discovery {
       );
       if (candidate !== undefined) await this.#dial(candidate);
     } catch (error) {
-      logger.debug(`a dial for a gossip peer has failed: ${messageOf(error)}`);
+      if (error instanceof RunnelError) logger.debug(`a dial for a gossip peer has failed: ${error.message}`);
+      else logger.error({ err: error }, 'the search for gossip peers has met an unexpected error');
     }
   }
 
@@ -178,8 +187,9 @@ export class Discovery {
       const all =
         candidate.address.type === 'dns' ? await sources.resolve(candidate.address, signal) : [candidate.address];
       const address = all.find((each) => this.#mayDial(each));
-      if (address === undefined) throw new Error(`${candidate.address.host} has no address that may be dialled`);
-      if (signal.aborted || peers.isSuspended) throw new Error('the node allows no link now');
+      if (address === undefined)
+        throw new NetworkError('invalid_address', `${candidate.address.host} has no address that may be dialled`);
+      if (signal.aborted || peers.isSuspended) throw new NetworkError('network_stopped', 'the node allows no link now');
       found.group = groupOf(address.host);
       await network.connect(nodeId, toHostPort(address));
       found.isDialling = false;
@@ -198,7 +208,8 @@ export class Discovery {
   }
 
   #hasGossip(nodeId: NodeId): boolean {
-    return hasFeature(this.#options.peers.features(nodeId), 'gossip_queries');
+    const { peers, isOfNoUse } = this.#options;
+    return hasFeature(peers.features(nodeId), 'gossip_queries') && !isOfNoUse(nodeId);
   }
 
   #drop(nodeId: NodeId, reason: string): void {

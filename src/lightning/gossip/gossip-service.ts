@@ -56,6 +56,8 @@ export interface GossipServiceOptions {
   readonly signatures: SignatureChecker;
   /** By default no peer has a channel. */
   readonly stakeOf?: (peer: NodeId) => Stake;
+  /** Whether the node or its owner has chosen the peer, which nobody can bring about by dialling in. By default none is. */
+  readonly isChosen?: (peer: NodeId) => boolean;
   readonly limits?: Partial<GossipLimits>;
   /**
    * Called for each judged message, after the messages that had waited for it. For our own messages, `from` is this
@@ -101,13 +103,14 @@ export class GossipService {
 
   constructor(options: GossipServiceOptions) {
     const limits = { ...defaultGossipLimits, ...options.limits };
-    const { onProblem } = options;
+    const { onProblem, isChosen = () => false } = options;
     this.#options = options;
     this.store = new GossipStore({ ...options, limits, onStorageError: onProblem });
     this.#funding = new FundingCheck({ ...options, limits });
     this.#validator = new GossipValidator({
       ...options,
       limits,
+      isChosen,
       funding: this.#funding,
       store: this.store,
       onAccepted: (gossip, from, isOwnFirst = false) => {
@@ -155,7 +158,7 @@ export class GossipService {
       },
     });
     this.#unfounded = new RateLimiter(options.clock, limits.unfounded, limits.maxRateKeys);
-    this.#scheduler = new SyncScheduler({ ...options, limits, syncWith: (peer) => this.#caughtUpWith(peer) });
+    this.#scheduler = new SyncScheduler({ ...options, limits, isChosen, syncWith: (peer) => this.#caughtUpWith(peer) });
   }
 
   /** Fills the graph from the database. */
@@ -232,10 +235,16 @@ export class GossipService {
     const { network } = this.#options;
     network.startGossip(peer);
     if (!hasGossip) return;
-    if (network.isLightningPeer(peer)) this.#filters.peerConnected(peer);
-    this.#scheduler.peerConnected(peer);
+    const isLightning = network.isLightningPeer(peer);
+    if (isLightning) this.#filters.peerConnected(peer);
+    this.#scheduler.peerConnected(peer, isLightning);
     // A sync that begins now chooses the filter.
     if (!this.#scheduler.isSyncingWith(peer)) this.#filters.owedTo(peer)?.askForNews('unsynced');
+  }
+
+  /** Whether the syncs of this connection have all failed, or have shown that the peer knows hardly any channel. */
+  isOfNoUse(peer: NodeId): boolean {
+    return this.#scheduler.isOfNoUse(peer, this.#options.graph.channelCount);
   }
 
   peerDisconnected(peer: NodeId): void {

@@ -24,6 +24,7 @@ export interface JudgingQueueOptions {
   readonly flaws: Flaws | undefined;
   /** Returns how many of the peer's channels may be unknown to the chain. */
   readonly maxFalseChannels: () => number;
+  readonly onAccepted: () => void;
 }
 
 /** Judges a peer's answers in a sync, in the order in which they come, several at a time. */
@@ -33,17 +34,11 @@ export class JudgingQueue {
   /** The messages to pass on, or undefined once they are too many. */
   #found: Uint8Array[] | undefined = [];
   #disputed: bigint[] = [];
-  #accepted = 0;
   #falseChannels = 0;
   #failure: unknown;
 
   constructor(options: JudgingQueueOptions) {
     this.#options = options;
-  }
-
-  /** The number of messages that were accepted so far. */
-  get accepted(): number {
-    return this.#accepted;
   }
 
   /** The accepted messages and those that had waited for them, unless they are too many to pass on. */
@@ -95,7 +90,7 @@ export class JudgingQueue {
   }
 
   #accept(raw: Uint8Array, released: readonly Uint8Array[]): void {
-    this.#accepted++;
+    this.#options.onAccepted();
     // A message is passed on in the form in which it is kept, with the lower form of its signatures.
     this.#found?.push(decodeGossip(raw).raw, ...released);
     if (this.found.length > MAX_PASSED_ON) this.#found = undefined;

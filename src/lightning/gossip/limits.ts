@@ -42,6 +42,11 @@ export interface GossipLimits {
   readonly falsePlaceMs: number;
   /** Channels that a light node keeps on the word of trusted peers, and on that of strangers. */
   readonly maxUnchecked: { readonly trusted_peer: number; readonly stranger: number };
+  /**
+   * The channels that one stranger may add, so that it cannot fill the room of all. Those that have dialled in count as
+   * one, since node ids cost nothing.
+   */
+  readonly perStranger: Rate;
   /** Messages that one peer sent over its link and that may wait for a verdict: of a stranger, and of a channel's peer. */
   readonly maxDirectPerPeer: number;
   readonly maxDirectPerKeptPeer: number;
@@ -77,6 +82,8 @@ export interface GossipLimits {
   readonly maxSyncPeers: number;
   readonly minSyncIntervalMs: number;
   readonly maxSyncIntervalMs: number;
+  /** The Lightning peers that get their first sync at once although all turns are taken: chosen ones, and others. */
+  readonly firstSyncs: Rate;
   /**
    * News shorten the interval to this time for each known channel, since a sync costs bytes for each. Mainnet's graph
    * so stays at the longest interval, and no smaller one costs more an hour.
@@ -100,7 +107,8 @@ export const defaultGossipLimits: GossipLimits = {
   maxWaitingForChannel: 32,
   maxFalsePlaces: 10_000,
   falsePlaceMs: 60 * 60_000,
-  maxUnchecked: { trusted_peer: 100_000, stranger: 60_000 },
+  maxUnchecked: { trusted_peer: 100_000, stranger: 160_000 },
+  perStranger: { burst: 80_000, perSecond: 1 / 60 },
   maxDirectPerPeer: 512,
   maxDirectPerKeptPeer: 16_384,
   maxPending: 500,
@@ -117,5 +125,6 @@ export const defaultGossipLimits: GossipLimits = {
   maxSyncPeers: 3,
   minSyncIntervalMs: 5_000,
   maxSyncIntervalMs: 60 * 60_000,
+  firstSyncs: { burst: 5, perSecond: 1 / 600 },
   syncIntervalMsPerChannel: 72,
 };

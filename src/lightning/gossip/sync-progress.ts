@@ -3,6 +3,12 @@ import type { GossipLimits } from './limits.ts';
 
 /** From this many wanted channels on, a sync loads the graph. A smaller one only fills gaps. */
 export const MANY_CHANNELS = 100;
+/** A peer that knows less than this share of the graph does not speak for it. */
+export const WIDE_SHARE = 1 / 10;
+/** A sync advances with each so many new messages. Anybody can list channels, and then be slow to send any. */
+const STEP_MESSAGES = 100;
+/** A sync that has not advanced for this long no longer loads the graph. */
+const STALLED_MS = 2 * 60_000;
 /** A sync that has just begun may turn out to find nothing, so the owner is not told of it before this time. */
 const SHOWN_AFTER_MS = 2_000;
 
@@ -18,7 +24,11 @@ export interface SyncRun {
   phase: 'listing' | 'waiting' | 'fetching' | 'finishing';
   numWanted: number;
   fetchedBefore: number;
+  numAccepted: number;
+  advancedAtMs: number;
   readonly startedAtMs: number;
+  /** Whether the sync began before any other had succeeded, or long after the last one. */
+  readonly isAfterAbsence: boolean;
 }
 
 /** Follows the running syncs, and knows until when the graph is up to date. */
@@ -66,22 +76,36 @@ export class SyncProgress {
 
   /** Whether some sync lists or fetches channels. */
   get isBusy(): boolean {
-    return [...this.#runs].some(({ phase }) => phase === 'listing' || phase === 'fetching');
+    return this.#advancing().some(({ phase }) => phase === 'listing' || phase === 'fetching');
   }
 
   begin(): SyncRun {
+    const nowMs = this.#clock.now();
     const run: SyncRun = {
       phase: 'listing',
       numWanted: 0,
       fetchedBefore: this.#numFetched,
-      startedAtMs: this.#clock.now(),
+      numAccepted: 0,
+      advancedAtMs: nowMs,
+      startedAtMs: nowMs,
+      isAfterAbsence: nowMs - this.#finishedAtMs > 2 * this.#limits.maxSyncIntervalMs,
     };
     this.#runs.add(run);
     return run;
   }
 
   wants(run: SyncRun, numWanted: number): void {
-    Object.assign(run, { phase: 'fetching', numWanted, fetchedBefore: this.#numFetched });
+    Object.assign(run, {
+      phase: 'fetching',
+      numWanted,
+      fetchedBefore: this.#numFetched,
+      advancedAtMs: this.#clock.now(),
+    });
+  }
+
+  /** Counts a new message that a sync has brought. */
+  accepted(run: SyncRun): void {
+    if (++run.numAccepted % STEP_MESSAGES === 0) run.advancedAtMs = this.#clock.now();
   }
 
   fetched(numChannels: number): void {
@@ -99,9 +123,12 @@ export class SyncProgress {
   }
 
   #loading(): SyncRun[] {
-    const isBehind = this.#clock.now() - this.#finishedAtMs > 2 * this.#limits.maxSyncIntervalMs;
-    return [...this.#runs].filter(
-      ({ phase, numWanted }) => phase !== 'finishing' && (isBehind || numWanted >= MANY_CHANNELS),
+    return this.#advancing().filter(
+      ({ phase, numWanted, isAfterAbsence }) => phase !== 'finishing' && (isAfterAbsence || numWanted >= MANY_CHANNELS),
     );
+  }
+
+  #advancing(): SyncRun[] {
+    return [...this.#runs].filter(({ advancedAtMs }) => this.#clock.now() - advancedAtMs < STALLED_MS);
   }
 }

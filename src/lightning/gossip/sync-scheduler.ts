@@ -1,15 +1,29 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import type { GossipLimits } from './limits.ts';
+import { MANY_CHANNELS, WIDE_SHARE } from './sync-progress.ts';
 import type { SyncReport } from './sync.ts';
 
 export interface SyncSchedulerOptions {
   /** Syncs with a peer. The promise rejects only with a `RunnelError`. */
   readonly syncWith: (peer: NodeId) => Promise<SyncReport>;
+  readonly isChosen: (peer: NodeId) => boolean;
   readonly clock: Clock;
   readonly limits: GossipLimits;
   readonly onProblem: (error: RunnelError) => void;
+}
+
+/** After a sync that found little, the pause lasts this long for each listed channel: five minutes on mainnet. */
+const QUIET_MS_PER_CHANNEL = 6;
+
+/** The present connection of a peer. */
+interface Link {
+  isSyncing: boolean;
+  hasFailed: boolean;
+  /** The number of channels that the peer has listed in its last sync that succeeded. */
+  numOffered?: number;
 }
 
 interface Turn {
@@ -30,21 +44,36 @@ interface Turn {
 export class SyncScheduler {
   readonly #options: SyncSchedulerOptions;
   /** The connected peers. Those that have waited longest for a sync come first. */
-  readonly #connected = new Set<NodeId>();
+  readonly #connected = new Map<NodeId, Link>();
   readonly #turns = new Map<NodeId, Turn>();
+  readonly #firstSyncs: RateLimiter;
   #isStopped = false;
 
   constructor(options: SyncSchedulerOptions) {
     this.#options = options;
+    this.#firstSyncs = new RateLimiter(options.clock, options.limits.firstSyncs, 2);
   }
 
-  peerConnected(peer: NodeId): void {
-    this.#connected.add(peer);
+  /**
+   * A Lightning peer does not wait for a turn for its first sync. The peers with the turns may have no graph, and LDK can
+   * be asked for its own only at the start of a connection (see `Filters`).
+   */
+  peerConnected(peer: NodeId, isLightning: boolean): void {
+    this.#connected.set(peer, { isSyncing: false, hasFailed: false });
     this.#fill();
+    if (!isLightning || this.#isStopped || this.#turns.has(peer)) return;
+    if (this.#firstSyncs.take(this.#options.isChosen(peer) ? 'chosen' : 'others'))
+      void this.#attempt(peer).then(() => this.#fill());
   }
 
   isSyncingWith(peer: NodeId): boolean {
-    return this.#turns.has(peer);
+    return this.#connected.get(peer)?.isSyncing === true;
+  }
+
+  /** One good sync is enough, since LDK answers no later one. */
+  isOfNoUse(peer: NodeId, channelCount: number): boolean {
+    const { numOffered, hasFailed = false } = this.#connected.get(peer) ?? {};
+    return numOffered === undefined ? hasFailed : numOffered < Math.min(MANY_CHANNELS, WIDE_SHARE * channelCount);
   }
 
   peerDisconnected(peer: NodeId): void {
@@ -82,7 +111,7 @@ export class SyncScheduler {
 
   /** Returns the peer that has waited longest. */
   #next(): NodeId | undefined {
-    for (const peer of this.#connected) if (!this.#turns.has(peer)) return peer;
+    for (const [peer, { isSyncing }] of this.#connected) if (!isSyncing && !this.#turns.has(peer)) return peer;
     return undefined;
   }
 
@@ -101,24 +130,39 @@ export class SyncScheduler {
   }
 
   async #sync(peer: NodeId, turn: Turn): Promise<void> {
-    const { syncWith, limits, onProblem } = this.#options;
+    const { limits } = this.#options;
     turn.dueMs = undefined;
     this.#turns.set(peer, turn);
-    this.#connected.delete(peer);
-    this.#connected.add(peer);
-    let hasFailed = false;
-    try {
-      await syncWith(peer);
-    } catch (error) {
-      if (!(error instanceof RunnelError)) throw error;
-      hasFailed = true;
-      // A peer that disconnected meanwhile need not answer, so the error is not reported.
-      if (this.#turns.get(peer) === turn) onProblem(error);
-    }
+    const report = await this.#attempt(peer);
     if (this.#turns.get(peer) !== turn) return;
+    if (report !== undefined && report.accepted < MANY_CHANNELS)
+      turn.intervalMs = Math.max(turn.intervalMs, report.offered * QUIET_MS_PER_CHANNEL);
     // After a failed sync the next peer does not wait long.
-    const isSoon = hasFailed && this.#next() !== undefined;
+    const isSoon = report === undefined && this.#next() !== undefined;
     this.#pause(peer, turn, isSoon ? limits.minSyncIntervalMs : turn.intervalMs);
     if (!isSoon) turn.intervalMs = Math.min(2 * turn.intervalMs, limits.maxSyncIntervalMs);
+  }
+
+  /** Syncs with a peer, which goes to the end of the queue. Returns undefined if the sync fails. */
+  async #attempt(peer: NodeId): Promise<SyncReport | undefined> {
+    const { syncWith, onProblem } = this.#options;
+    const link = this.#connected.get(peer);
+    if (link === undefined) return undefined;
+    this.#connected.delete(peer);
+    this.#connected.set(peer, link);
+    link.isSyncing = true;
+    try {
+      const report = await syncWith(peer);
+      link.numOffered = report.offered;
+      return report;
+    } catch (error) {
+      if (!(error instanceof RunnelError)) throw error;
+      link.hasFailed = true;
+      // A peer that disconnected meanwhile need not answer, so the error is not reported.
+      if (!this.#isStopped && this.#connected.get(peer) === link) onProblem(error);
+      return undefined;
+    } finally {
+      link.isSyncing = false;
+    }
   }
 }

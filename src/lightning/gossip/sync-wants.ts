@@ -85,20 +85,39 @@ export function turnOf({ flags }: Want): 0 | 1 | 2 {
   return (flags & WANT.announcement) === 0n ? 1 : 0;
 }
 
-/** Counts the channels of an offer that are unknown here, or whose updates are all halfway to being stale. */
+/**
+ * Counts the channels of an offer that are unknown here, or whose updates are all halfway to being stale. For a trusted
+ * peer, those that only strangers have announced count as unknown.
+ */
 export function countLacking(
+  { shortChannelIds }: SyncOffer,
+  store: GossipStore,
+  limits: GossipLimits,
+  nowSeconds: number,
+  isTrusted: boolean,
+): number {
+  const { graph } = store;
+  const ageing = nowSeconds - limits.staleAfterSeconds / 2;
+  const isLacking = (scid: bigint): boolean => {
+    const evidence = store.channel(scid)?.evidence;
+    if (evidence === undefined || (isTrusted && evidence === 'stranger')) return true;
+    const newest = Math.max(graph.timestamp(scid, 0), graph.timestamp(scid, 1));
+    return newest > 0 && newest < ageing;
+  };
+  return shortChannelIds.reduce((count, scid) => count + Number(isLacking(scid)), 0);
+}
+
+/** Counts the channels of an offer that have an update here that is not stale. */
+export function countCurrent(
   { shortChannelIds }: SyncOffer,
   { graph }: GossipStore,
   limits: GossipLimits,
   nowSeconds: number,
 ): number {
-  const ageing = nowSeconds - limits.staleAfterSeconds / 2;
-  const isLacking = (scid: bigint): boolean => {
-    if (graph.channelIndex(scid) === undefined) return true;
-    const newest = Math.max(graph.timestamp(scid, 0), graph.timestamp(scid, 1));
-    return newest > 0 && newest < ageing;
-  };
-  return shortChannelIds.reduce((count, scid) => count + Number(isLacking(scid)), 0);
+  const oldest = nowSeconds - limits.staleAfterSeconds;
+  const isCurrent = (scid: bigint): boolean =>
+    graph.channelIndex(scid) !== undefined && Math.max(graph.timestamp(scid, 0), graph.timestamp(scid, 1)) >= oldest;
+  return shortChannelIds.reduce((count, scid) => count + Number(isCurrent(scid)), 0);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { NetworkError } from '../network/errors.ts';
 import type { Network } from '../network/network.ts';
 import type { Disputes } from './disputes.ts';
 import { ExpectedAnswers } from './expected-answers.ts';
@@ -13,8 +14,9 @@ import { NodeRounds } from './node-rounds.ts';
 import type { GossipStore } from './store.ts';
 import { badReply, isEnd } from './sync-messages.ts';
 import { rangeQuery, readOffer, UNKNOWN_TIMESTAMP, type SyncOffer } from './sync-offer.ts';
-import { MANY_CHANNELS, type SyncProgress, type SyncRun } from './sync-progress.ts';
+import { MANY_CHANNELS, WIDE_SHARE, type SyncProgress, type SyncRun } from './sync-progress.ts';
 import {
+  countCurrent,
   countLacking,
   turnOf,
   unconfirmedChannels,
@@ -55,12 +57,21 @@ export interface GossipSyncOptions {
   readonly onFound: (messages: readonly Uint8Array[]) => void;
 }
 
+/** One running sync. */
+interface Sync {
+  readonly peer: NodeId;
+  readonly queue: JudgingQueue;
+  readonly run: SyncRun;
+}
+
 /** After it has looked at this many channels of an offer, a sync lets other tasks of the process run. */
 const LOOKED_AT_IN_ONE_GO = 2_000;
 /** A Lightning peer may not watch the chain, as LDK by default. It then knows closed channels: up to this share of ours. */
 const CLOSED_SHARE = 1 / 10;
-/** A peer that knows less than this share of the graph cannot show that the rest is stale. */
-const WIDE_SHARE = 1 / 10;
+/** A peer may have been away as long as this node. It was not if at least this share of the graph is now up to date. */
+const CURRENT_SHARE = 1 / 100;
+/** A stranger's sync is given up when it has not advanced for this long, so that the next peer gets its turn. */
+const GIVE_UP_MS = 10 * 60_000;
 
 /**
  * Catches up with what peers know, with BOLT 7's own queries. A sync first asks which channels there are, with the
@@ -97,21 +108,27 @@ export class GossipSync {
    * Messages that were accepted before stay.
    */
   async syncWith(peer: NodeId): Promise<SyncReport> {
-    const { network, validator, flaws, filters, progress, limits, store, onFound } = this.#options;
+    const { network, validator, flaws, filters, progress, limits, store, chainHash, clock, onFound } = this.#options;
     const isLightning = network.isLightningPeer(peer);
     const queue = new JudgingQueue({
       validator,
       from: peer,
       flaws: isLightning ? flaws : undefined,
       maxFalseChannels: () => limits.maxFalseChannels + (isLightning ? CLOSED_SHARE * store.graph.channelCount : 0),
+      onAccepted: () => progress.accepted(run),
     });
     const filter = filters.owedTo(peer);
     if (progress.isIdle) this.#askedNodes.clear();
     const run = progress.begin();
     try {
-      const report = await this.#catchUp(peer, queue, run, filter);
-      progress.succeeded(run, report.offered >= WIDE_SHARE * store.graph.channelCount);
-      return report;
+      const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
+      const requested = await this.#catchUp({ peer, queue, run }, offer, filter);
+      const offered = offer.shortChannelIds.length;
+      const { channelCount } = store.graph;
+      const numCurrent = countCurrent(offer, store, limits, Math.floor(clock.now() / 1000));
+      const isCurrent = numCurrent >= Math.floor(CURRENT_SHARE * channelCount);
+      progress.succeeded(run, isCurrent && offered >= WIDE_SHARE * channelCount);
+      return { offered, requested, accepted: run.numAccepted };
     } finally {
       filter?.askForNews('unsynced');
       progress.end(run);
@@ -119,35 +136,35 @@ export class GossipSync {
     }
   }
 
-  async #catchUp(peer: NodeId, queue: JudgingQueue, run: SyncRun, filter: OwedFilter | undefined): Promise<SyncReport> {
-    const { network, chainHash, limits, store, clock, funding, light, progress } = this.#options;
-    const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
-    const offered = offer.shortChannelIds.length;
+  /** Returns the number of questions about a channel. */
+  async #catchUp(sync: Sync, offer: SyncOffer, filter: OwedFilter | undefined): Promise<number> {
+    const { network, limits, store, clock, funding, light, progress } = this.#options;
+    const { peer, queue, run } = sync;
+    const isTrusted = light?.isTrusted(peer) === true;
     const nowSeconds = Math.floor(clock.now() / 1000);
     if (filter !== undefined && offer.timestamps[0] === UNKNOWN_TIMESTAMP) {
       // If the peer does answer queries, the next sync fetches what is left.
-      await filter.askForGraph(run, offered, () => countLacking(offer, store, limits, nowSeconds), queue);
-      return { offered, requested: 0, accepted: queue.accepted };
+      const numLacking = (): number => countLacking(offer, store, limits, nowSeconds, isTrusted);
+      await filter.askForGraph(run, offer.shortChannelIds.length, numLacking, queue);
+      return 0;
     }
     filter?.askForNews('synced');
 
-    const isTrusted = light?.isTrusted(peer) === true;
     const channels = wantedChannels(offer, store, funding, limits, nowSeconds, isTrusted);
     const plan = await this.#inTurns(offer, channels);
     progress.wants(run, plan.length);
-    let requested = await this.#fetch(peer, queue, plan, channels, { isProgress: true });
+    let requested = await this.#fetch(sync, plan, channels);
     run.phase = 'finishing';
 
     const all = [...offer.shortChannelIds.keys()];
-    if (isTrusted) requested += await this.#fetch(peer, queue, all, unconfirmedChannels(offer, store));
+    if (isTrusted) requested += await this.#fetch(sync, all, unconfirmedChannels(offer, store));
     // A sync that loads the graph has just got the announcements that a round would renew.
     const isLarge = plan.length >= MANY_CHANNELS;
     const isTheirTurn = isLarge ? () => false : this.#nodeRounds.next(store.graph.nodeCount);
     const isLightning = network.isLightningPeer(peer);
     const asked = isLightning && isLarge ? this.#askedNodes : new Set<bigint | NodeId>();
     const nodes = wantedNodes(offer, store, isTheirTurn, asked, isLightning);
-    requested += await this.#fetch(peer, queue, all, nodes, { asked });
-    return { offered, requested, accepted: queue.accepted };
+    return requested + (await this.#fetch(sync, all, nodes, asked));
   }
 
   /** Returns the indexes of the wanted channels in the order in which to ask for them. */
@@ -171,12 +188,12 @@ export class GossipSync {
    * questions about a channel.
    */
   async #fetch(
-    peer: NodeId,
-    queue: JudgingQueue,
+    { peer, queue, run }: Sync,
     indexes: readonly number[],
     wanted: Wanted,
-    { asked, isProgress = false }: { readonly asked?: Set<bigint | NodeId>; readonly isProgress?: boolean } = {},
+    asked?: Set<bigint | NodeId>,
   ): Promise<number> {
+    const { progress, clock, light } = this.#options;
     let requested = 0;
     let left = indexes;
     for (;;) {
@@ -184,7 +201,10 @@ export class GossipSync {
       for await (const batch of this.#batches(left, wanted, asked, deferred)) {
         requested += batch.length;
         await this.#askFor(peer, queue, batch);
-        if (isProgress) this.#options.progress.fetched(batch.length);
+        if (run.phase === 'fetching') progress.fetched(batch.length);
+        // A trusted peer that confirms the channels of strangers brings nothing new.
+        if (clock.now() - run.advancedAtMs > GIVE_UP_MS && light?.isTrusted(peer) !== true)
+          throw new NetworkError('stream_failed', 'sync failed: the peer sends too little of what it lists');
       }
       if (deferred.length === 0) return requested;
       left = deferred;

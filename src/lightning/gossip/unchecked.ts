@@ -32,13 +32,14 @@ export const fundingKey = (scriptPubkey: Uint8Array, outputIndex: number): Displ
 /**
  * Makes room for an unchecked channel, or returns why it is ignored. A trusted peer's word replaces a stranger's, and
  * each kind has a limit of its own. So strangers can neither take the place of a real channel for good, nor fill the
- * graph.
+ * graph. `takeShare` counts a stranger's channel against its sender, and returns false if the sender has added too many.
  */
 export function admit(
   store: GossipStore,
   limits: GossipLimits,
   scid: bigint,
   { key, evidence }: { readonly key: DisplayTxid; readonly evidence: Exclude<Evidence, 'chain'> },
+  takeShare: () => boolean,
 ): GossipReason | undefined {
   const known = store.channel(scid);
   const isReplaceable = evidence === 'trusted_peer' && known?.evidence !== 'chain';
@@ -47,6 +48,7 @@ export function admit(
   const twin = store.channelAt(key, scidToParts(scid).outputIndex);
   if (twin !== undefined && twin > scid && store.channel(twin)?.spentHeight === undefined) return 'stale';
   if (store.countOf(evidence) >= limits.maxUnchecked[evidence]) return 'graph_full';
+  if (evidence === 'stranger' && !takeShare()) return 'graph_full';
   if (twin !== undefined) store.removeChannel(twin);
   store.removeChannel(scid);
   return undefined;

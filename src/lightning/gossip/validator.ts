@@ -24,6 +24,7 @@ export interface GossipValidatorOptions {
   readonly chainHash: Uint8Array;
   readonly funding: FundingCheck;
   readonly light?: LightGossip | undefined;
+  readonly isChosen: (peer: NodeId) => boolean;
   readonly store: GossipStore;
   readonly clock: Clock;
   readonly limits: GossipLimits;
@@ -67,6 +68,7 @@ export class GossipValidator {
   readonly #pending: PendingGossip;
   readonly #perForwarder: RateLimiter;
   readonly #perOrigin: RateLimiter;
+  readonly #perStranger: RateLimiter;
   readonly #blacklist: BoundedMap<NodeId, true>;
   /**
    * The announcements that are being checked. Other messages about their channels wait for them, even if they arrive at
@@ -82,6 +84,7 @@ export class GossipValidator {
     this.#pending = new PendingGossip(options.self, limits.maxPending);
     this.#perForwarder = new RateLimiter(clock, limits.perForwarder, limits.maxRateKeys);
     this.#perOrigin = new RateLimiter(clock, limits.perOrigin, limits.maxRateKeys);
+    this.#perStranger = new RateLimiter(clock, limits.perStranger, limits.maxRateKeys);
     this.#blacklist = new BoundedMap(limits.maxBlacklisted);
   }
 
@@ -171,7 +174,8 @@ export class GossipValidator {
     const fundingTxid = 'key' in output ? output.key : output.txid;
     if (known?.fundingTxid === fundingTxid) return this.#equivocation(gossip);
     if ('key' in output) {
-      const refusal = admit(store, limits, scid, { key: output.key, evidence });
+      const sender = this.#options.isChosen(provenance.from) ? provenance.from : 'all that have dialled in';
+      const refusal = admit(store, limits, scid, { key: output.key, evidence }, () => this.#perStranger.take(sender));
       if (refusal !== undefined) return ignore(refusal);
     } else if (known !== undefined) {
       // A reorg has put another transaction there, which funds another channel.

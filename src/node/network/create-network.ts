@@ -114,10 +114,13 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     if (!isKept(nodeId)) return 'none';
     return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';
   };
-  const gossip = createGossip(options, { self, graph, router, light, stakeOf });
+  const isChosen = (nodeId: NodeId): boolean => isTrusted(nodeId) || discovery?.has(nodeId) === true;
+  const gossip = createGossip(options, { self, graph, router, light, stakeOf, isChosen });
+  const isOfNoUse = (nodeId: NodeId): boolean => gossip.isOfNoUse(nodeId);
   const { peerSources: sources } = options;
-  const discovery =
-    sources && new Discovery({ ...options, sources, peers, graph, store: gossip.store, isTrusted, isNeeded });
+  const discovery: Discovery | undefined =
+    sources &&
+    new Discovery({ ...options, sources, peers, graph, store: gossip.store, isTrusted, isNeeded, isOfNoUse });
   const waking = new Waking(options, { channels, dispatcher, feed, follower: earlier.follower, peers, discovery });
   feed.isMissed = () => waking.postponesDeadlines;
   const updates = new ChannelUpdates({
@@ -220,7 +223,7 @@ function createGossip(
   {
     router,
     ...parts
-  }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light' | 'stakeOf'> & { readonly router: Router },
+  }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light' | 'stakeOf' | 'isChosen'> & { readonly router: Router },
 ): GossipService {
   return new GossipService({
     ...parts,

@@ -192,7 +192,7 @@ export class Machine {
   async #runNode({ database, gate, signal }: Lead, life: { isAlive: boolean }): Promise<void> {
     const { program } = this;
     program.database = database;
-    program.options = { gate: this.#site.hasGate ? gate : new Gate() };
+    program.options = { ...this.#site.optionsOf(this), gate: this.#site.hasGate ? gate : new Gate() };
     program.start();
     await new Promise<void>((resolve) => {
       signal.addEventListener('abort', () => resolve());
@@ -213,6 +213,8 @@ export class Machines {
   /** Without the gate, outputs leave at once. The tests must fail then. */
   hasGate = true;
   snapshotAfterBytes = 2_000_000;
+  /** A machine's node has these options in place of the simulation's. */
+  optionsOf: (machine: Machine) => MeshNode['options'] = () => ({});
   /** Somebody was told that these payments succeeded. */
   readonly told = new Set<string>();
   /** Alice's API gave out these invoices. */

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { fromHostPort, type NodeAddress } from '../../../../protocols/gossip/node-address.ts';
 import { signNodeAnnouncement } from '../../../../protocols/gossip/node-announcement.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
@@ -11,6 +11,7 @@ import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { Discovery } from '../../../../src/lightning/discovery/discovery.ts';
 import type { Candidate } from '../../../../src/lightning/discovery/peer-sources.ts';
+import { NetworkError } from '../../../../src/lightning/network/errors.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../../../src/lightning/peers/peer-store.ts';
 import { initFeatures } from '../../../../src/node/network/features.ts';
@@ -55,7 +56,7 @@ function setUp({ seed = () => [], builtIn = [], announced = [], names = {}, isGr
     dials.push(address);
     await Promise.resolve();
     const does = conduct?.(nodeId) ?? 'serves';
-    if (does === 'absent') throw new Error('nobody answers');
+    if (does === 'absent') throw new NetworkError('peer_unreachable', 'nobody answers');
     peers.linkUp(nodeId, { inbound: false, address });
     if (does !== 'silent') greet(nodeId, does === 'has no gossip' ? new Uint8Array() : initFeatures);
     if (does === 'hangs up') clock.setTimer(7_000, () => peers.linkDown(nodeId, 'gone'));
@@ -69,6 +70,7 @@ function setUp({ seed = () => [], builtIn = [], announced = [], names = {}, isGr
   const real = new DnsSources({ seeds: [], nodes: [] }, new Dialer());
   const queries: string[] = [];
   const trusted = new Set<string>();
+  const useless = new Set<string>();
   const random = new Seeded('discovery');
   const discovery = new Discovery({
     ...shared,
@@ -89,6 +91,7 @@ function setUp({ seed = () => [], builtIn = [], announced = [], names = {}, isGr
     randomBytes: (size) => random.bytes(size),
     isTrusted: (nodeId) => trusted.has(nodeId),
     isNeeded: (nodeId) => trusted.has(nodeId),
+    isOfNoUse: (nodeId) => useless.has(nodeId),
   });
   return {
     discovery,
@@ -97,6 +100,8 @@ function setUp({ seed = () => [], builtIn = [], announced = [], names = {}, isGr
     dials,
     queries,
     trusted,
+    useless,
+    errors: vi.spyOn(logger, 'error'),
     dialIn: (nodeId: string) => (peers.linkUp(nodeId, { inbound: true, address: '' }), greet(nodeId)),
     connected: () => peers.list().flatMap(({ nodeId, isConnected }) => (isConnected ? [nodeId] : [])),
     pass: (durationMs: number) => clock.run({ untilMs: clock.now() + durationMs }),
@@ -183,6 +188,42 @@ describe('the search for gossip peers', () => {
     world.trusted.add(before[0]!);
     await world.pass(4.5 * MINUTE_MS);
     expect(world.connected().map((nodeId) => before.includes(nodeId))).toEqual([true, false, false]);
+  });
+
+  it('replaces a peer that gives no graph although the node has one, and does not count such a peer of its own', async () => {
+    const world = setUp({ builtIn: nodes(1, 9) });
+    world.dialIn(idOf(11));
+    world.trusted.add(idOf(11));
+    world.discovery.start();
+    await world.pass(MINUTE_MS);
+    const [own = '', found = ''] = world.connected();
+    world.useless.add(own).add(found);
+    await world.pass(MINUTE_MS);
+    expect([own, found].map((nodeId) => world.connected().includes(nodeId))).toEqual([true, false]);
+    expect(world.connected()).toHaveLength(4);
+  });
+
+  it('asks the seeds at once after a sleep, however long they had not answered', async () => {
+    let isOnline = false;
+    const world = setUp({ seed: () => (isOnline ? nodes(1, 3) : []) });
+    world.discovery.start();
+    await world.pass(2.2 * HOUR_MS);
+    world.discovery.suspend();
+    isOnline = true;
+    world.discovery.resume();
+    await world.pass(2_000);
+    expect(world.connected()).toHaveLength(3);
+  });
+
+  it('logs a fault of the program as an error, and no node that is absent', async () => {
+    const conduct = (nodeId: string) => {
+      if (nodeId === idOf(1)) throw new TypeError('a fault');
+      return 'absent' as const;
+    };
+    const world = setUp({ builtIn: nodes(1, 3), conduct });
+    world.discovery.start();
+    await world.pass(10_000);
+    expect(world.errors.mock.calls.map(([fields]) => fields)).toEqual([{ err: new TypeError('a fault') }]);
   });
 
   it('dials nobody while the node wakes, and the same peers at once afterwards', async () => {

@@ -72,6 +72,21 @@ function addLdk(node: GossipNode): void {
   node.service.peerConnected('ldk', true);
 }
 
+/** Adds a peer that lists so many channels as fresh, and sends none of them, each time after this delay. */
+function addBoaster(node: GossipNode, name: string, count: number, delayMs: number): void {
+  node.lightningPeers.add(name);
+  node.peers.set(name, {
+    async *onSyncRequest(_, request) {
+      const ids = Array.from({ length: count }, (__, index) => scid(50, index));
+      const timestamps = ids.map(() => ({ timestampNodeId1: START, timestampNodeId2: START }));
+      if (decodeMessage(request).type === 'query_channel_range') return yield range(ids, { timestamps });
+      await new Promise<void>((resolve) => void node.clock.setTimer(delayMs, resolve));
+      yield end;
+    },
+  });
+  node.service.peerConnected(name, true);
+}
+
 /** Sends as a link does, which waits while the node asks it to. */
 async function stream(node: GossipNode, messages: readonly Uint8Array[]): Promise<void> {
   for (const message of messages) {
@@ -131,7 +146,92 @@ describe('three peers that answer queries', () => {
   });
 });
 
+describe('peers that have no graph to give', () => {
+  it('do not keep a later peer waiting for a turn, and are known as such', async () => {
+    const node = newNode();
+    for (const name of ['p', 'q', 'r']) addLnd(node, name, []);
+    await pass(node, 3 * 3_600_000);
+    addLnd(node, 'lnd', graph);
+    await pass(node, 15_000);
+    expect(node.graph.channelCount).toBe(120);
+    expect(['p', 'lnd'].map((name) => node.service.isOfNoUse(name))).toEqual([true, false]);
+  });
+
+  it('cannot use up the first syncs of the peers that the node chooses', async () => {
+    const node = new GossipNode(9, { chain, isChosen: (peer) => peer === 'lnd' });
+    for (let index = 0; index < 50; index++) addLnd(node, `stranger ${index}`, []);
+    await pass(node, 1);
+    expect(node.filters.filter(([, since]) => since === START - 600)).toHaveLength(3 + 5);
+    addLnd(node, 'lnd', graph);
+    await pass(node, 3_000);
+    expect(node.graph.channelCount).toBe(120);
+  });
+
+  it('do not end the wait of payments while another peer lists its channels', async () => {
+    const node = newNode();
+    node.peers.set('slow', {
+      onSyncRequest: async function* () {
+        yield await new Promise<Uint8Array>(() => {});
+      },
+    });
+    node.service.peerConnected('slow', true);
+    addLnd(node, 'leaf', []);
+    await pass(node, 3_000);
+    expect(node.service.progress.isLoading).toBe(true);
+  });
+
+  it('cannot have the graph count as loading, nor hold a turn, by listing channels and stalling', async () => {
+    const node = newNode();
+    addBoaster(node, 'boaster', 2_000, 250_000);
+    await pass(node, 3 * 60_000);
+    expect([graphSyncOf({ gossip: node.service }), node.service.progress.isLoading]).toEqual([{}, false]);
+    await pass(node, 10 * 60_000);
+    expect(node.problems.map(({ message }) => message)).toEqual([expect.stringContaining('too little')]);
+    expect(node.service.isOfNoUse('boaster')).toBe(true);
+  });
+
+  it('do not have the graph pruned if they were away as long as this node', async () => {
+    const node = newNode();
+    for (const message of graph.flatMap(messagesOf)) await node.hear(message);
+    node.clock.advance(15 * DAY * 1000);
+    addLnd(node, 'sibling', graph);
+    await pass(node, 4_900);
+    expect(node.service.progress.isIdle).toBe(true);
+    await node.service.blockConnected(block(201));
+    expect(node.graph.channelCount).toBe(120);
+  });
+});
+
+it('a long list that brings nothing is not asked for again within seconds', async () => {
+  const node = newNode({ syncBatch: 4_000 });
+  addBoaster(node, 'p', 4_000, 0);
+  await pass(node, 1_000);
+  const { syncBytes } = node.service.tally;
+  await pass(node, 20_000);
+  expect(node.service.tally.syncBytes).toBe(syncBytes);
+});
+
 describe('a peer that runs LDK', () => {
+  it('is asked for two weeks also if three others have the turns', async () => {
+    const node = newNode();
+    for (const name of ['p', 'q', 'r']) addLnd(node, name, []);
+    await pass(node, 1);
+    addLdk(node);
+    await pass(node, 1_500);
+    expect(node.filters.at(-1)).toEqual(['ldk', START - 14 * DAY]);
+  });
+
+  it("is asked for two weeks if a light node trusts it, and has its channels' ids only from a stranger", async () => {
+    const node = new GossipNode(9, { light: { isTrusted: (peer) => peer === 'ldk', ownOutput: () => undefined } });
+    for (const [index, { id }] of graph.entries()) await node.hear(announcement(id, keysOf(1), keysOf(100 + index)));
+    addLdk(node);
+    await pass(node, 1);
+    expect(node.filters).toEqual([['ldk', START - 14 * DAY]]);
+    await stream(node, messagesOf(graph[0]!));
+    await pass(node, 1_000);
+    expect(node.graph.channelsOf(nodes[0]!.nodeId)).toEqual([graph[0]!.id]);
+  });
+
   it('is asked for two weeks in its first filter, and its graph is taken beyond its rate and its queue', async () => {
     const node = newNode({ maxDirectPerPeer: 20, perForwarder: { burst: 1, perSecond: 0 } });
     addLdk(node);

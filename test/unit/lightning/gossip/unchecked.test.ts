@@ -114,6 +114,17 @@ describe('the gossip of a light node', () => {
     expect(node.distrusted).toEqual([]);
   });
 
+  it('lets neither one found peer nor all that dial in take the room of the other strangers', async () => {
+    const node = lightNode({
+      limits: { maxUnchecked: { stranger: 6, trusted_peer: 6 }, perStranger: { burst: 2, perSecond: 0 } },
+      isChosen: (peer) => peer.startsWith('found'),
+    });
+    for (let index = 0; index < 12; index++)
+      await node.hear(announcement(scid(90, index), mallory, keysOf(20 + index)), index < 6 ? 'found' : `id ${index}`);
+    expect(node.graph.channelCount).toBe(4);
+    expect(await node.hear(announcement(scid(100), alice, bob), 'found too')).toBe('ignore new');
+  });
+
   it("asks a trusted peer only once for a stranger's true channel", async () => {
     const node = lightNode();
     await node.hear(announcement(scid(100), alice, bob));
