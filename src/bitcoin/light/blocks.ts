@@ -1,6 +1,5 @@
 import { HEADER_BYTES, readHeader } from '../../../protocols/bitcoin/header.ts';
 import { INVENTORY } from '../../../protocols/bitcoin/messages.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { provenTransactions } from '../chain/block-roots.ts';
 import type { Block, BlockRef } from '../chain/chain.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
@@ -8,11 +7,8 @@ import { witnessCommitmentOf } from '../chain/witness-commitment.ts';
 import type { HeaderStore } from './header-store.ts';
 import type { BitcoinNetwork } from './networks.ts';
 import { PeerLie, type Peer } from './peer.ts';
+import type { Race } from './race.ts';
 import { hasSignetSolution } from './signet.ts';
-import { whenStalling } from './stalling.ts';
-
-/** More copies of a block at once would choke a slow line. */
-const MAX_OPEN_REQUESTS = 3;
 
 /** Tells whether a peer has shown that it has the block of this height on our chain. */
 export const hasHeight = ({ best }: Peer, store: HeaderStore, height: number): boolean =>
@@ -39,7 +35,7 @@ export function askForBlock(peer: Peer, network: BitcoinNetwork, { height, hash 
 export interface BlockSourceOptions {
   readonly network: BitcoinNetwork;
   readonly store: HeaderStore;
-  readonly clock: Clock;
+  readonly race: Race;
   readonly peers: () => readonly Peer[];
 }
 
@@ -47,7 +43,6 @@ export interface BlockSourceOptions {
 export class BlockSource {
   readonly #options: BlockSourceOptions;
   readonly #fetching = new Map<string, Promise<Block>>();
-  #turn = 0;
 
   constructor(options: BlockSourceOptions) {
     this.#options = options;
@@ -60,50 +55,11 @@ export class BlockSource {
     return fetching;
   }
 
-  #race(ref: BlockRef): Promise<Block> {
-    const { network, clock } = this.#options;
-    const [asked, open] = [new Set<Peer>(), new Set<Peer>()];
-    return new Promise((resolve, reject) => {
-      let cancel = (): void => {};
-      let isDone = false;
-      const watch = (): void => {
-        cancel = whenStalling(clock, [...open], () => {
-          for (const each of open) each.isSlow = true;
-          askNext();
-        });
-      };
-      const askNext = (): void => {
-        cancel();
-        if (isDone) return;
-        const peer = open.size < MAX_OPEN_REQUESTS ? this.#choose(ref.height, asked) : undefined;
-        if (peer === undefined && open.size === 0)
-          return reject(new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`));
-        if (peer === undefined) return watch();
-        asked.add(peer);
-        open.add(peer);
-        watch();
-        askForBlock(peer, network, ref).then(
-          (block) => {
-            cancel();
-            isDone = true;
-            resolve(block);
-          },
-          () => {
-            open.delete(peer);
-            askNext();
-          },
-        );
-      };
-      askNext();
-    });
-  }
-
-  /** Peers take turns, so that none learns of all the blocks that concern this node. */
-  #choose(height: number, asked: ReadonlySet<Peer>): Peer | undefined {
-    const { store, peers } = this.#options;
-    const able = peers().filter((peer) => !asked.has(peer) && hasHeight(peer, store, height) && peer.keeps(height));
-    const quick = able.filter(({ isSlow }) => !isSlow);
-    const choice = quick.length > 0 ? quick : able;
-    return choice[this.#turn++ % choice.length];
+  async #race(ref: BlockRef): Promise<Block> {
+    const { network, store, race, peers } = this.#options;
+    const able = (): Peer[] => peers().filter((peer) => hasHeight(peer, store, ref.height) && peer.keeps(ref.height));
+    const block = await race.run(able, (peer) => askForBlock(peer, network, ref));
+    if (block === undefined) throw new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`);
+    return block;
   }
 }

@@ -6,11 +6,14 @@ import type { Block } from '../chain/chain.ts';
 import { hasHeight } from './blocks.ts';
 import type { HeaderStore } from './header-store.ts';
 import { PeerLie, type Peer } from './peer.ts';
+import type { Race } from './race.ts';
 
 /** So many filters are fetched at once. They take some 5 MB on mainnet. */
 const BATCH_BLOCKS = 250;
-/** A peer may promise and send this much for one batch. */
-const MAX_BATCH_BYTES = 32_000_000;
+/** One request asks for so many filters. They are smaller than a block, so any line that carries blocks carries them. */
+const REQUEST_BLOCKS = 50;
+/** A peer may promise and send this much for one request. */
+const MAX_REQUEST_BYTES = 8_000_000;
 /** One peer's word is not enough to skip a block. */
 const LEAST_WITNESSES = 2;
 
@@ -25,6 +28,7 @@ interface Claim {
  * skipped only if all agree on its filter, so a single honest peer among them is enough.
  */
 export class FilterBatch {
+  readonly #race: Race;
   readonly #startHeight: number;
   readonly #blockHashes: readonly string[];
   #claims: readonly Claim[] = [];
@@ -33,19 +37,28 @@ export class FilterBatch {
   #filterHashes: readonly string[] = [];
   #isJudging = false;
 
-  private constructor(startHeight: number, blockHashes: readonly string[]) {
+  private constructor(race: Race, startHeight: number, blockHashes: readonly string[]) {
+    this.#race = race;
     this.#startHeight = startHeight;
     this.#blockHashes = blockHashes;
   }
 
   /** Never rejects. If the filters cannot be had, the batch skips no block. */
-  static async fetch(peers: readonly Peer[], store: HeaderStore, from: number, upTo: number): Promise<FilterBatch> {
+  static async fetch(
+    peers: readonly Peer[],
+    store: HeaderStore,
+    race: Race,
+    from: number,
+    upTo: number,
+  ): Promise<FilterBatch> {
     const to = Math.min(upTo, from + BATCH_BLOCKS - 1);
     // Bitcoin Core disconnects whoever asks for the filter of a block that it lacks.
     const able = peers.filter((peer) => peer.hasFilters && hasHeight(peer, store, to));
+    // Liars could otherwise hold up the line for headers, and be the only witnesses meanwhile.
+    const lacksWitness = peers.some((peer) => peer.hasFilters && peer.isInLine && !able.includes(peer));
     // More peers may be there when the next block is read.
-    if (able.length < LEAST_WITNESSES) return new FilterBatch(from, []);
-    const batch = new FilterBatch(from, store.hashes(from, to));
+    if (able.length < LEAST_WITNESSES || lacksWitness) return new FilterBatch(race, from, []);
+    const batch = new FilterBatch(race, from, store.hashes(from, to));
     await batch.#load(able);
     return batch;
   }
@@ -109,12 +122,16 @@ export class FilterBatch {
 
   async #loadFilters(): Promise<void> {
     if (this.#claims.length < LEAST_WITNESSES) return;
-    for (const claim of this.#claims.toSorted((a, b) => Number(a.peer.isSlow) - Number(b.peer.isSlow))) {
-      const filters = await this.#askFilters(claim, 0, this.#blockHashes.length).catch(() => undefined);
-      if (filters === undefined) continue;
-      [this.#filters, this.#filterHashes] = [filters, claim.filterHashes];
-      return;
+    const claims = new Map(this.#claims.map((claim) => [claim.peer, claim]));
+    const able = (): Peer[] => [...claims.keys()].filter(({ isReady }) => isReady);
+    const filters: Uint8Array[] = [];
+    while (filters.length < this.#blockHashes.length) {
+      const [start, end] = [filters.length, Math.min(filters.length + REQUEST_BLOCKS, this.#blockHashes.length)];
+      const part = await this.#race.run(able, (peer) => this.#askFilters(claims.get(peer) as Claim, start, end));
+      if (part === undefined) return;
+      filters.push(...part);
     }
+    [this.#filters, this.#filterHashes] = [filters, filters.map(hashOf)];
   }
 
   #askFilters({ peer, filterHashes }: Claim, start: number, end: number): Promise<Uint8Array[]> {
@@ -123,9 +140,8 @@ export class FilterBatch {
     return peer.ask({ command: 'getcfilters', ...this.#range(start, end) }, (message) => {
       const i = start + filters.length;
       if (message.command !== 'cfilter' || message.blockHash !== this.#blockHashes[i]) return undefined;
-      if (displayHash(hash256(message.filter)) !== filterHashes[i])
-        throw new PeerLie('its filter is not the one whose hash it gave');
-      if ((bytes += message.filter.length) > MAX_BATCH_BYTES) throw new Error('its filters are too large');
+      if (hashOf(message.filter) !== filterHashes[i]) throw new PeerLie('its filter is not the one whose hash it gave');
+      if ((bytes += message.filter.length) > MAX_REQUEST_BYTES) throw new Error('its filters are too large');
       return start + filters.push(message.filter) === end ? { value: filters } : 'more';
     });
   }
@@ -135,6 +151,8 @@ export class FilterBatch {
     return { filterType: BASIC_FILTER, startHeight: this.#startHeight + start, stopHash };
   }
 }
+
+const hashOf = (filter: Uint8Array): string => displayHash(hash256(filter));
 
 function hasAll(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): boolean {
   try {

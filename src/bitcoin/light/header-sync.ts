@@ -8,7 +8,7 @@ import { faultOfHeader } from './header-rules.ts';
 import type { HeaderStore } from './header-store.ts';
 import type { BitcoinNetwork } from './networks.ts';
 import { PeerLie, type Peer } from './peer.ts';
-import { whenStalling } from './stalling.ts';
+import { PATIENCE_MS, whenStalling } from './stalling.ts';
 
 /** A branch that is longer than our chain by this much, and still has less work, is not followed any further. */
 const MAX_WEAK_LEAD = 4_032;
@@ -89,22 +89,33 @@ export class HeaderSync {
   async #readAll(peer: Peer): Promise<void> {
     const { store } = this.#options;
     for (let reading: Reading | undefined = { branch: undefined, height: -1 }; reading !== undefined;) {
-      const before: Reading = reading;
-      const read = (): Promise<Reading | undefined> => this.#read(peer, before);
-      reading = await (peer.claimedHeight > store.tip.height + FAR_AHEAD ? this.#inTurn(peer, read) : read());
+      const isFarAhead = peer.claimedHeight > store.tip.height + FAR_AHEAD;
+      reading = await (isFarAhead ? this.#readInTurn(peer, reading) : this.#read(peer, reading));
     }
+    peer.isInLine = false;
   }
 
-  /** The turn of a peer that stalls ends without its answer. */
-  async #inTurn<T>(peer: Peer, read: () => Promise<T>): Promise<T> {
+  /** A peer keeps its turn while it quickly gives new headers. The turn of one that stalls ends without its answer. */
+  async #readInTurn(peer: Peer, reading: Reading): Promise<Reading | undefined> {
+    const { store, clock } = this.#options;
     const [before, turn] = [this.#lastTurn, withResolvers<void>()];
     this.#lastTurn = turn.promise;
+    peer.isInLine = true;
     await before;
-    const cancel = whenStalling(this.#options.clock, [peer], () => turn.resolve());
-    return read().finally(() => {
-      cancel();
+    try {
+      for (;;) {
+        const [askedAtMs, { height }] = [clock.now(), store.tip];
+        const cancel = whenStalling(clock, [peer], () => {
+          peer.isInLine = false;
+          turn.resolve();
+        });
+        const next = await this.#read(peer, reading).finally(cancel);
+        if (next === undefined || store.tip.height <= height || clock.now() - askedAtMs >= PATIENCE_MS) return next;
+        reading = next;
+      }
+    } finally {
       turn.resolve();
-    });
+    }
   }
 
   /** Asks for one message of headers. Returns undefined if the peer has no more. */

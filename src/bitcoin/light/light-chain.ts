@@ -23,6 +23,7 @@ import { HeaderSync } from './header-sync.ts';
 import { LightFollower } from './light-follower.ts';
 import { PeerPool, type PeerPoolOptions } from './peer-pool.ts';
 import type { Peer } from './peer.ts';
+import { Race } from './race.ts';
 import { Relay } from './relay.ts';
 import { lightChainMigrations } from './schema.ts';
 
@@ -46,6 +47,7 @@ export class LightChain implements Chain {
   readonly #store: HeaderStore;
   readonly #pool: PeerPool;
   readonly #sync: HeaderSync;
+  readonly #race: Race;
   readonly #blocks: BlockSource;
   readonly #relay: Relay;
   readonly #followers = new Set<LightFollower>();
@@ -68,7 +70,8 @@ export class LightChain implements Chain {
       isCustomSignet: network.name === 'signet' && network.checkpoint.height === 0,
     };
     this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });
-    this.#blocks = new BlockSource({ network, store, clock, peers });
+    this.#race = new Race(clock);
+    this.#blocks = new BlockSource({ network, store, race: this.#race, peers });
     this.#relay = new Relay(clock, peers);
     this.#pool = new PeerPool(options, {
       onReady: (peer) => {
@@ -177,6 +180,7 @@ export class LightChain implements Chain {
     const follower = new LightFollower(
       {
         store: this.#store,
+        race: this.#race,
         peers: () => this.#pool.ready,
         fetch: (ref) => this.#fetch(ref),
         isKnown: () => this.#isKnown,

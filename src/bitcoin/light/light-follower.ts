@@ -5,9 +5,11 @@ import { NEEDED_BLOCKS } from './fee-estimator.ts';
 import { FilterBatch } from './filters.ts';
 import type { HeaderStore } from './header-store.ts';
 import type { Peer } from './peer.ts';
+import type { Race } from './race.ts';
 
 export interface LightFollowerOptions {
   readonly store: HeaderStore;
+  readonly race: Race;
   readonly peers: () => readonly Peer[];
   readonly fetch: (ref: BlockRef) => Promise<Block>;
   /** Whether enough peers have told their headers. Until then the tip may be that of a weaker chain. */
@@ -92,13 +94,13 @@ export class LightFollower {
   }
 
   async #read(ref: BlockRef, previousHash: string): Promise<Block> {
-    const { store, peers, fetch, watchedScripts } = this.#options;
+    const { store, race, peers, fetch, watchedScripts } = this.#options;
     const lastFiltered = store.tip.height - NEEDED_BLOCKS;
     if (ref.height > lastFiltered) return fetch(ref);
     let scripts = watchedScripts();
     if (scripts === undefined) return fetch(ref);
     if (this.#filters?.covers(ref.height, ref.hash) !== true) {
-      this.#filters = await FilterBatch.fetch(peers(), store, ref.height, lastFiltered);
+      this.#filters = await FilterBatch.fetch(peers(), store, race, ref.height, lastFiltered);
       // The node may have begun to watch more while the filters came.
       scripts = watchedScripts();
     }

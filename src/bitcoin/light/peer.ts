@@ -67,8 +67,8 @@ export class Peer {
   clockOffsetSeconds = 0;
   /** BIP 339: the peer has sent `wtxidrelay`. Any other peer knows transactions only by txid. */
   usesWtxids = false;
-  /** A peer that has let blocks or filters wait is asked for them last. */
-  isSlow = false;
+  /** The peer takes turns with others to tell its headers, so it may have more blocks than `best` shows. */
+  isInLine = false;
   readonly #options: PeerOptions;
   readonly #connection: BitcoinConnection;
   readonly #frames: FrameReader;
@@ -211,7 +211,6 @@ export class Peer {
       cancel = this.#options.clock.setTimer(ANSWER_MS, () => {
         const isComing = (wasBusy || isBusy()) && this.progressBytes - before >= LEAST_BYTES;
         if (!isComing || waitedMs + ANSWER_MS >= LONGEST_ANSWER_MS) return this.end(`it did not answer ${command}`);
-        this.isSlow = true;
         wait(waitedMs + ANSWER_MS);
       });
     };

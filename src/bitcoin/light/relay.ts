@@ -111,9 +111,14 @@ export class Relay {
     announce(order.slice(0, Math.ceil(order.length / 2)));
     const open = new Set(entries);
     for (const entry of entries) void entry.fate.promise.then(() => open.delete(entry));
+    const isCurrent = (entry: Outgoing): boolean => this.#outgoing.get(entry.transaction.getId()) === entry;
     const check = (count: number): void => {
-      for (const entry of open) if (this.#outgoing.get(entry.transaction.getId()) !== entry) open.delete(entry);
-      if (open.size === 0) return;
+      for (const entry of open) if (!isCurrent(entry)) open.delete(entry);
+      if (open.size === 0) {
+        // The peers that were told may have passed it only to a witness of their own, so the others are told too.
+        if (entries.some(isCurrent)) announce(this.#peers());
+        return;
+      }
       if (count > 2 * CHECKS_PER_ROUND) {
         // The only honest peer may be the one that was kept as a witness, or one that has come since.
         announce(this.#peers());

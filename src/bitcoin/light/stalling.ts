@@ -2,10 +2,10 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Peer } from './peer.ts';
 
 /** Peers stall if fewer bytes than `LEAST_BYTES` come in this time. */
-const PATIENCE_MS = 5_000;
+export const PATIENCE_MS = 5_000;
 const LEAST_BYTES = 20_000;
 /** After this long they count as stalling although bytes come, since they may be slow and not the line. */
-const SLOW_MS = 60_000;
+export const SLOW_MS = 60_000;
 
 /**
  * Calls back when it is time to ask another peer beside these. While their answers arrive, a second copy would only

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { ADDRESS_NETWORKS, INVENTORY, SERVICES, type BitcoinMessage } from '../../../../protocols/bitcoin/messages.ts';
 import { addressesIn } from '../../../../src/bitcoin/light/address-book.ts';
 import { BITCOIN_NETWORKS } from '../../../../src/bitcoin/light/networks.ts';
-import { frameOf, LightWorld, TIP_HEIGHT, type Tampering, type TestPeer } from '../../../harness/chain/light-world.ts';
+import { frameOf, LightWorld, TIP_HEIGHT } from '../../../harness/chain/light-world.ts';
+import { greeting, numRequests, throttle } from '../../../harness/chain/peer-conduct.ts';
 
 const seeded = { network: { ...BITCOIN_NETWORKS.regtest, seeds: ['seed.test'] }, peers: [] };
 
@@ -11,33 +12,6 @@ async function started(world: LightWorld, options = {}): Promise<void> {
   world.start(options);
   await world.expectTruth();
 }
-
-const greeting =
-  (fields: object): Tampering =>
-  (message, link) =>
-    message.command === 'version' && (link.send({ ...message, ...fields }), true);
-
-/** From the next block on, the peer sends so many bytes a second. `change` may replace the frame of a block. */
-function throttle(world: LightWorld, peer: TestPeer, rate: number, change = (frame: Uint8Array) => frame): void {
-  const waiting: Uint8Array[] = [];
-  const pump = (): void => {
-    const frame = waiting.shift()!;
-    peer.link?.sendBytes(frame.subarray(0, rate));
-    if (frame.length > rate) waiting.unshift(frame.subarray(rate));
-    if (peer.link === undefined) waiting.length = 0;
-    if (waiting.length > 0) world.clock.setTimer(1_000, pump);
-  };
-  peer.tampering = (message) => {
-    const isBlock = message.command === 'block';
-    if (!isBlock && waiting.length === 0) return false;
-    if (waiting.push(isBlock ? change(frameOf(message)) : frameOf(message)) === 1) world.clock.setTimer(0, pump);
-    return true;
-  };
-  peer.heard.length = 0;
-}
-
-const numRequests = (peers: readonly TestPeer[]): number =>
-  peers.flatMap(({ heard }) => heard).filter(({ command }) => command === 'getdata').length;
 
 describe('a block of 200 kB', () => {
   it.each([
