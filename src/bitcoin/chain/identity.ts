@@ -5,7 +5,7 @@ import { bytesOf, displayHash } from '../../../protocols/hex.ts';
 import { answers, ask } from './answers.ts';
 import { DEFAULT_SIGNET_CHALLENGE } from './chain-hashes.ts';
 import type { BlockRef, ChainRpc } from './chain.ts';
-import { OtherChainError } from './errors.ts';
+import { ChainForbiddenError, OtherChainError } from './errors.ts';
 
 /**
  * Bitcoin Core 32 names these blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it assumes
@@ -45,9 +45,18 @@ export async function checkIdentity(
       'correct chain.signet_challenge, or signetchallenge in bitcoin.conf',
     );
 
-  // The rules show the fork before days of downloading do. Others are not asked, since `rpcwhitelist` may forbid it.
+  // This fork keeps SHA-256, and is younger than the known block.
+  if (network === 'main' && subversion.startsWith('/eCash '))
+    refuse('it is a node of eCash, which left Bitcoin at block 973,728');
+
+  // The rules show the fork before days of downloading do. If `rpcwhitelist` forbids the call, the blocks decide.
   if (network !== 'regtest' && /knots|bip-?110/i.test(subversion)) {
-    const { blake2b, deployments } = await ask(rpc, answers.deployments, 'getdeploymentinfo');
+    const { blake2b, deployments } = await ask(rpc, answers.deployments, 'getdeploymentinfo').catch(
+      (error: unknown): z.infer<typeof answers.deployments> => {
+        if (error instanceof ChainForbiddenError) return { deployments: {} };
+        throw error;
+      },
+    );
     if (blake2b !== undefined) refuse(`Bitcoin Knots has another proof of work from block ${blake2b.height} on`);
     if ('reduced_data' in deployments) refuse('Bitcoin Knots enforces BIP 110, and so refuses the blocks of Bitcoin');
   }

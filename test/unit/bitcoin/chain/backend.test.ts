@@ -5,6 +5,7 @@ import type { Chain, ChainRpc } from '../../../../src/bitcoin/chain/chain.ts';
 import {
   BackendTooOldError,
   BlockPrunedError,
+  ChainForbiddenError,
   ChainLoginError,
   ChainStartingError,
   ChainUnavailableError,
@@ -44,6 +45,7 @@ async function check(
   };
   const rpc: ChainRpc = {
     async call(method) {
+      if (fixed[method] instanceof Error) throw fixed[method];
       if (method in fixed) return fixed[method];
       const state = states[Math.min(asked, states.length - 1)]!;
       if (method === 'getblockchaininfo' || state instanceof Error) asked += 1;
@@ -122,6 +124,7 @@ describe('a backend', () => {
     ],
     ['main', downloading, knots({ deployments: { reduced_data: {} } }), /enforces BIP 110/],
     ['main', { initialblockdownload: true }, { answers: OTHER }, /its block 965000 is 1111.*use Bitcoin Core/],
+    ['main', {}, { subversion: '/eCash Satoshi:31.1.0/' }, /it is a node of eCash/],
     ['main', { blocks: 961_635 }, {}, /caught up at block 961635/],
     ['test', {}, { answers: OTHER }, /its block 4840000 is/],
     ['testnet4', {}, { answers: OTHER }, /its block 151604 is/],
@@ -137,6 +140,13 @@ describe('a backend', () => {
       'usable',
     );
     expect((await check('main', [{}], knots({ deployments: { taproot: {} } }))).outcome()).toBe('usable');
+  });
+
+  it('that forbids the question for its rules is judged by its blocks', async () => {
+    const { subversion, answers } = knots(new ChainForbiddenError('check rpcwhitelist'));
+    expect((await check('main', [{}], { subversion, answers })).outcome()).toBe('usable');
+    const forked = await check('main', [{}], { subversion, answers: { ...answers, ...OTHER } });
+    expect(forked.outcome()).toMatchObject({ code: 'chain_wrong_network' });
   });
 
   it('is no longer waited for when the process is to end', async () => {
