@@ -12,6 +12,7 @@ import {
 import { join } from 'node:path';
 import { concat } from 'uint8arrays';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { syncFolder } from '../../adapters/files/files.ts';
 import { type DataFolderLock, lockDataFolder } from '../../adapters/files/lock.ts';
 import type { ChainLog, ChainRecord } from './embedded-chain.ts';
 import {
@@ -139,9 +140,7 @@ function openForAppending(path: string, folder: string, end: number): number {
   if (end === 0) writeFully(appending, FILE_MAGIC);
   fsyncSync(appending);
   // A new file only survives a power cut if the folder's entry for it is on disk too.
-  const directory = openSync(folder, 'r');
-  fsyncSync(directory);
-  closeSync(directory);
+  syncFolder(folder);
   return appending;
 }
 

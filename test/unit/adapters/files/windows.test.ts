@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { writeFileDurably } from '../../../../src/adapters/files/files.ts';
+import { ChainFolder } from '../../../../src/devnet/regtest/chain-folder.ts';
 
 function refuse(): never {
   throw Object.assign(new Error('EPERM: operation not permitted'), { code: 'EPERM' });
@@ -27,4 +28,5 @@ it('writes a file although its folder cannot be synced, and another program has 
   writeFileDurably(join(folder, 'file'), 'text');
   expect(fs.readFileSync(join(folder, 'file'), 'utf8')).toBe('text');
   expect(fs.renameSync).toHaveBeenCalledTimes(2);
+  expect(() => new ChainFolder(join(folder, 'chain')).close()).not.toThrow();
 });
