@@ -1,6 +1,7 @@
 /** The light chain on a signet of its own, whose blocks a real bitcoind has judged. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Block, opcodes, script, Transaction } from 'bitcoinjs-lib';
 import { concat } from 'uint8arrays';
@@ -20,6 +21,8 @@ import { systemClock } from '../../src/common/runtime/clock.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { derSignature, Key } from '../harness/chain/fixtures.ts';
+import { Daemons } from '../harness/cluster/daemon.ts';
+import { compilePrograms } from '../harness/cluster/programs.ts';
 import { noteLog } from '../harness/node/node-parts.ts';
 
 const [first, second, stranger] = [new Key(1), new Key(2), new Key(3)];
@@ -62,6 +65,7 @@ function mineSigned(genesisHash: string, key: Key): Block {
 
 describe.skipIf(bitcoind === undefined)('a signet', () => {
   it('has the blocks that bitcoind accepts, and none without their signature', { timeout: 240_000 }, async () => {
+    compilePrograms();
     const [port = 0] = await freePorts(1);
     const args = [`-signetchallenge=${hexOf(challenge)}`, '-listen=1', `-bind=127.0.0.1:${port}`, '-listenonion=0'];
     const node = await Bitcoind.start({ network: 'signet', args });
@@ -102,5 +106,18 @@ describe.skipIf(bitcoind === undefined)('a signet', () => {
     const other = follow(challengeOf(first, stranger));
     await vi.waitFor(() => expect(other.lack).toContain("lacks the signet's signature"), { timeout: 60_000 });
     expect(other.height).toBe(0);
+
+    // A daemon starts on either backend. It restores from the first block, whatever birth height its words have.
+    const daemons = new Daemons();
+    onTestFinished(() => daemons.stop());
+    const flags = ['--network', 'signet', '--chain-signet-challenge', hexOf(challenge)];
+    const words = join(daemons.dataDirOf('words'), 'words.txt');
+    writeFileSync(words, `${'abandon '.repeat(23)}art\nbirth height 290000\n`);
+    for (const [name, backend] of Object.entries({ light: [{ host: '127.0.0.1', port }], full: node })) {
+      const daemon = daemons.start(name, backend, ...flags, '--restore-seed', words);
+      await daemon.reaches(1);
+      expect(daemon.log).toMatch(/searching the chain.*fromHeight\W+0\b/);
+      expect((await (await daemon.client()).newaddress()).address).toMatch(/^tb1/);
+    }
   });
 });
