@@ -10,7 +10,6 @@ import { writeSeedFile } from '../adapters/files/seed-file.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import { seedFromMnemonic } from '../bitcoin/keys/mnemonic.ts';
 import { createSigner } from '../bitcoin/keys/signer.ts';
-import { birthNote } from '../bitcoin/keys/written-words.ts';
 import { CONFIG_FILE, type Config } from './config/config.ts';
 import { DATABASE_FILE, PAGE_BYTES, TOWER_DATABASE_FILE } from './data-files.ts';
 import { originOfSeed } from './made-seed.ts';
@@ -22,12 +21,7 @@ export interface NewNode {
   readonly settings: string | undefined;
   /** Undefined if the first start will restore the seed. */
   readonly seed:
-    | {
-        readonly mnemonic: string;
-        readonly passphrase: string | undefined;
-        readonly wordsFile: string | undefined;
-        readonly birthHeight?: number | undefined;
-      }
+    | { readonly mnemonic: string; readonly passphrase: string | undefined; readonly wordsFile: string | undefined }
     | undefined;
 }
 
@@ -51,8 +45,7 @@ export function makeNode({ dataDir, network, settings, seed }: NewNode): Uint8Ar
     if (settings !== undefined) writeFileDurably(claim(join(dataDir, CONFIG_FILE)), settings);
     if (seed === undefined) return undefined;
     // The words are safe before there is a seed that could receive money.
-    const note = seed.birthHeight === undefined ? '' : `${birthNote(seed.birthHeight)}\n`;
-    if (seed.wordsFile !== undefined) writeFileDurably(claim(seed.wordsFile), `${seed.mnemonic}\n${note}`);
+    if (seed.wordsFile !== undefined) writeFileDurably(claim(seed.wordsFile), `${seed.mnemonic}\n`);
     claim(join(dataDir, 'seed'));
     writeSeedFile(dataDir, seed.mnemonic, {
       passphrase: seed.passphrase,

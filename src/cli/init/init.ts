@@ -10,7 +10,7 @@ import { generateMnemonic } from '../../bitcoin/keys/mnemonic.ts';
 import { json, list } from '../../common/text.ts';
 import { CONFIG_FILE, loadConfig, type Config } from '../../daemon/config/config.ts';
 import { fileOfNode, makeNode, type NewNode } from '../../daemon/make-node.ts';
-import { birthHeightAt } from '../../lightning/backup/birthday.ts';
+import { birthHeightOn } from '../../lightning/backup/birthday.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { LocalVerb } from '../local/local-verbs.ts';
 import { UsageError } from '../verbs.ts';
@@ -60,7 +60,7 @@ export async function runInit(call: Call): Promise<void> {
     nodeId: nodeId && hexOf(nodeId),
     encrypted: seed && seed.passphrase !== undefined,
     wordsFile,
-    birthHeight: seed?.birthHeight,
+    birthHeight: seed && birthHeightOf(config),
   };
   if (call.json) return surroundings.out(`${json(made)}\n`);
   const facts = list({
@@ -174,15 +174,14 @@ async function chooseSeed(
     passphrase = await askPassphrase(person);
   }
   const mnemonic = generateMnemonic((size) => new Uint8Array(randomBytes(size)));
-  const birthHeight = birthHeightOf(config);
-  if (wordsFile === undefined && person !== undefined) await confirmWords(person, mnemonic, birthHeight);
-  return { mnemonic, passphrase, wordsFile, birthHeight };
+  if (wordsFile === undefined && person !== undefined) await confirmWords(person, mnemonic, birthHeightOf(config));
+  return { mnemonic, passphrase, wordsFile };
 }
 
-/** Returns undefined for a chain whose height the clock does not tell. A bitcoind may follow any signet. */
+/** Returns undefined for the testnets, and for a signet that may be a custom one, as that of a bitcoind. */
 function birthHeightOf({ network, chain }: Config): number | undefined {
   const isKnown = network === 'main' || (network === 'signet' && chain.backend === 'p2p');
-  return isKnown && chain.signetChallenge === undefined ? birthHeightAt(network, Date.now()) : undefined;
+  return isKnown && chain.signetChallenge === undefined ? birthHeightOn(network) : undefined;
 }
 
 /** While a signal has a listener, Node.js does not let it end the process in the middle of `write`. */

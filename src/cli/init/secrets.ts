@@ -52,8 +52,7 @@ async function showWords(person: Person, words: readonly string[], birthHeight: 
   const note =
     birthHeight === undefined
       ? ''
-      : `Write this below them, if today is ${new Date().toDateString()}: a restore then reads fewer blocks.\n\n` +
-        `   ${birthNote(birthHeight)}\n\n`;
+      : `Write this below them, so that a restore reads fewer blocks:\n\n   ${birthNote(birthHeight)}\n\n`;
   person.err(
     `${ENTER_SCREEN}These 24 words are the seed of your node. Write them on paper, with their numbers.\n` +
       'They bring your money back if this machine is lost. Whoever has them can take it.\n\n' +

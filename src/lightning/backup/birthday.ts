@@ -1,4 +1,5 @@
-import { bytesOf } from '../../../protocols/hex.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { KNOWN_BLOCKS } from '../../bitcoin/chain/identity.ts';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 
 /**
@@ -8,26 +9,11 @@ import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
  */
 const BIRTHDAYS: Readonly<Record<string, number>> = { main: 910_000, test: 4_550_000, testnet4: 90_000 };
 
-const BLOCK_MS = 600_000;
-/** A block's time stands at this place in its header. */
-const TIME_OFFSET = 68;
 /**
- * The chain falls behind its schedule only while the hash rate falls, by some 1,400 to 2,000 blocks for each halving of
- * it. An estimate stays behind by one period of difficulty, and by a share that grows with the checkpoint's age.
+ * Returns the birth height of a new seed: a height that the chain had passed when this version was made. An estimate
+ * from the clock would be later, but a clock that is ahead would then hide coins from a restore.
  */
-const MARGIN = { blocks: 2_016, share: 0.03 };
-
-/**
- * Returns a height that the chain has passed at this time, for a seed that is made without asking the chain. The
- * network must keep to ten minutes a block, which the testnets do not.
- */
-export function birthHeightAt(network: 'main' | 'signet', nowMs: number): number {
-  const { height, header } = BITCOIN_NETWORKS[network].checkpoint;
-  const checkpointMs = 1_000 * new DataView(Uint8Array.from(bytesOf(header)).buffer).getUint32(TIME_OFFSET, true);
-  const estimate = height + ((1 - MARGIN.share) * (nowMs - checkpointMs)) / BLOCK_MS - MARGIN.blocks;
-  // A round number is easier to copy.
-  return Math.max(Math.floor(estimate / 1_000) * 1_000, birthdayOf(network, true));
-}
+export const birthHeightOn = (chainName: string): number | undefined => KNOWN_BLOCKS[chainName]?.height;
 
 /**
  * Returns a height below which no block of the network pays to an address that Runnel gave out. `isLight` stands for a
@@ -35,3 +21,20 @@ export function birthHeightAt(network: 'main' | 'signet', nowMs: number): number
  */
 export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);
+
+/**
+ * Returns the height from which a restore searches for the coins of a seed. A birth height counts only on the chain that
+ * it was meant for, and only up to the height that this version gives out, since a later one may be miscopied.
+ */
+export async function firstHeightOfSeed(
+  chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>,
+  chainName: string,
+  birthHeight?: number,
+): Promise<number> {
+  if (chain.light?.isCustomSignet === true) return 0;
+  const birthday = birthdayOf(chainName, chain.light !== undefined);
+  const known = KNOWN_BLOCKS[chainName];
+  if (birthHeight === undefined || known === undefined || (await chain.tip()).height < known.height) return birthday;
+  const { hash } = await chain.blockAt(known.height);
+  return hash === known.hash ? Math.max(birthday, Math.min(birthHeight, known.height)) : birthday;
+}

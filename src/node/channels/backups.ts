@@ -18,7 +18,7 @@ import {
   type BackupFile,
   type KnownInBackup,
 } from '../../lightning/backup/backup-writer.ts';
-import { birthdayOf } from '../../lightning/backup/birthday.ts';
+import { firstHeightOfSeed } from '../../lightning/backup/birthday.ts';
 import { numChannelsIn } from '../../lightning/backup/copy-codec.ts';
 import { BackupError } from '../../lightning/backup/errors.ts';
 import {
@@ -135,17 +135,17 @@ export class Backups {
    * the chain and joins the mesh. Throws `BackupError` before anything has changed.
    */
   async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
-    const { logger, feed, wallet } = this.#options;
+    const { chain, chainName, logger, feed, wallet } = this.#options;
     const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
     const isFirstStart = feed.tip === undefined;
     if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
     else if (scanFromHeight !== undefined || addressGap !== undefined || (isFirstStart && seed === 'restored'))
-      await this.#beginAnew(scanFromHeight ?? (await this.#firstHeightOfSeed(birthHeight)), gap);
+      await this.#beginAnew(scanFromHeight ?? (await firstHeightOfSeed(chain, chainName, birthHeight)), gap);
     else if (isFirstStart && seed === 'found') await this.#beginAnew(undefined, gap);
     const neededGap = wallet.widerGapNeeded();
     if (neededGap !== undefined)
       logger.warn(`this wallet has given out very many unpaid addresses: a restore needs --rescan-gap ${neededGap}`);
-    if (feed.tip === undefined) this.#firstHeight = (await this.#options.chain.tip()).height;
+    if (feed.tip === undefined) this.#firstHeight = (await chain.tip()).height;
     const aside = this.#writer.start((channel) => this.#isKnown(channel));
     if (aside !== undefined)
       logger.warn({ file: aside }, 'the channel backup in the data folder belongs to another seed: it was set aside');
@@ -269,17 +269,6 @@ export class Backups {
     // Deriving a channel's keys takes some milliseconds, and live channels have theirs already.
     const keys = { channel: (index: number) => channels.get(index)?.keys.channel ?? signer.channel(index) };
     return planRestore(content, this.#known(), keys);
-  }
-
-  /** A birth height that the chain has not reached is miscopied or of another chain, and would hide all coins. */
-  async #firstHeightOfSeed(birthHeight: number | undefined): Promise<number> {
-    const { chain, chainName, logger } = this.#options;
-    if (chain.light?.isCustomSignet === true) return 0;
-    if (birthHeight !== undefined) {
-      if (birthHeight <= (await chain.tip()).height) return birthHeight;
-      logger.warn({ birthHeight }, "the birth height is above the chain's last block, so the search begins earlier");
-    }
-    return birthdayOf(chainName, chain.light !== undefined);
   }
 
   /** Starts with an old seed and without a backup. */

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readSeedFile, readWordsFile, readWrittenSeed, seedFileState } from '../../../src/adapters/files/seed-file.ts';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { readSeedFile, readWordsFile, seedFileState } from '../../../src/adapters/files/seed-file.ts';
 import {
   isWord,
   readAlias,
@@ -13,7 +13,6 @@ import {
   readRpcUrl,
 } from '../../../src/cli/init/answers.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
-import { birthHeightAt } from '../../../src/lightning/backup/birthday.ts';
 import { dataDir as folder, makeFolder, run, stop, type Result } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);
@@ -122,15 +121,13 @@ describe('runnel init for a script', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it("writes a laptop's settings, which are no defaults, and the birth height below the words", async () => {
+  it("writes a laptop's settings, which are no defaults", async () => {
     expect(loadConfig({ dataDir: node() }).config).toMatchObject({ channel: { private: false } });
-    const { birthHeight } = JSON.parse((await script('--json')).stdout);
+    await script();
     expect(loadConfig({ dataDir: node() }).config).toMatchObject({
       channel: { private: true },
       addresses: { resolver: 'system' },
     });
-    expect(readWrittenSeed(words())).toEqual({ words: readSeedFile(node()), birthHeight: expect.any(Number) });
-    expect(readWrittenSeed(words()).birthHeight).toBe(birthHeight);
   });
 
   it("writes neither for a node with a bitcoind in Tor's strict mode", async () => {
@@ -138,12 +135,11 @@ describe('runnel init for a script', () => {
     expect(readFileSync(join(node(), 'runneld.toml'), 'utf8')).not.toMatch(/private|resolver/);
   });
 
-  it('estimates a birth height that stays behind ten minutes a block, also with a clock in the past', () => {
-    // That schedule gives block 982,396 for this day.
-    const height = birthHeightAt('main', Date.UTC(2026, 11, 30));
-    expect(height).toBeLessThanOrEqual(982_396 - 2_016);
-    expect(height).toBeGreaterThan(975_000);
-    expect(birthHeightAt('main', 0)).toBeGreaterThanOrEqual(910_000);
+  it('shows a birth height that the chain has passed whatever the clock says, and writes only the words', async () => {
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.UTC(2036, 0, 1) });
+    onTestFinished(() => void vi.useRealTimers());
+    expect.soft(JSON.parse((await script('--json')).stdout)).toMatchObject({ birthHeight: 290_000 });
+    expect(readFileSync(words(), 'utf8')).toBe(`${readSeedFile(node())}\n`);
   });
 
   it('takes each Bitcoin peer of a repeated flag', async () => {

@@ -1,6 +1,11 @@
 /** A node that sleeps opens private channels, is paid before gossip knows that it is back, and restores from its birth. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { readHeader } from '../../../protocols/bitcoin/header.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
+import type { BlockRef } from '../../../src/bitcoin/chain/chain.ts';
+import { KNOWN_BLOCKS } from '../../../src/bitcoin/chain/identity.ts';
+import { BITCOIN_NETWORKS } from '../../../src/bitcoin/light/networks.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/node/api/node-api.ts';
@@ -50,15 +55,18 @@ it('names an announced channel in invoices while its peer has it disabled', asyn
   expect(await hints()).toMatchObject([[{ shortChannelId: channel.data.shortChannelId }]]);
 });
 
-it('searches for coins from the birth height, unless the chain has not reached it', async () => {
+it('searches for coins from the birth height, but never from above a block that the chain is known to have', async () => {
   const mesh = await meshOf('laptop');
   const laptop = mesh.named('laptop');
   const coins = async (): Promise<unknown> => (await nodeApi(laptop.node).balance({})).onchain;
   const all = await coins();
   await mesh.mine(5);
   await mesh.runFor(2_000);
-  const { height } = laptop.node.feed;
-  const restored = async (birthHeight: number): Promise<unknown> => {
+  const late = laptop.node.feed.tip!;
+  const early = { height: 0, hash: readHeader(bytesOf(BITCOIN_NETWORKS.regtest.checkpoint.header)).hash };
+  onTestFinished(() => void Reflect.deleteProperty(KNOWN_BLOCKS, 'regtest'));
+  const restored = async (birthHeight: number, known: BlockRef): Promise<unknown> => {
+    Object.assign(KNOWN_BLOCKS, { regtest: known });
     laptop.crash();
     laptop.loseData();
     laptop.recovery = { seed: 'restored', birthHeight };
@@ -66,6 +74,8 @@ it('searches for coins from the birth height, unless the chain has not reached i
     await mesh.runFor(5_000);
     return coins();
   };
-  expect(await restored(height)).toMatchObject({ confirmedSat: 0n });
-  expect(await restored(height + 1)).toEqual(all);
+  expect(await restored(late.height, late)).toMatchObject({ confirmedSat: 0n });
+  expect(await restored(late.height, early)).toEqual(all);
+  expect(await restored(late.height, { ...late, hash: early.hash })).toEqual(all);
+  expect(await restored(late.height, { ...late, height: late.height + 1 })).toEqual(all);
 });
