@@ -85,8 +85,16 @@ export type CircuitEvent =
       readonly attribution?: Uint8Array | undefined;
     }
   | { readonly type: 'htlcFailed'; readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }> }
-  /** The outgoing HTLC came to nothing without an answer of the peer: it was withdrawn, or the chain gave it back. */
-  | { readonly type: 'htlcReturned'; readonly code: ReturnCode; readonly channelUpdate: Uint8Array }
+  /**
+   * The outgoing HTLC came to nothing without an answer of the peer: it was withdrawn, or the chain gave it back.
+   * `mayWait` says that a start has withdrawn it, and that the peer is expected back.
+   */
+  | {
+      readonly type: 'htlcReturned';
+      readonly code: ReturnCode;
+      readonly channelUpdate: Uint8Array;
+      readonly mayWait?: boolean;
+    }
   /**
    * The outgoing HTLC waits on chain, and the incoming one is about to expire. Its channel has no other fault and would
    * have to be closed for it.

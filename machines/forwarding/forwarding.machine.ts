@@ -57,6 +57,7 @@ export const forwardingMachine = setup({
   guards: {
     breaksRule: ({ context, event }) => event.type === 'forward' && refusal(context.data, event) !== undefined,
     mustWait: ({ event }) => event.type === 'forward' && event.admission === 'wait',
+    mayWait: ({ event }) => event.type === 'htlcReturned' && event.mayWait === true,
     isPaid: ({ event }) => event.type === 'htlcEnded' && event.isPaid,
   },
   actions: {
@@ -93,6 +94,7 @@ export const forwardingMachine = setup({
     })),
     failHeld: step('noChannel', (_data, { failure }) => fail({ by: 'us', failure })),
     noteOffered: step('htlcOffered', ({ outgoing }, { id }) => ({ data: { outgoing: { ...outgoing, id } } })),
+    forgetOffered: always(({ outgoing }) => ({ data: { outgoing: { ...outgoing, id: undefined } } })),
     failTemporarily: step('htlcRefused', (_data, { channelUpdate }) =>
       fail({ by: 'us', failure: channelFailure(channelUpdate) }),
     ),
@@ -186,7 +188,10 @@ export const forwardingMachine = setup({
         htlcReceived: {},
         htlcFulfilled: { target: 'settling', actions: 'passPreimageBack' },
         htlcFailed: { target: 'failing', actions: 'passFailureBack' },
-        htlcReturned: { target: 'failing', actions: 'failReturned' },
+        htlcReturned: [
+          { guard: 'mayWait', target: 'waiting', actions: 'forgetOffered' },
+          { target: 'failing', actions: 'failReturned' },
+        ],
         // The expired HTLC is lost in any case. Giving it up now saves the channel upstream.
         incomingExpires: { target: 'failing', actions: 'giveUp' },
         htlcEnded: { guard: not('isPaid'), target: 'stranded' },

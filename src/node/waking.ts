@@ -95,12 +95,14 @@ export class Waking {
     return phase === 'woken' || (all.length > 0 && !all.some(({ nodeId }) => peers.isUp(nodeId)));
   }
 
-  /** Whether the node has just started and meets its peers, and this channel has been offline ever since. */
+  /** Whether the node has just started, and this channel has been offline ever since. */
   isAwaitedAtStart(channelIndex: number): boolean {
     const channel = this.#parts.channels.get(channelIndex);
     if (channel === undefined || channel.hasBeenOnline || channel.lifecycle !== 'normal') return false;
     const { cause, phase } = this.#state();
-    return cause === 'start' && phase === 'meeting' && channel.isFunded && this.#parts.peers.isSought(channel.nodeId);
+    if (cause !== 'start' || !['reading', 'meeting'].includes(phase) || !channel.isFunded) return false;
+    // Channels are restored before their peers are dialled, so a peer need not be sought yet.
+    return !this.#parts.peers.list().some(({ nodeId, isApart }) => isApart && nodeId === channel.nodeId);
   }
 
   /**

@@ -15,6 +15,7 @@ import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machi
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { forwardRecord, type CircuitStore } from './circuit-store.ts';
 import type { OwnChannel } from './directory.ts';
+import { lossNotice } from './forward-loss.ts';
 import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
 import { HeldForwards } from './held-forwards.ts';
 import { htlcKey } from './htlc-key.ts';
@@ -26,6 +27,7 @@ import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { UnexpectedEvent } from './records.ts';
 import type { Upstream } from './upstream.ts';
+import { renewRequest } from './withdrawn-forward.ts';
 
 export interface CircuitsOptions extends ForwardQueueOptions {
   readonly store: CircuitStore;
@@ -36,11 +38,6 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 }
 
 const REFERENCE = 'forward/';
-
-const LOSSES: Partial<Record<CircuitState, string>> = {
-  stranded: 'the incoming HTLC of a forward ended on chain while the outgoing one is still in flight',
-  lost: 'the outgoing HTLC of a forward was paid, the incoming one was not',
-};
 
 /** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
 export class Circuits {
@@ -91,6 +88,7 @@ export class Circuits {
   received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
     const circuit = this.#byIncoming.get(htlcKey(htlc));
     if (circuit?.actor.state === 'held') circuit.request ??= readAgain();
+    else if (circuit !== undefined) circuit.readAgain = readAgain;
     return this.#tell(circuit, { type: 'htlcReceived' });
   }
 
@@ -121,7 +119,10 @@ export class Circuits {
   returned(htlc: HtlcLocation, code: ReturnCode): boolean {
     const circuit = this.#byOutgoing.get(htlcKey(htlc));
     if (circuit === undefined) return false;
-    return this.#tell(circuit, { type: 'htlcReturned', code, channelUpdate: this.#channelUpdate(circuit.actor.data) });
+    const mayWait = code === 'temporary_channel_failure' && this.queue.awaitsPeer(htlc.channelIndex);
+    circuit.isWithdrawn = mayWait;
+    const channelUpdate = this.#channelUpdate(circuit.actor.data);
+    return this.#tell(circuit, { type: 'htlcReturned', code, channelUpdate, mayWait });
   }
 
   ended(htlc: HtlcLocation, removal: HtlcRemoval): boolean {
@@ -266,6 +267,7 @@ export class Circuits {
     const circuit = this.#byIncoming.get(key);
     if (circuit?.actor.state !== 'waiting') return;
     const { directory } = this.#options;
+    if (circuit.isWithdrawn === true) renewRequest(circuit, directory);
     const { request, actor } = circuit;
     if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc, true)) this.#refuse(circuit);
     else this.#admit(circuit, request.next, this.#named(actor.data));
@@ -314,12 +316,9 @@ export class Circuits {
       publish({ type: 'lossAverted', key: REFERENCE + circuit.key });
   }
 
-  /** Reports money that this forward has lost or may lose. */
-  #warn({ key, actor: { state, data } }: LiveCircuit): void {
-    const reason = LOSSES[state];
-    if (reason === undefined) return;
-    const loss = { paymentHash: data.paymentHash, amountMsat: data.outgoing.amountMsat, isCertain: state === 'lost' };
-    this.#options.publish({ type: 'loss', key: REFERENCE + key, reason, ...loss });
+  #warn(circuit: LiveCircuit): void {
+    const notice = lossNotice(circuit, REFERENCE + circuit.key);
+    if (notice !== undefined) this.#options.publish(notice);
   }
 
   #perform(circuit: LiveCircuit, effect: CircuitEffect): void {

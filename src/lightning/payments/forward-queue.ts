@@ -55,7 +55,8 @@ export class ForwardQueue {
     if (lane === undefined) return 'pass';
     const admission = this.lanes.admission(lane, circuit);
     if (admission !== 'pass' && admission !== 'wait') return admission;
-    if (!this.#isPaused(channelIndex) || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS) return admission;
+    const isPaused = this.#isPaused(channelIndex) || this.awaitsPeer(circuit.actor.data.incoming.channelIndex);
+    if (!isPaused || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS) return admission;
     this.#paused.add(lane);
     return 'wait';
   }
@@ -66,7 +67,9 @@ export class ForwardQueue {
 
   /** Resumes the circuits that have waited for a pause which is over. */
   continuePaused(): void {
-    for (const lane of this.#paused) {
+    // A lane whose circuits still wait for their incoming channel comes back into the set.
+    const lanes = [...this.#paused];
+    for (const lane of lanes) {
       if (this.#isPaused(lane.channelIndex)) continue;
       this.#paused.delete(lane);
       this.#resumeWaiting(lane);
@@ -84,6 +87,7 @@ export class ForwardQueue {
     if (channelIndex !== lane.channelIndex) circuit.lane = this.lanes.of(lane.peer, channelIndex);
     this.lanes.move(lane, circuit, from, undefined);
     this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
+    if (from === 'passing' && to === 'waiting') this.#paused.add(lane);
     if (from === 'waiting' && to !== 'waiting') this.#timers.cancel(key);
     if (from === 'passing') this.#resumeWaiting(lane);
   }

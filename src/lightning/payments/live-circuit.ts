@@ -26,6 +26,10 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
    * reads the onions of held ones again.
    */
   request: ForwardRequest | undefined;
+  /** Reads the onion of a circuit that came from disk, once the incoming channel has reported its HTLC again. */
+  readAgain?: () => ForwardRequest | undefined;
+  /** This start has withdrawn the outgoing HTLC, which was not signed yet. */
+  isWithdrawn?: boolean;
   /** The indexes of the channels that have refused the HTLC. Like the request, they are not stored. */
   readonly refusedBy: number[];
   finishedAtMs: number | undefined;

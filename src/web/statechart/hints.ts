@@ -46,7 +46,21 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
     awaited: { isLocalCommitment: 'channel.lifecycle.failed' },
     ends: ['channel.lifecycle.closed', 'channel.lifecycle.abandoned'],
   },
-  forwarding: { order: ['received', 'held', 'offering', 'waiting', 'offered', 'failing', 'failed', 'stranded'] },
+  forwarding: {
+    order: [
+      'received',
+      'offering',
+      'held',
+      'waiting',
+      'offered',
+      'failing',
+      'stranded',
+      'settling',
+      'lost',
+      'failed',
+      'settled',
+    ],
+  },
   htlc: { width: 1_376, textWidth: 46 },
 };
 
@@ -70,7 +84,7 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.announcement': 252,
   'channel.funding signing': 1507,
   'channel.funding all': 6025,
-  forwarding: 1005,
+  forwarding: 1256,
   payment: 8535,
   'stream-payer': 252,
   'stream-payee': 252,

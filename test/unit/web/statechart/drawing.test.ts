@@ -26,7 +26,7 @@ const PAGE_WIDTH = 1_012;
 const mostCrossings: Partial<Record<ChartName, number>> = {
   channel: 4,
   interactive: 1,
-  forwarding: 2,
+  forwarding: 1,
   invoice: 1,
   'client-session': 1,
   'liquidity-purchase': 4,
