@@ -2,21 +2,29 @@
  * A forwarder answers `temporary_channel_failure` both if its channel lacks the balance and if it has no free slot (BOLT
  * 4, "Failure Messages"). This node tells the two apart by what becomes of its other HTLCs between the same two nodes.
  * All channels between them count as one hop, since the forwarder may take any (BOLT 4, "Non-strict Forwarding").
+ * So do all blinded paths from one introduction node to one payee, where every failure looks the same.
  */
 import type { PaymentPart } from '../../../machines/payment/payment.ts';
 import type { Route } from '../../../machines/payment/route.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { edgeOfPath } from '../routing/blinded/blinded-tail.ts';
 import { isInBlindedPath } from '../routing/blinded/path-failure.ts';
 import { directionOf, type ChannelDirection } from '../routing/graph/channel.ts';
 import { withAdvice, type AttemptOutcome } from '../routing/liquidity/interpret-outcome.ts';
 import type { Exclusions } from '../routing/route-request.ts';
+import { isBolt12 } from './desk.ts';
 import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
 import type { Timers } from './timers.ts';
 
 /** A payment takes so many refusals for a busy hop's. Later ones count as a lack of balance, so a liar gains no more. */
 export const MAX_BUSY_REFUSALS = 32;
+/**
+ * Fewer HTLCs than this are unlikely to take all slots of a hop. If they also have less than a tenth of a payment's amount,
+ * they explain no refusal of it.
+ */
+const FEW_HTLCS = 5;
 /** A forwarder passes a preimage on before the slot is free, so a hop may be full for so long after an HTLC has ended. */
 const LINGER_MS = 2_000;
 /** If no HTLC passes a hop for so long, the payments that wait for it try its other channels, and smaller parts. */
@@ -31,6 +39,8 @@ interface Flight {
   readonly sentAtMs: number;
   /** Counts the events of all hops, since the clock may not move between two. */
   readonly sequence: number;
+  /** The HTLCs that were on the hop before this one may have filled it. */
+  readonly isCrowded: boolean;
 }
 
 interface Hop {
@@ -59,12 +69,26 @@ interface Refused {
   readonly detours: Map<string, Detour>;
 }
 
-const hopsOf = ({ hops }: Route): string[] => hops.slice(1).map(({ nodeId }, at) => `${hops[at]?.nodeId}/${nodeId}`);
+/** Names the hops of a route after our own channel. Its blinded path is the last, unless that hides no node. */
+function hopsOf({ invoice, payee }: LivePayment, { hops, blindedPath }: Route): string[] {
+  const keys = hops.slice(1).map(({ nodeId }, at) => `${hops[at]?.nodeId}/${nodeId}`);
+  // An invoice of BOLT 11 with blinded paths is signed by a new key each time, so it does not tell payees apart.
+  if (blindedPath !== undefined && blindedPath.hiddenHops > 0)
+    keys.push(`${hops.at(-1)?.nodeId}/blinded/${isBolt12(invoice) ? payee : ''}`);
+  return keys;
+}
+
 const flightKey = (payment: LivePayment, part: number): string => `${payment.key}/${part}`;
 
-/** Returns how many of the route's hops the HTLC is known to have passed. */
-const passedBy = (outcome: AttemptOutcome | undefined): number =>
-  outcome?.type === 'settled' ? Infinity : outcome?.type === 'failed' ? outcome.hopIndex : 0;
+/** Returns how many of the route's hops the HTLC is known to have passed, and whether the next may have been full. */
+function progressOf(route: Route, outcome?: AttemptOutcome): { readonly passed: number; readonly isRefused: boolean } {
+  if (outcome?.type !== 'failed')
+    return { passed: outcome?.type === 'settled' ? Infinity : 0, isRefused: outcome?.type === 'failed_blinded' };
+  const { hopIndex, failure } = outcome;
+  return isInBlindedPath(route, hopIndex, failure)
+    ? { passed: route.hops.length - 1, isRefused: true }
+    : { passed: hopIndex, isRefused: failure.type === 'temporary_channel_failure' };
+}
 
 /**
  * Knows this node's HTLCs in other nodes' channels, and holds the payments that wait for one of these to end. Nothing of
@@ -88,21 +112,24 @@ export class BusyHops {
   }
 
   sent(payment: LivePayment, { number, route }: PaymentPart): void {
-    if (route.hops.length === 1) return;
-    const flight = { payment, amountMsat: route.amountMsat, sentAtMs: this.#clock.now(), sequence: ++this.#sequence };
-    for (const key of hopsOf(route)) this.#hop(key).flights.set(flightKey(payment, number), flight);
+    for (const key of hopsOf(payment, route)) {
+      const hop = this.#hop(key);
+      hop.flights.set(flightKey(payment, number), {
+        payment,
+        amountMsat: route.amountMsat,
+        sentAtMs: this.#clock.now(),
+        sequence: ++this.#sequence,
+        isCrowded: isCrowded(hop, payment),
+      });
+    }
   }
 
   /** Notes the end of a part. Returns the hop that has refused it, if that seems busy and not empty. */
   ended({ payment, part }: LivePart, outcome?: AttemptOutcome): string | undefined {
-    const passed = passedBy(outcome);
-    const isRefused =
-      outcome?.type === 'failed' &&
-      outcome.failure.type === 'temporary_channel_failure' &&
-      !isInBlindedPath(part.route, outcome.hopIndex, outcome.failure);
+    const { passed, isRefused } = progressOf(part.route, outcome);
     const name = flightKey(payment, part.number);
     let busy: string | undefined;
-    for (const [index, key] of hopsOf(part.route).entries()) {
+    for (const [index, key] of hopsOf(payment, part.route).entries()) {
       const hop = this.#hops.get(key);
       const flight = hop?.flights.get(name);
       if (hop === undefined || flight === undefined) continue;
@@ -134,9 +161,10 @@ export class BusyHops {
   /** Returns the channels of a route that belong to hops which the payment avoids altogether. */
   avoidedIn(payment: LivePayment, route: Route): ChannelDirection[] {
     const detours = this.#refused.get(payment)?.detours;
-    return hopsOf(route).flatMap((key, at) => {
+    return hopsOf(payment, route).flatMap((key, at) => {
       const [from, to] = route.hops.slice(at, at + 2);
-      if (detours?.get(key)?.avoidsHop !== true || from === undefined || to === undefined) return [];
+      if (detours?.get(key)?.avoidsHop !== true || from === undefined) return [];
+      if (to === undefined) return edgeOfPath(route.blindedPath?.index ?? 0);
       return { shortChannelId: to.shortChannelId, direction: directionOf(from.nodeId, to.nodeId) };
     });
   }
@@ -213,9 +241,11 @@ export class BusyHops {
   }
 
   /** Returns whether the hop that has refused this HTLC seems busy. */
-  #judge(key: string, hop: Hop, { payment, sentAtMs, sequence }: Flight): boolean {
+  #judge(key: string, hop: Hop, flight: Flight): boolean {
+    const { payment, sentAtMs, sequence } = flight;
     if ((this.#refused.get(payment)?.count ?? 0) >= MAX_BUSY_REFUSALS) return false;
     const { lastPass, lastRefusal } = hop;
+    if (lastRefusal === undefined && !flight.isCrowded && !isCrowded(hop, payment)) return false;
     const refusal = { atMs: this.#clock.now(), sequence: ++this.#sequence };
     hop.doubtedAt ??= refusal.sequence;
     const hasOtherPassed =
@@ -260,6 +290,18 @@ export class BusyHops {
       if (this.hasWaiting) this.#tick();
     });
   }
+}
+
+/** Tells whether other payments on the hop are many or large enough to keep this one out. */
+function isCrowded({ flights, lastPass }: Hop, payment: LivePayment): boolean {
+  let count = 0;
+  let othersMsat = lastPass === undefined || lastPass.paymentKey === payment.key ? 0n : lastPass.amountMsat;
+  for (const flight of flights.values()) {
+    if (flight.payment === payment) continue;
+    if (++count >= FEW_HTLCS) return true;
+    othersMsat += flight.amountMsat;
+  }
+  return 10n * othersMsat >= payment.actor.data.amountMsat;
 }
 
 /** A payment's own parts do not count: they end only together with it. */
