@@ -50,7 +50,7 @@ export function OpenChannel(props: {
         const terms = {
           amountSat: satField(fields, 'amountSat'),
           pushMsat: optionalMsat(fields, 'pushSat'),
-          ...(fields.private === 'on' && { private: true }),
+          ...(fields.visibility && { private: fields.visibility === 'private' }),
         };
         const { nodeId, alias } = await connect(client, props.nodeId ?? fields.node);
         return openingQuote(client, name ?? nameOr(alias, nodeId), { nodeId, ...terms });
@@ -71,7 +71,14 @@ export function OpenChannel(props: {
         isAmount
         hint="The peer keeps this amount. Leave it empty to give nothing."
       />
-      <Check name="private">Do not announce it to the network (with channel.private, none is announced)</Check>
+      <div class="field">
+        <label for="field-visibility">Visibility</label>
+        <select id="field-visibility" name="visibility">
+          <option value="">Public, unless channel.private is set</option>
+          <option value="public">Public: announce it to the network</option>
+          <option value="private">Private: do not announce it</option>
+        </select>
+      </div>
     </SpendAction>
   );
 }
