@@ -38,7 +38,11 @@ const quote = z
     jit: z
       .object({ minFeeMsat: msat, feePpm: count, minPaymentMsat: msat, maxPaymentMsat: msat, leaseBlocks })
       .optional()
-      .meta({ description: 'Its cheapest terms for a just-in-time channel' }),
+      .meta({ description: 'Its cheapest terms for a just-in-time channel that this node can take' }),
+    jitRefusal: z
+      .string()
+      .optional()
+      .meta({ description: 'Why there are no such terms, although it sells such channels' }),
     numChannels: count.meta({ description: 'Number of its public channels' }),
     capacitySat: sat.meta({ description: 'Capacity of its public channels' }),
     ageBlocks: count.meta({ description: 'Age of its oldest public channel' }),

@@ -29,6 +29,9 @@ export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
   ]);
   const notes = quotes.flatMap((quote) => [
     ...(quote.refusal === undefined ? [] : [`${providerName(quote)} names no price: ${quote.refusal}.`]),
+    ...(quote.jitRefusal === undefined
+      ? []
+      : [`${providerName(quote)} has no just-in-time channel for this node: ${quote.jitRefusal}.`]),
     ...(quote.cheated === undefined ? [] : [`${providerName(quote)} has not kept its word before: ${quote.cheated}.`]),
   ]);
   const none =

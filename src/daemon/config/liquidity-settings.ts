@@ -30,6 +30,11 @@ const provider = ofProvider(
   'expected a node id of 66 hex digits, or <node id>@<host>:<port>',
 );
 const providerToken = ofProvider('=', (token = '') => /^.{1,1024}$/.test(token), 'expected <node id>=<token>');
+const providerDelay = ofProvider(
+  '=',
+  (blocks = '') => /^\d{1,4}$/.test(blocks) && Number(blocks) >= 6 && Number(blocks) <= 2_016,
+  'expected <node id>=<blocks>, with 6 to 2016 blocks',
+);
 
 /** The table `[liquidity]`. */
 export const liquiditySettings = z
@@ -54,6 +59,11 @@ export const liquiditySettings = z
     providerTokens: list(providerToken, 16, '<node id>=<token>')
       .default([])
       .describe('Tokens that providers demand, as <node id>=<token>; accepted from the file and the environment only'),
+    providerDelays: list(providerDelay, 16, '<node id>=<blocks>')
+      .default([])
+      .describe(
+        'Delays that replace channel.to_self_delay in new channels with these providers, as <node id>=<blocks>',
+      ),
   })
   .describe('Buying inbound liquidity');
 
@@ -64,6 +74,7 @@ const byProvider = (texts: readonly string[], mark: string): Map<NodeId, string>
 export function buyingOf({
   providers,
   providerTokens,
+  providerDelays,
   ...limits
 }: z.output<typeof liquiditySettings>): Required<Pick<NodeOptions, 'buying' | 'providerTokens'>> {
   return {
@@ -71,6 +82,7 @@ export function buyingOf({
       ...limits,
       providers: providers.map((text) => split(text, '@').id),
       addresses: byProvider(providers, '@'),
+      delays: new Map([...byProvider(providerDelays, '=')].map(([id, blocks]) => [id, Number(blocks)])),
     },
     providerTokens: byProvider(providerTokens, '='),
   };

@@ -6,6 +6,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { recoveredChannelData, type StaticChannel } from '../../../machines/channel/recovering.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -32,6 +33,8 @@ export interface ChannelManagerOptions {
   readonly signer: Signer;
   readonly clock: Clock;
   readonly policy: ChannelPolicy;
+  /** New channels with these peers have this delay in place of the policy's. */
+  readonly toSelfDelays?: ReadonlyMap<NodeId, number> | undefined;
   readonly journalLimits?: JournalLimits;
 }
 
@@ -138,7 +141,10 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
 
   /** Makes a channel that waits for its first event. Nothing of it is written before its funding may exist. */
   create(channel: Omit<NewChannel, 'channelIndex' | 'publicKeys' | 'policy' | 'localNodeId'>): LiveChannel {
-    const { signer, policy } = this.#options;
+    const { signer, policy: usual, toSelfDelays } = this.#options;
+    const toSelfDelay = toSelfDelays?.get(hexOf(channel.remoteNodeId));
+    // The journal begins with this policy, since an audit checks the channel's terms against it.
+    const policy = toSelfDelay === undefined ? usual : { ...usual, toSelfDelay };
     const channelIndex = this.#indexes.take();
     const keys = this.#indexes.keysOf(channelIndex);
     const data = newChannelData({

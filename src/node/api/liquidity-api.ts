@@ -61,7 +61,7 @@ export function liquidityApi(
       const {
         purchases,
         trust,
-        settings: { providers: _providers, addresses: _addresses, ...settings },
+        settings: { providers: _providers, addresses: _addresses, delays: _delays, ...settings },
       } = node.buyer;
       const found = purchases.all().filter(({ paymentHash }) => hexOf(paymentHash).startsWith(digits));
       if (digits !== '' && found.length === 0)

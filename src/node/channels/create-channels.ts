@@ -23,9 +23,10 @@ export function createChannels({
   channelPolicy: policy,
   forwardingPolicy,
   journalLimits,
+  buying,
 }: Pick<
   NodeOptions,
-  'database' | 'signer' | 'clock' | 'channelPolicy' | 'forwardingPolicy' | 'journalLimits'
+  'database' | 'signer' | 'clock' | 'channelPolicy' | 'forwardingPolicy' | 'journalLimits' | 'buying'
 >): ChannelParts {
   const channelStore = new ChannelStore(database);
   const repairedIndexes = checkChannels(channelStore, signer);
@@ -34,6 +35,7 @@ export function createChannels({
     signer,
     clock,
     policy,
+    toSelfDelays: buying?.delays,
     ...(journalLimits && { journalLimits }),
   });
   return {

@@ -14,7 +14,7 @@ import { unavailable } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
 import { ANSWER_MS, NO_PROVIDER, type Providers } from './providers.ts';
 import type { Purchases } from './purchases.ts';
-import { isPlausible } from './quotes.ts';
+import { sortOut } from './quotes.ts';
 import type { Trust } from './trust.ts';
 
 /** Any visitor of a shop can cause invoices, so the providers' answers are kept for so long. */
@@ -47,14 +47,6 @@ export const priceOf = ({ entry }: Offer, amountMsat: Msat = 0n): Msat => openin
 
 /** Returns when an invoice with these terms must expire. A second is taken off for the time until it is made. */
 export const endOf = ({ entry }: Offer): number => Date.parse(entry.valid_until) - 1_000;
-
-function delayProblem(menu: readonly OpeningFeeParams[], wantedBlocks: number): string {
-  const blocks = Math.max(...menu.map((entry) => entry.max_client_to_self_delay));
-  return (
-    `it accepts a delay of at most ${blocks} blocks, and this node asks for ${wantedBlocks}. ` +
-    'A lower channel.to_self_delay takes the offer, but leaves less time to punish a revoked commitment'
-  );
-}
 
 /** Knows the providers' terms for just-in-time channels, and which of them the owner's limits allow (bLIP 52). */
 export class Menus {
@@ -176,15 +168,13 @@ export class Menus {
   }
 
   async #ask(): Promise<Answers> {
-    const { lsps, channelPolicy } = this.#parts;
+    const { lsps } = this.#parts;
     const menuOf = async (provider: NodeId): Promise<Offer[]> => {
       const cheated = this.#providers.cheated(provider);
       if (cheated !== undefined) throw unavailable(cheated);
       const { opening_fee_params_menu: menu } = await lsps.call(provider, 'lsps2.get_info', {}, ANSWER_MS);
-      const plausible = menu.filter(isPlausible);
-      const usable = plausible.filter((entry) => entry.max_client_to_self_delay >= channelPolicy.toSelfDelay);
-      if (usable.length === 0 && plausible.length > 0)
-        throw unavailable(delayProblem(plausible, channelPolicy.toSelfDelay));
+      const { usable, refusal } = sortOut(this.#parts, provider, menu);
+      if (refusal !== undefined) throw unavailable(refusal);
       return usable.slice(0, 10).map((entry) => ({ provider, entry }));
     };
     const answers = await this.#providers.ask(await this.#providers.find(), menuOf, (offers) => offers.length > 0);

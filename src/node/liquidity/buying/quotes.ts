@@ -42,6 +42,7 @@ interface Terms {
   readonly order?: QuotedOrder;
   readonly refusal?: string;
   readonly jit?: OpeningFeeParams | undefined;
+  readonly jitRefusal?: string | undefined;
 }
 
 export interface Quote extends Terms, Reputation {
@@ -97,8 +98,8 @@ export class Quotes {
     const { lsps } = this.#parts;
     // LDK leaves the methods of a protocol that it lacks unanswered.
     const { protocols } = await lsps.call(provider, 'lsps0.list_protocols', {}, ANSWER_MS);
-    const [menu, terms] = await Promise.all([
-      protocols.includes(2) ? lsps.call(provider, 'lsps2.get_info', {}, ANSWER_MS).catch(() => undefined) : undefined,
+    const [jit, terms] = await Promise.all([
+      protocols.includes(2) ? this.#jitTerms(provider) : {},
       protocols.includes(1)
         ? this.#order(provider, amountSat, isForToken).then(
             (order) => ({ order }),
@@ -106,7 +107,17 @@ export class Quotes {
           )
         : { refusal: 'it takes no orders' },
     ]);
-    return { jit: menu?.opening_fee_params_menu.find((entry) => isPlausible(entry)), ...terms };
+    return { ...jit, ...terms };
+  }
+
+  async #jitTerms(provider: NodeId): Promise<Terms> {
+    try {
+      const answer = await this.#parts.lsps.call(provider, 'lsps2.get_info', {}, ANSWER_MS);
+      const { usable, refusal } = sortOut(this.#parts, provider, answer.opening_fee_params_menu);
+      return { jit: usable[0], jitRefusal: refusal };
+    } catch (error) {
+      return { jitRefusal: reasonOf(error) };
+    }
   }
 
   async #order(provider: NodeId, amountSat: Sat, isForToken: boolean): Promise<QuotedOrder> {
@@ -171,8 +182,25 @@ export class Quotes {
   }
 }
 
+/** Returns the entries of a provider's menu that this node can take, or the reason if only their delays are in the way. */
+export function sortOut(
+  { settings, channelPolicy }: Pick<BuyerParts, 'settings' | 'channelPolicy'>,
+  provider: NodeId,
+  menu: readonly OpeningFeeParams[],
+): { readonly usable: readonly OpeningFeeParams[]; readonly refusal?: string } {
+  const wantedBlocks = settings.delays.get(provider) ?? channelPolicy.toSelfDelay;
+  const plausible = menu.filter(isPlausible);
+  const usable = plausible.filter((entry) => entry.max_client_to_self_delay >= wantedBlocks);
+  if (usable.length > 0 || plausible.length === 0) return { usable };
+  const blocks = Math.max(...plausible.map((entry) => entry.max_client_to_self_delay));
+  const refusal =
+    `it accepts a delay of at most ${blocks} blocks, and this node asks for ${wantedBlocks}. ` +
+    'The setting liquidity.provider_delays can take the offer, but leaves less time to punish a revoked commitment';
+  return { usable, refusal };
+}
+
 /** Tells whether the numbers of a menu's entry are amounts of bitcoin, and a lease of less than 20 years. */
-export const isPlausible = (entry: OpeningFeeParams): boolean =>
+const isPlausible = (entry: OpeningFeeParams): boolean =>
   entry.proportional < 1_000_000 &&
   entry.min_lifetime < 1_000_000 &&
   maxOf(entry.min_fee_msat, entry.min_payment_size_msat) < MAX_MSAT;

@@ -9,6 +9,8 @@ export interface BuyingSettings {
   readonly providers: readonly NodeId[];
   /** These providers are dialled at the owner's address, since gossip may have none. */
   readonly addresses: ReadonlyMap<NodeId, string>;
+  /** New channels with these providers have this `to_self_delay`, in place of the one for all other peers. */
+  readonly delays: ReadonlyMap<NodeId, number>;
 }
 
 export const defaultBuying: BuyingSettings = {
@@ -18,4 +20,5 @@ export const defaultBuying: BuyingSettings = {
   maxTrustedSat: 250_000n,
   providers: [],
   addresses: new Map(),
+  delays: new Map(),
 };

@@ -129,6 +129,14 @@ describe('the configuration', () => {
     expect(() => liquidityOf('s3cret')).toThrow(/expected <node id>=<token>, got something else$/);
   });
 
+  it("reads a provider's delay, within the limits of channel.to_self_delay", () => {
+    const delaysOf = (blocks: string) =>
+      buyingOf(loadConfig({ dataDir, flags: { 'liquidity.provider_delays': `${PEER}=${blocks}` } }).config.liquidity)
+        .buying.delays;
+    expect(delaysOf('432')).toEqual(new Map([[PEER, 432]]));
+    for (const wrong of ['', '5', '2017', '1e3', '3 days']) expect(() => delaysOf(wrong)).toThrow(/6 to 2016 blocks/);
+  });
+
   it('gives every key a variable of its own, and a flag unless it is a secret', () => {
     expect(new Set(configKeys.map((key) => key.environment)).size).toBe(configKeys.length);
     expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual([

@@ -71,7 +71,7 @@ interface Quoted {
 }
 
 function QuoteRow(props: Quoted) {
-  const { provider, alias, priceSat, leaseBlocks = 0, refusal = '', jit, ...known } = props.quote;
+  const { provider, alias, priceSat, leaseBlocks = 0, refusal = '', jit, jitRefusal, ...known } = props.quote;
   const name = nameOr(alias, provider);
   return (
     <tr>
@@ -97,8 +97,10 @@ function QuoteRow(props: Quoted) {
           <td>{blocksText(leaseBlocks)}</td>
         </>
       )}
-      <td>
-        {jit === undefined ? 'not offered' : `${jit.feePpm / 10_000} %, at least ${satText(msatOf(jit.minFeeMsat))}`}
+      <td class={jitRefusal && 'prose muted'}>
+        {jit === undefined
+          ? harmless(jitRefusal ?? 'not offered', 500)
+          : `${jit.feePpm / 10_000} %, at least ${satText(msatOf(jit.minFeeMsat))}`}
       </td>
       <td class="prose">
         {counted(known.numChannels, 'public channel')} with {satText(satToMsat(known.capacitySat))}, known for{' '}

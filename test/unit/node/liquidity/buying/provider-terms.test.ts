@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { encodeJson } from '../../../../../protocols/json.ts';
 import { decodeMessage, encodeMessage } from '../../../../../protocols/wire/messages.ts';
+import { renderQuotes } from '../../../../../src/cli/render/liquidity.ts';
 import { journalFaults } from '../../../../../src/devnet/testing/simulated/invariants.ts';
 import { lie } from '../../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../../harness/liquidity/shop.ts';
@@ -21,7 +22,10 @@ it("sends a token to its provider alone, at the owner's address, and shows it no
   lie(provider, /unrecognized.or.stale.token/i, `${token} is stale`);
 
   const quotes = await street.quotes();
-  expect(quotes).toMatchObject([{ alias: 'rival' }, { alias: 'provider', refusal: '[token] is stale' }]);
+  expect(quotes).toMatchObject([
+    { alias: 'rival' },
+    { alias: 'provider', refusal: '[token] is stale', jitRefusal: '[token] is stale' },
+  ]);
   expect(connect).toHaveBeenCalledWith(provider.nodeId, address);
   const told = send.mock.calls.flatMap(([to, messages]) =>
     messages
@@ -36,7 +40,7 @@ it("sends a token to its provider alone, at the owner's address, and shows it no
   expect(encodeJson([quotes, await street.api.liquidityPurchases({})])).not.toContain(token);
 });
 
-it('names a delay that is too short, and takes it from an owner who chooses so, without a reserve', async () => {
+it('names a delay that is too short, and takes it from the chosen provider alone, without a reserve', async () => {
   const street = await Street.create();
   const { shop, provider, mesh } = street;
   await street.configure({ providers: [provider.nodeId] });
@@ -45,15 +49,21 @@ it('names a delay that is too short, and takes it from an owner who chooses so, 
     channelPolicy: { ...provider.node.options.channelPolicy, maxToSelfDelay: 432 },
   };
   await street.restart(provider);
-  const askFor = async (toSelfDelay: number): Promise<void> => {
-    shop.options = { ...shop.options, channelPolicy: { ...shop.node.options.channelPolicy, toSelfDelay } };
+  const askFor = async (delays: ReadonlyMap<string, number>): Promise<void> => {
+    const { buying, channelPolicy } = shop.node.options;
+    shop.options = { buying: { ...buying!, delays }, channelPolicy: { ...channelPolicy, toSelfDelay: 1_008 } };
     await street.restart(shop);
     await mesh.runFor(2_000);
   };
-  await askFor(1_008);
-  expect((await street.invoice(50_000n)).inboundWarning).toMatch(/at most 432 blocks.* 1008.*channel.to_self_delay/);
+  await askFor(new Map());
+  const reason = /at most 432 blocks.* 1008.*liquidity.provider_delays/;
+  expect((await street.invoice(50_000n)).inboundWarning).toMatch(reason);
+  const quotes = await street.quotes();
+  expect(quotes[0]).not.toHaveProperty('jit');
+  expect(renderQuotes({ quotes })).toMatch(reason);
 
-  await askFor(432);
+  await askFor(new Map([[provider.nodeId, 432]]));
+  expect((await street.quotes())[0]).toHaveProperty('jit');
   const { peers } = provider.node;
   const send = peers.send.bind(peers);
   const withoutReserve = (bytes: Uint8Array): Uint8Array => {
@@ -64,7 +74,9 @@ it('names a delay that is too short, and takes it from an owner who chooses so, 
   const made = await street.invoice(50_000n);
   expect(await street.pay(made)).toEqual(['succeeded']);
   await street.mine(3);
-  expect([...shop.node.channels.all()].map(({ data }) => data.local.toSelfDelay)).toEqual([432]);
   expect((await street.api.channels({})).channels).toMatchObject([{ spendableMsat: street.receivedMsat(made) }]);
+  await street.giveBalance();
+  await askFor(new Map());
+  expect([...shop.node.channels.all()].map(({ data }) => data.local.toSelfDelay)).toEqual([432, 1_008]);
   expect(journalFaults(mesh)).toEqual([]);
 });
