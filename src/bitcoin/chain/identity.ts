@@ -8,11 +8,14 @@ import type { BlockRef, ChainRpc } from './chain.ts';
 import { ChainForbiddenError, OtherChainError } from './errors.ts';
 
 /**
- * Bitcoin Core 32 names these blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it assumes
- * valid. Bitcoin Knots left mainnet at block 961,632, and changed the proof of work of testnet4 at block 150,308.
+ * Bitcoin Knots left mainnet at block 961,632, and eCash at block 973,728. Bitcoin's hash for that height is the one in
+ * `network.ts` of smolcars/ecashjr-wallet, which has it from mempool.space and blockstream.info.
+ *
+ * Bitcoin Core 32 names the other blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it assumes
+ * valid. Knots changed the proof of work of testnet4 at block 150,308.
  */
 export const KNOWN_BLOCKS: Readonly<Record<string, BlockRef>> = {
-  main: { height: 965_000, hash: '00000000000000000001595977e6000ce56129f5c9b4073e31ccc30b90b97da9' },
+  main: { height: 973_728, hash: '0000000000000000000104150b08ff89bbb2d11bab42c245c82b8165ab2e2c11' },
   test: { height: 4_840_000, hash: '00000000000000f4971a7fb37fbdff89315b69a2e1920c467654a382f0d64786' },
   testnet4: { height: 151_604, hash: '0000000021df65b91665a342e26ceb05e54826ad7d8fcd40316230058fa3b865' },
   signet: { height: 290_000, hash: '0000000577f2741bb30cd9d39d6d71b023afbeb9764f6260786a97969d5c9ac0' },
@@ -44,10 +47,6 @@ export async function checkIdentity(
       `its signet has the challenge ${challenge}`,
       'correct chain.signet_challenge, or signetchallenge in bitcoin.conf',
     );
-
-  // This fork keeps SHA-256, and is younger than the known block.
-  if (network === 'main' && subversion.startsWith('/eCash '))
-    refuse('it is a node of eCash, which left Bitcoin at block 973,728');
 
   // The rules show the fork before days of downloading do. If `rpcwhitelist` forbids the call, the blocks decide.
   if (network !== 'regtest' && /knots|bip-?110/i.test(subversion)) {
