@@ -9,11 +9,16 @@ export function discoveryOf({ network, chain, lightning }: Config): PublicNetwor
   return lightning.noDiscovery || chain.signetChallenge !== undefined ? undefined : PUBLIC_NETWORKS[network];
 }
 
-/** Returns those of a node's announced addresses that a dial by its id may try. Only regtest allows private ones. */
+/**
+ * Returns those of a node's announced addresses that a dial by its id may try. Private ones are allowed on regtest and
+ * custom signets, which are often local, and for a peer that a funded channel depends on.
+ */
 export function dialableOf(
-  { network }: Config,
+  { network, chain }: Config,
   dialer: Dialer,
   announced: readonly string[],
+  hasChannel = false,
 ): Iterable<string> | AsyncIterable<string> {
-  return network === 'regtest' ? announced : new DnsSources({ seeds: [], nodes: [] }, dialer).dialable(announced);
+  if (hasChannel || network === 'regtest' || chain.signetChallenge !== undefined) return announced;
+  return new DnsSources({ seeds: [], nodes: [] }, dialer).dialable(announced);
 }

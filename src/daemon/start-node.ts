@@ -124,8 +124,11 @@ async function startWith(
         listen: lightning.listen,
         dialer,
         chainHash,
-        findAddresses: (nodeId) =>
-          dialableOf(config, dialer, node === undefined ? [] : announcedAddresses(node.gossip.store, nodeId)),
+        findAddresses: (nodeId) => {
+          if (node === undefined) return [];
+          const hasChannel = node.channels.ofPeer(nodeId).some(({ isFunded }) => isFunded);
+          return dialableOf(config, dialer, announcedAddresses(node.gossip.store, nodeId), hasChannel);
+        },
         limits: { gossipFlushMs: lightning.gossipFlushMs },
       }),
     );

@@ -91,12 +91,12 @@ it('leaves a dial by node id only public addresses, and few of them', async () =
   expect(await listed(sources.dialable(announced))).toEqual(['44.2.0.1:1', '44.1.0.1:1']);
   const ports = Array.from({ length: 200 }, (_, index) => `44.2.0.1:${1 + index}`);
   expect(await listed(sources.dialable(ports))).toHaveLength(8);
-  const on = (name: string) =>
-    listed(
-      dialableOf(loadConfig({ dataDir: '/nowhere', flags: { network: name } }).config, new Dialer(), ['10.0.0.1:1']),
-    );
-  await expect(on('signet')).rejects.toThrow('no public address');
-  expect(await on('regtest')).toEqual(['10.0.0.1:1']);
+  const on = (flags: Record<string, string>, hasChannel = false) =>
+    listed(dialableOf(loadConfig({ dataDir: '/nowhere', flags }).config, new Dialer(), ['10.0.0.1:1'], hasChannel));
+  await expect(on({ network: 'signet' })).rejects.toThrow('no public address');
+  expect(await on({ network: 'signet' }, true)).toEqual(['10.0.0.1:1']);
+  const customSignet = { network: 'signet', 'chain.signet_challenge': '51' };
+  for (const flags of [{ network: 'regtest' }, customSignet]) expect(await on(flags)).toEqual(['10.0.0.1:1']);
 });
 
 it('has built-in nodes that can all be read', () => {
