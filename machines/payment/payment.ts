@@ -63,7 +63,7 @@ export type PaymentEvent =
   | { readonly type: 'search' }
   /** The router found routes for the whole amount that is not in flight, one for each part. */
   | { readonly type: 'routesFound'; readonly routes: readonly Route[] }
-  /** `mayWait` says that the graph is loading, which may bring a route, and that the payment has time left. */
+  /** `mayWait` says that the payment has time left, and that the loading graph or a returning peer may bring a route. */
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure; readonly mayWait?: boolean }
   /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }

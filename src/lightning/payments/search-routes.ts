@@ -26,6 +26,8 @@ export interface RouteSources {
   readonly clock: Clock;
   /** Whether a sync of the graph is running that may bring new routes. */
   readonly isGraphLoading?: () => boolean;
+  /** Whether the node has just started, and the channel's peer is not back yet. */
+  readonly awaitsPeer?: (channelIndex: number) => boolean;
 }
 
 const STILL_LOADING = 'this node is still loading the graph';
@@ -36,7 +38,7 @@ const STILL_LOADING = 'this node is still loading the graph';
  * holds for a route over a busy hop further on.
  */
 export function searchRoutes(
-  { router, directory, clock, isGraphLoading }: RouteSources,
+  { router, directory, clock, isGraphLoading, awaitsPeer }: RouteSources,
   payment: LivePayment,
   busy: readonly bigint[],
   busyHops: Pick<BusyHops, 'exclusionsOf' | 'avoidedIn'>,
@@ -52,8 +54,14 @@ export function searchRoutes(
       const failure = { code: 'no_route', message, cause: `${plain.cause}, and ${STILL_LOADING}` };
       return { type: 'noRoute', failure, mayWait: clock.now() < data.deadlineMs };
     }
-    if (!plain.found)
-      return { type: 'noRoute', failure: { code: 'no_route', message: plain.message, cause: plain.cause } };
+    if (!plain.found) {
+      const { message, cause, ruledOut } = plain;
+      // A node is ready before its peers are back, and its owner may pay at once.
+      const isEarly =
+        ruledOut.local_offline > 0 && [...directory.channels()].some(({ channelIndex }) => awaitsPeer?.(channelIndex));
+      const mayWait = isEarly && clock.now() < data.deadlineMs;
+      return { type: 'noRoute', failure: { code: 'no_route', message, cause }, ...(mayWait && { mayWait }) };
+    }
     const detours = busyHops.exclusionsOf(payment);
     const findWithout = (exclusions: readonly Exclusions[]): FoundParts | undefined => {
       let narrowed = exclusions.reduce(without, request);
