@@ -8,7 +8,8 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, syml
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from 'vitest';
+import { obstacle, rehearse } from '../../scripts/bench/first-day/rehearse.ts';
 import { findChromium } from '../harness/browser.ts';
 import { repo } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
@@ -40,6 +41,10 @@ async function projectWith(name: string, source: string): Promise<string> {
   return project;
 }
 
+let installed: Promise<string> | undefined;
+/** The tests share this project, since an installation takes long. */
+const projectFromFile = (): Promise<string> => (installed ??= projectWith('from file', tarball));
+
 const filesOf = (project: string): string[] =>
   readdirSync(join(project, 'node_modules/runnel'), { recursive: true, encoding: 'utf8' })
     .filter((path) => !path.startsWith('node_modules'))
@@ -62,10 +67,7 @@ afterAll(() => {
 
 describe('the package', () => {
   it('is the same from the repository as from a file, and has what runs', { timeout: TIMEOUT_MS }, async () => {
-    const [fromFile, fromGit] = [
-      await projectWith('from file', tarball),
-      await projectWith('from git', `git+file://${repo}`),
-    ];
+    const [fromFile, fromGit] = [await projectFromFile(), await projectWith('from git', `git+file://${repo}`)];
     expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
     expect(filesOf(fromFile)).toEqual(
       expect.arrayContaining([
@@ -201,6 +203,37 @@ describe('the package', () => {
     expect(await once(cluster, 'close')).toEqual([0, null]);
     expect(readFileSync(at('mesh/cluster.json'), 'utf8')).toContain('"nodes": 3');
   });
+});
+
+const noNamespace = obstacle();
+
+describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespace ? ` (${noNamespace})` : ''}`, () => {
+  it(
+    'finds its peers, pays and is paid, and pays after a night and after two weeks',
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const program = join(await projectFromFile(), 'node_modules/runnel');
+      const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };
+      const steps: string[] = [];
+      onTestFailed(() => void process.stderr.write(`${steps.join('\n')}\n`));
+      const report = await rehearse(at('clone'), plan, (step) => steps.push(step));
+
+      expect(report.bitcoinPeers).toEqual(['deaf', 'fork', 'honest', 'knots', 'pruned', 'silent', 'slow', 'stalled']);
+      expect(report.gossipPeers).toEqual(['lnd', 'lnd', 'ldk']);
+      // One made-up channel has a bad signature, and the real nodes have two channels.
+      expect(report.firstSync?.numChannels).toBe(plan.numChannels - 1 + 2);
+      const paid = { route: ['hub', 'middle', 'shop'], failures: [] };
+      expect(report.payments).toEqual({
+        first: { ...paid, feeMsat: 42_002 },
+        incoming: { route: ['middle', 'hub', 'laptop'], failures: [], feeMsat: 12_000 },
+        afterNight: { ...paid, feeMsat: 4_000 },
+        // The node in the middle has raised its fee meanwhile.
+        afterTwoWeeks: { ...paid, feeMsat: 8_000 },
+      });
+      expect(report.end).toMatchObject({ channels: ['normal'], numGraphChannels: report.firstSync?.numChannels });
+      expect(report.end?.checks.filter(({ status }) => status === 'failed')).toEqual([]);
+    },
+  );
 });
 
 describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, () => {
