@@ -79,12 +79,12 @@ export class ServedGraph {
   #addChannel(plan: ChannelPlan): void {
     const { shortChannelId, ends, policies } = plan;
     const index = this.channels.size;
-    const withFundingKey = (direction: 0 | 1): GossipKeys => {
-      const { bitcoinKey, signWithBitcoinKey } = gossipKeys(`${index} ${direction}`);
-      return { ...ends[direction], bitcoinKey, signWithBitcoinKey };
+    const announce = (): Uint8Array => {
+      // Each channel has funding keys of its own, as on mainnet.
+      const { publicKey, sign, bitcoinKey, signWithBitcoinKey } = gossipKeys(`channel ${index}`);
+      const first = { ...ends[0], bitcoinKey: publicKey, signWithBitcoinKey: sign };
+      return announcementOf({ ...plan, ends: [first, { ...ends[1], bitcoinKey, signWithBitcoinKey }] }, chainHash);
     };
-    const announce = (): Uint8Array =>
-      announcementOf({ ...plan, ends: [withFundingKey(0), withFundingKey(1)] }, chainHash);
     const update = (direction: 0 | 1): Served | undefined => {
       const policy = policies[direction];
       if (policy === undefined) return undefined;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 /** Inside the namespace, all of these addresses are the machine's own, although no interface has them. */
 export const PUBLIC_NETWORK = '44.0.0.0/8';
@@ -15,7 +15,8 @@ export function limiter(bytesPerSecond: () => number, burstSeconds: number): (by
   return async (bytes) => {
     const nowMs = performance.now();
     dueMs = Math.max(dueMs, nowMs - 1_000 * burstSeconds) + (1_000 * bytes) / bytesPerSecond();
-    if (dueMs > nowMs) await sleep(dueMs - nowMs);
+    // A sender that is slower than its rate must still let the process serve its sockets.
+    await (dueMs > nowMs ? sleep(dueMs - nowMs) : nextTurn());
   };
 }
 
