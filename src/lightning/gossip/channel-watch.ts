@@ -28,6 +28,8 @@ export class ChannelWatch {
   readonly #limits: GossipLimits;
   readonly #self: NodeId;
   readonly #progress: ChannelWatchOptions['progress'];
+  /** Channels that were silent since before this time have been forgotten. */
+  #prunedBefore: number | undefined;
 
   constructor({ store, clock, limits, self, progress }: ChannelWatchOptions) {
     this.#store = store;
@@ -48,7 +50,8 @@ export class ChannelWatch {
         }
       }
     }
-    this.#prune(block.height);
+    this.#forgetSpent(block.height);
+    this.#forgetStale();
   }
 
   /**
@@ -73,10 +76,11 @@ export class ChannelWatch {
 
   /** Restores channels whose funding transaction was removed by a reorg and is now back at the same place. */
   #restore(block: Block): void {
-    for (const [scid, { spentHeight, fundingTxid, evidence }] of this.#store.channels()) {
-      if (spentHeight === undefined) continue;
+    for (const [scid] of this.#store.spentChannels()) {
       const { blockHeight, transactionIndex, outputIndex } = scidToParts(scid);
-      if (blockHeight !== block.height) continue;
+      const known = blockHeight === block.height ? this.#store.channel(scid) : undefined;
+      if (known === undefined) continue;
+      const { fundingTxid, evidence } = known;
       const transaction = block.transactions[transactionIndex];
       const script = transaction?.outs[outputIndex]?.script;
       const found = evidence === 'chain' ? transaction?.getId() : script && fundingKey(script, outputIndex);
@@ -84,20 +88,27 @@ export class ChannelWatch {
     }
   }
 
-  #prune(height: number): void {
-    const { forgetSpentAfterBlocks, staleAfterSeconds } = this.#limits;
-    // A channel is not silent just because this node was away. So its age is counted only up to the last sync.
+  /**
+   * BOLT 7, "The `channel_announcement` Message": a channel is kept for 72 blocks after its spend, since a splice could
+   * be announced in that time.
+   */
+  #forgetSpent(height: number): void {
+    for (const [scid, spentHeight] of this.#store.spentChannels())
+      if (height >= spentHeight + this.#limits.forgetSpentAfterBlocks) this.#store.removeChannel(scid);
+  }
+
+  /** A channel is not silent just because this node was away. So its age is counted only up to the last sync. */
+  #forgetStale(): void {
     const { heardUntilMs } = this.#progress;
-    const oldest = heardUntilMs && Math.floor(Math.min(heardUntilMs, this.#clock.now()) / 1000) - staleAfterSeconds;
-    const forgotten: bigint[] = [];
-    for (const [scid, { spentHeight, addedAt }] of this.#store.channels()) {
-      // BOLT 7, "The `channel_announcement` Message": a channel is kept for 72 blocks after its spend, since a splice
-      // could be announced in that time.
-      if (spentHeight !== undefined && height >= spentHeight + forgetSpentAfterBlocks) forgotten.push(scid);
-      else if (oldest !== undefined && this.#lastSign(scid, addedAt) < oldest && !this.#isOurs(scid))
-        forgotten.push(scid);
-    }
-    for (const scid of forgotten) this.#store.removeChannel(scid);
+    if (heardUntilMs === undefined) return;
+    const oldest = Math.floor(Math.min(heardUntilMs, this.#clock.now()) / 1000) - this.#limits.staleAfterSeconds;
+    // A node that catches up must not look through the whole graph for each block.
+    if (oldest === this.#prunedBefore) return;
+    this.#prunedBefore = oldest;
+    const stale: bigint[] = [];
+    for (const [scid, { addedAt }] of this.#store.channels())
+      if (this.#lastSign(scid, addedAt) < oldest && !this.#isOurs(scid)) stale.push(scid);
+    for (const scid of stale) this.#store.removeChannel(scid);
   }
 
   /**

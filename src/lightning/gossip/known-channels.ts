@@ -146,6 +146,20 @@ export class KnownChannels {
     }
   }
 
+  /** Returns the spent channels. Each block asks for them, so this reads one array, and looks up no other channel. */
+  spent(): [scid: bigint, spentHeight: number][] {
+    const { spentHeight } = this.#columns;
+    const { shortChannelId } = this.#graph.arrays();
+    const found: [bigint, number][] = [];
+    for (let c = 0, end = Math.min(this.#graph.channelSlots, spentHeight.length); c < end; c++) {
+      if (spentHeight[c] === STANDS) continue;
+      const scid = shortChannelId[c] as bigint;
+      // The slot of a removed channel keeps its values.
+      if (this.#graph.channelIndex(scid) === c) found.push([scid, spentHeight[c] as number]);
+    }
+    return found;
+  }
+
   /** Returns the channel with this funding output, or undefined if there is none. */
   at(txid: DisplayTxid, outputIndex: number): bigint | undefined {
     const { shortChannelId } = this.#graph.arrays();

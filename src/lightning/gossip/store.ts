@@ -114,6 +114,10 @@ export class GossipStore {
     return this.#channels.entries();
   }
 
+  spentChannels(): [scid: bigint, spentHeight: number][] {
+    return this.#channels.spent();
+  }
+
   /** Returns the channel's announcement, byte for byte. */
   announcement(scid: bigint): Uint8Array | undefined {
     return this.#rows.announcement(scid);

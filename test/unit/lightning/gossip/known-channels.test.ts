@@ -41,6 +41,8 @@ describe('channels by their funding output', () => {
             [graph, known] = [again, knownAgain];
           }
         }
+        const spent = [...model].flatMap(([scid, { spentHeight }]) => (spentHeight ? [[scid, spentHeight]] : []));
+        expect(new Set(known.spent())).toEqual(new Set(spent));
         for (const [scid, { fundingTxid, spentHeight }] of model)
           expect(known.get(scid)).toMatchObject({ fundingTxid, spentHeight, featuresKnown: true });
         for (const txid of TXIDS) {
