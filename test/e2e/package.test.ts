@@ -221,7 +221,8 @@ describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespa
       expect(report.bitcoinPeers).toEqual(['deaf', 'fork', 'honest', 'knots', 'pruned', 'silent', 'slow', 'stalled']);
       expect(report.gossipPeers).toEqual(['lnd', 'lnd', 'ldk']);
       // One made-up channel has a bad signature, and the real nodes have two channels.
-      expect(report.firstSync?.numChannels).toBe(plan.numChannels - 1 + 2);
+      const numChannels = plan.numChannels - 1 + 2;
+      expect(report.firstSync).toMatchObject({ numChannels, numOutdated: 0 });
       const paid = { route: ['hub', 'middle', 'shop'], failures: [] };
       expect(report.payments).toEqual({
         first: { ...paid, feeMsat: 42_002 },
@@ -230,7 +231,7 @@ describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespa
         // The node in the middle has raised its fee meanwhile.
         afterTwoWeeks: { ...paid, feeMsat: 8_000 },
       });
-      expect(report.end).toMatchObject({ channels: ['normal'], numGraphChannels: report.firstSync?.numChannels });
+      expect(report.end).toMatchObject({ channels: ['normal'], numGraphChannels: numChannels, numOutdated: 0 });
       expect(report.end?.checks.filter(({ status }) => status === 'failed')).toEqual([]);
     },
   );

@@ -77,6 +77,7 @@ say(
     row('seconds until it has the chain', 1e3, ({ firstSync }) => firstSync?.chainMs),
     row('seconds from then until the graph is whole', 1e3, ({ firstSync }) => firstSync?.graphMs),
     row('CPU seconds for the graph', 1e3, ({ firstSync }) => firstSync?.graphCpuMs),
+    row('channels that lack an update then', 1, ({ firstSync }) => firstSync?.numOutdated),
     row('MB of gossip', 1e6, ({ firstSync }) => firstSync?.gossipBytes),
     row('MB of headers', 1e6, ({ firstSync }) => firstSync?.headerBytes),
     row('after two weeks: seconds until it has the chain', 1e3, ({ twoWeeks }) => twoWeeks?.chainMs),
@@ -91,5 +92,6 @@ for (const [name, { firstSync, twoWeeks }] of Object.entries<Figures>({
   const share = twoWeeks.paidMs / (firstSync.chainMs + firstSync.graphMs);
   say(`${name}: the payment after two weeks took ${share.toFixed(3)} of its own first sync of chain and graph`);
 }
+if (ours?.end !== undefined) say(`this checkout: at the end, ${ours.end.numOutdated} channels lacked an update`);
 for (const [name, { failures }] of Object.entries(ours?.payments ?? {}))
   for (const failure of failures) say(`this checkout: the payment "${name}" had to be repeated: ${failure}`);

@@ -34,6 +34,8 @@ export interface FirstSync {
   readonly headerBytes: number;
   readonly gossipBytes: number;
   readonly numChannels: number;
+  /** The channels that lack their newest updates. */
+  readonly numOutdated: number;
 }
 
 export interface Paid {
@@ -53,7 +55,12 @@ export interface Report {
   /** From the start of the process until the payment has succeeded, and until it had the chain. */
   twoWeeks?: { readonly paidMs: number; readonly chainMs: number };
   /** The state at the end of the story. */
-  end?: { readonly channels: string[]; readonly numGraphChannels: number; readonly checks: Check[] };
+  end?: {
+    readonly channels: string[];
+    readonly numGraphChannels: number;
+    readonly numOutdated: number;
+    readonly checks: Check[];
+  };
 }
 
 /** The process inside the namespace prints one of these in each line. */

@@ -12,6 +12,7 @@ import type { StandIn } from './stand-in.ts';
 
 const PROGRESS_MS = 30_000;
 const RETRY_MS = 2_000;
+const JUDGING_MS = 30_000;
 
 const isSound = (message: Served | undefined): boolean => message !== undefined && message.isFlawed !== true;
 
@@ -72,9 +73,8 @@ export class Story {
       gossipBytes: this.#gossipBytes(),
       numChannels: sound.length,
     };
-    this.#say(`it has all ${sound.length} channels`);
-    await this.#hasEveryUpdate();
-    return figures;
+    this.#say(`it has all ${sound.length} channels, for ${figures.graphCpuMs / 1_000} s of CPU time`);
+    return { ...figures, numOutdated: await this.#countOutdated() };
   }
 
   async #firstPayments(): Promise<void> {
@@ -124,11 +124,11 @@ export class Story {
     this.#report.twoWeeks = { paidMs: performance.now() - startMs, chainMs };
     if (this.#setting.baseline !== undefined) return;
     await this.#sent(this.#soundChannels().filter(({ updates }) => updates.some(isSound)));
-    await this.#hasEveryUpdate();
-    this.#say('it has the updates of the two weeks');
+    const numOutdated = await this.#countOutdated();
+    this.#say('it was sent the updates of the two weeks');
     const channels = (await laptop.api.channels()).channels.map(({ state }) => state);
     const { checks } = await laptop.api.doctor();
-    this.#report.end = { channels, checks, numGraphChannels: await laptop.numGraphChannels() };
+    this.#report.end = { channels, checks, numOutdated, numGraphChannels: await laptop.numGraphChannels() };
   }
 
   #soundChannels(): ServedChannel[] {
@@ -145,17 +145,19 @@ export class Story {
     });
   }
 
-  /** Resolves when the node has the newest of all sound updates, and none of the others. */
-  #hasEveryUpdate(): Promise<void> {
-    const { laptop } = this.#world;
-    return laptop.until('has every update', async () => {
-      const known = new Map((await laptop.api.graph()).channels.map((each) => [each.shortChannelId, each]));
-      return this.#soundChannels().every(({ shortChannelId, updates }) => {
+  /** Counts the channels whose updates at the node are not the newest sound ones, once it has had time to judge them. */
+  async #countOutdated(): Promise<number> {
+    const deadlineMs = performance.now() + JUDGING_MS;
+    for (; ; await sleep(1_000)) {
+      const { channels } = await this.#world.laptop.api.graph();
+      const known = new Map(channels.map((each) => [each.shortChannelId, each]));
+      const { length } = this.#soundChannels().filter(({ shortChannelId, updates }) => {
         const { policy1, policy2 } = known.get(formatScid(shortChannelId)) ?? {};
         const times = updates.map((update) => (isSound(update) ? update?.time() : undefined));
-        return times[0] === policy1?.updatedAt && times[1] === policy2?.updatedAt;
+        return times[0] !== policy1?.updatedAt || times[1] !== policy2?.updatedAt;
       });
-    });
+      if (length === 0 || performance.now() > deadlineMs) return length;
+    }
   }
 
   async #nameGossipPeer(): Promise<void> {
