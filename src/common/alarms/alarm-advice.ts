@@ -69,7 +69,7 @@ export const alarmAdvice: Readonly<Record<AlarmCode, string>> = {
   cannot_broadcast:
     'check that bitcoind is connected (`bitcoin-cli getpeerinfo`), and that rpcwhitelist allows sendrawtransaction and submitpackage; on a light node, add a node that relays transactions to chain.peers, or remove that setting',
   chain_away:
-    'check that bitcoind runs, and that chain.rpc_url and its login are right; on a light node, check the network connection and chain.peers; deadlines do not wait',
+    'on a light node, check the network connection, and chain.peers if it is set; with bitcoind, check that it runs, and that chain.rpc_url and its login are right; deadlines do not wait',
   provider_cheated:
     '`runnel liquidity list` shows the purchase; ask the provider for the channel or a refund, and buy from another one meanwhile: the node avoids this one by itself',
   inbound_low:
