@@ -82,7 +82,8 @@ function renderFee({ feeSat, ownFeeSat, feeratePerKw }: NonNullable<PendingChann
   if (ownFeeSat === feeSat) return `${feeSat} sat, paid by us`;
   if (ownFeeSat !== undefined)
     return `${feeSat} sat: ${ownFeeSat} from us and ${feeSat - ownFeeSat} from the peer, since dust and millisatoshis go to the fee`;
-  return `${feeSat} sat${feeratePerKw === undefined ? '' : ` (${perVbyte(feeratePerKw)})`}`;
+  // A restored channel does not know its feerate, and has 0 in its place.
+  return `${feeSat} sat${feeratePerKw === undefined || feeratePerKw === 0 ? '' : ` (${perVbyte(feeratePerKw)})`}`;
 }
 
 function renderOutputs(outputs: PendingChannel['outputs']): string {
