@@ -65,7 +65,7 @@ const theirs = { firstSync: first?.firstSync, twoWeeks: returned?.twoWeeks };
 
 type Figures = { readonly [Key in 'firstSync' | 'twoWeeks']?: Report[Key] | undefined };
 const shown = (value: number | undefined, unit: number, digits: number): string =>
-  value === undefined || Number.isNaN(value) ? '–' : (value / unit).toFixed(digits);
+  value === undefined || !Number.isFinite(value / unit) ? '–' : (value / unit).toFixed(digits);
 function row(title: string, unit: number, of: (figures: Figures) => number | undefined): string[] {
   const [now, before] = [ours && of(ours), of(theirs)];
   return [title, shown(before, unit, 1), shown(now, unit, 1), shown(now, before ?? Number.NaN, 3)];

@@ -16,7 +16,7 @@ import type { Setting } from './plan.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../../../', import.meta.url));
 /** The laptop takes Lightning's usual port on all addresses of the namespace. */
-const LIGHTNING_PORT = 9_911;
+export const LIGHTNING_PORT = 9_911;
 const COINS_SAT = 3_000_000n;
 
 /** A real node, which forwards or is paid. */

@@ -8,7 +8,7 @@ import type { Daemon } from './daemon.ts';
 import { LND_BYTES_PER_SECOND } from './gossip-peer.ts';
 import type { Served, ServedChannel } from './graph.ts';
 import { BACK_AFTER_TWO_WEEKS, type FirstSync, type Paid, type Report, type Setting } from './plan.ts';
-import type { StandIn } from './stand-in.ts';
+import { LIGHTNING_PORT, type StandIn } from './stand-in.ts';
 
 const PROGRESS_MS = 30_000;
 const RETRY_MS = 2_000;
@@ -81,7 +81,12 @@ export class Story {
     const { laptop, chain, routers } = this.#world;
     const [hub, , shop] = routers;
     await this.#world.fund(laptop);
-    // The node takes the hub's address from the graph.
+    if (this.#setting.baseline === undefined) {
+      await laptop.until("has the hub's address from the graph", async () => {
+        const { nodes } = await laptop.api.graph({ nodeId: hub.nodeId });
+        return nodes.some(({ nodeId, addresses }) => nodeId === hub.nodeId && addresses.length > 0);
+      });
+    } else await laptop.api.connect({ nodeId: hub.nodeId, address: `${hub.host}:${LIGHTNING_PORT}` });
     await laptop.runnel('open', hub.nodeId, '1000000', ...(this.#setting.baseline === undefined ? [] : ['--private']));
     await laptop.until('has broadcast its funding', () => chain.mempool.length === 1);
     chain.mine(6, 1);
