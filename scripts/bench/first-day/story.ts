@@ -128,7 +128,9 @@ export class Story {
     this.#report.payments.afterTwoWeeks = await this.#pay(laptop, routers[2].daemon, 10_000_000n);
     this.#report.twoWeeks = { paidMs: performance.now() - startMs, chainMs };
     if (this.#setting.baseline !== undefined) return;
-    await this.#sent(this.#soundChannels().filter(({ updates }) => updates.some(isSound)));
+    // The updates of the real channels may come from the hub, and then no gossip peer is asked for them.
+    const isMadeUp = ({ ends }: ServedChannel): boolean => !routers.some(({ nodeId }) => ends.includes(nodeId));
+    await this.#sent(this.#soundChannels().filter((channel) => isMadeUp(channel) && channel.updates.some(isSound)));
     const numOutdated = await this.#countOutdated();
     this.#say('it was sent the updates of the two weeks');
     const channels = (await laptop.api.channels()).channels.map(({ state }) => state);
