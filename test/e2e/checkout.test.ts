@@ -66,6 +66,9 @@ describeInBrowser('a person who pays', () => {
     await Promise.all([visitor.seesHeading(HOSTILE), visitor.sees('$2.50'), visitor.sees(/\d+:\d\d left/)]);
     expect(await scan(visitor)).toBe(`lightning:${invoice}`.toUpperCase());
     expect(await visitor.find('link', 'Open in wallet').getAttribute('href')).toBe(`lightning:${invoice}`);
+    const topOf = async (role: 'link' | 'img', name: string) => (await visitor.find(role, name).boundingBox())!.y;
+    expect(await topOf('link', 'Open in wallet')).toBeLessThan(await topOf('img', 'QR code'));
+    await visitor.sees('Play money');
     expect(await visitor.page.evaluate('document.documentElement.scrollWidth')).toBe(360);
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await visitor.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { qrPath } from '../../common/qr.ts';
+import { timeLeftText } from './time-left.ts';
 
 interface WebLN {
   enable(): Promise<unknown>;
@@ -43,21 +44,23 @@ export function WaysToPay(props: { readonly invoice: string; readonly secondsLef
 
   return (
     <>
-      <svg class="qr" role="img" aria-label="QR code of the invoice" viewBox={`0 0 ${size} ${size}`}>
-        <path fill="#fff" d={`M0 0h${size}v${size}H0z`} />
-        <path fill="#000" d={path} />
-      </svg>
-      <p class="muted">
-        Scan with a Lightning wallet · <span role="timer">{timeText(secondsLeft)} left</span>
-      </p>
-      {webln && (
-        <button class="button primary" onClick={() => void payWith(webln)}>
-          Pay with browser wallet
-        </button>
-      )}
-      <a class={webln ? 'button' : 'button primary'} href={link}>
-        Open in wallet
-      </a>
+      <div class="ways">
+        {webln && (
+          <button class="button primary" onClick={() => void payWith(webln)}>
+            Pay with browser wallet
+          </button>
+        )}
+        <a class={webln ? 'button' : 'button primary'} href={link}>
+          Open in wallet
+        </a>
+        <svg class="qr" role="img" aria-label="QR code of the invoice" viewBox={`0 0 ${size} ${size}`}>
+          <path fill="#fff" d={`M0 0h${size}v${size}H0z`} />
+          <path fill="#000" d={path} />
+        </svg>
+        <p class="muted">
+          Scan with a Lightning wallet · <span role="timer">{timeLeftText(secondsLeft)}</span>
+        </p>
+      </div>
       <div class="copy">
         <input ref={text} aria-label="Invoice" readOnly value={invoice} onFocus={() => text.current?.select()} />
         <button class="button" aria-live="polite" onClick={() => void copy()}>
@@ -78,10 +81,4 @@ function useCountdown(seconds: number): number {
     return () => clearInterval(timer);
   }, []);
   return Math.max(0, Math.ceil((endMs - Date.now()) / 1_000));
-}
-
-function timeText(seconds: number): string {
-  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3_600)];
-  if (hours >= 48) return `${Math.floor(hours / 24)} days`;
-  return hours > 0 ? `${hours} h ${minutes % 60} min` : `${minutes}:${String(seconds % 60).padStart(2, '0')}`;
 }
