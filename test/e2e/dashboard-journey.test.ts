@@ -11,6 +11,7 @@ import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
+import { unfold } from '../harness/mesh-page.ts';
 import { scans, submits } from '../harness/owner.ts';
 
 const TIMEOUT_MS = 90_000;
@@ -57,6 +58,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
   /** Chooses a node or a channel in the mesh's lists. */
   async function select(list: 'Nodes' | 'Channels', name: RegExp): Promise<void> {
     await visitor.goTo('#/mesh');
+    await unfold(visitor.page, 'Find');
     await listed(list, name).click();
   }
 
@@ -66,6 +68,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
   async function mine(blocks: number): Promise<void> {
     const goal = (await cluster.chain.height()) + blocks;
     await visitor.goTo('#/mesh');
+    await unfold(visitor.page, 'Change');
     await visitor.clicks('button', 'Mine blocks');
     await visitor.fills('Blocks', String(blocks));
     await visitor.clicks('button', /^Mine$/);
@@ -77,17 +80,18 @@ describeInBrowser("a person at a cluster's dashboard", () => {
   }
 
   it('comes in by the link, whose token is not left in the address', { timeout: TIMEOUT_MS }, async () => {
-    await visitor.seesHeading('Cluster');
+    await visitor.seesHeading('Mesh');
     await visitor.sees('live');
     expect(visitor.page.url()).not.toContain('token');
-    await visitor.clicks('link', 'Mesh');
     await visitor.sees('3 nodes, 2 channels');
+    expect(await visitor.page.locator('main').getByRole('button').allInnerTexts()).toEqual(['Find', 'Change', 'Fit']);
   });
 
   it(
     'pays over two hops by keyboard, and looks at the way that the payment took',
     { timeout: TIMEOUT_MS },
     async () => {
+      await visitor.find('button', 'Find').press('Enter');
       await listed('Nodes', /^alice/).focus();
       await visitor.press('End');
       await visitor.seesHeading('carol');

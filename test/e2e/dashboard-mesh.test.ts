@@ -2,6 +2,7 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { unfold } from '../harness/mesh-page.ts';
 import { startSyntheticMesh, type SyntheticMesh } from '../harness/mesh/synthetic.ts';
 
 /** Counts what the page draws. */
@@ -50,6 +51,7 @@ describeInBrowser('a mesh of 300 nodes', () => {
       mesh.pay(1_000);
       await expect.poll(frames).toBeGreaterThan(atRest);
       await comesToRest(1_500);
+      await unfold(visitor.page, 'Find');
       await visitor.fills('Search nodes and channels', 'node29');
       await visitor
         .find('listbox', 'Nodes')

@@ -11,6 +11,7 @@ import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
+import { unfold } from '../harness/mesh-page.ts';
 
 /** `./scripts/screenshots` names a folder. Its picture has more nodes than the test needs. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
@@ -75,6 +76,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
   it("shows each step of a cheat, the tower's breach, and the penalty at the victim", SLOW, async () => {
     await visitor.goTo('#/mesh');
     await visitor.find('img', `The mesh: ${numNodes} nodes, ${edges.length} channels, and a tower`).waitFor();
+    await unfold(visitor.page, 'Find');
     await visitor.clicks('option', /alice – bob|bob – alice/);
     await visitor.clicks('button', 'Cheat …');
     await visitor.page.getByLabel('Cheater').selectOption('alice');

@@ -16,6 +16,7 @@ import type { ApiServer } from '../../src/daemon/http/server.ts';
 import { remoteAccess } from '../../src/daemon/remote-access.ts';
 import { exampleOutput, fakeNode, serve, TOKEN, type FakeNode } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
+import { unfold } from '../harness/mesh-page.ts';
 
 /** What a stranger may call a node, hoping that somebody shows it as it stands. */
 const HOSTILE = '<img src=x onerror=alert(1)>\u202e"><script>alert(2)</script>\u0000\n';
@@ -353,6 +354,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.press('Tab', 'Enter');
     expect(await visitor.page.evaluate('document.activeElement.id')).toBe('main');
     await visitor.goTo('#/mesh');
+    await unfold(visitor.page, 'Find');
     await visitor.find('option', /this node/).focus();
     await visitor.press('ArrowDown');
     await expect.poll(() => visitor.place, WAITING).toMatch(/node=0[23]/);

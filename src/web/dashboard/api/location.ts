@@ -14,6 +14,7 @@ window.addEventListener('hashchange', () => {
 
 /** The view that the address names, or undefined if there is no such view. */
 export const route = computed(() => parseRoute(splitFragment(hash.value).view));
+export const namesNoView = computed(() => /^\/?$/.test(splitFragment(hash.value).view));
 /** The node of a cluster that the address names. */
 export const routeNode = computed(() => route.value?.node);
 

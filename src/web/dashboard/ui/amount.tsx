@@ -26,18 +26,20 @@ export function BalanceBar(props: {
   readonly remoteMsat: Msat;
   readonly label: string;
   readonly capacityMsat?: Msat;
+  /** The colours of the two nodes, where neither side is ours. */
+  readonly colours?: readonly (string | undefined)[];
 }) {
-  const { localMsat, remoteMsat, label, capacityMsat = localMsat + remoteMsat } = props;
+  const { localMsat, remoteMsat, label, capacityMsat = localMsat + remoteMsat, colours = [] } = props;
   const local = share(localMsat, capacityMsat);
   const remote = share(remoteMsat, capacityMsat);
   return (
     <span class="bar" role="img" aria-label={label}>
-      <span class="bar-local" style={{ width: `${local * 100}%` }} />
+      <span class="bar-local" style={{ width: `${local * 100}%`, background: colours[0] }} />
       <span
         class="bar-between"
         style={{ width: `${capacityMsat === 0n ? 0 : Math.max(0, 1 - local - remote) * 100}%` }}
       />
-      <span class="bar-remote" style={{ width: `${remote * 100}%` }} />
+      <span class="bar-remote" style={{ width: `${remote * 100}%`, background: colours[1] }} />
     </span>
   );
 }

@@ -1,6 +1,7 @@
 /** The names and numbers in the picture of the mesh. */
 import { expect, it } from 'vitest';
 import { HashSeeded } from '../../../../src/devnet/testing/seeded.ts';
+import { nodeColour, nodeColours } from '../../../../src/web/dashboard/lib/node-colour.ts';
 import type { Label } from '../../../../src/web/dashboard/views/mesh/label-board.ts';
 import { labelsOf, shortSat } from '../../../../src/web/dashboard/views/mesh/labels.ts';
 import { Layout } from '../../../../src/web/dashboard/views/mesh/layout.ts';
@@ -50,8 +51,34 @@ const count = (labels: readonly Label[], pattern: RegExp): number =>
   labels.filter((label) => pattern.test(textOf(label))).length;
 
 it("writes each balance at its owner's end of the channel, and the capacity between them", () => {
-  const fromTop = labelsAt(layoutOf(2, 1), 1).sort((a, b) => a.y - b.y);
-  expect(fromTop.map(textOf)).toEqual(['node0', '700 000', 'of 1 000 000', '300 000', 'node1']);
+  const fromLeft = labelsAt(layoutOf(2, 1), 1).sort((a, b) => a.x - b.x);
+  expect(fromLeft.map(textOf)).toEqual(['node0', '700 000', 'of 1 000 000', '300 000', 'node1']);
+  const [first, second] = nodeColours(['node0', 'node1']);
+  expect(fromLeft.map(({ lines }) => lines[0]?.colour)).toEqual([first, first, 'strongLine', second, second]);
+});
+
+it('gives the first eight nodes different colours, and alice the same one in any company', () => {
+  expect(new Set(nodeColours(Array.from({ length: 8 }, (_, index) => `node${index}`))).size).toBe(8);
+  expect(nodeColour('alice', ['bob', 'shop', 'alice'])).toBe(nodeColour('alice', ['alice']));
+});
+
+it('draws a line from left to right, also with a gap in it, and unfolds it when it becomes a ring or forks', () => {
+  const layout = new Layout();
+  const settle = (...pairs: string[]): { order: string; height: number } => {
+    const terms = { capacityMsat: 1n, look: 'open', state: 'normal' } as const;
+    layout.take({
+      nodes: new Map([...'abcd'].map((id) => [id, { id, name: id, state: 'up', isOwn: false }])),
+      channels: new Map(pairs.map((key) => [key, { key, a: key[0]!, b: key[1]!, ...terms }])),
+    });
+    while (layout.isMoving) layout.tick();
+    const ys = layout.nodes.map(({ y }) => y);
+    const order = layout.nodes.toSorted((a, b) => a.x - b.x).map(({ id }) => id);
+    return { order: order.join(''), height: Math.round(Math.max(...ys) - Math.min(...ys)) };
+  };
+  expect(settle('ca', 'bd', 'cb')).toEqual({ order: 'acbd', height: 0 });
+  expect(settle('bd', 'cb')).toEqual({ order: 'acbd', height: 0 });
+  expect(settle('ca', 'bd', 'cb', 'ad').height).toBeGreaterThan(100);
+  expect(settle('ab', 'ac', 'ad').height).toBeGreaterThan(100);
 });
 
 it('writes no balance and no capacity that the node does not know', () => {

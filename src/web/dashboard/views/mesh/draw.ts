@@ -7,12 +7,12 @@ import { drawLabels } from './draw-labels.ts';
 import { drawSlowLinks } from './draw-links.ts';
 import { drawRoute } from './draw-route.ts';
 import { drawWatches } from './draw-watches.ts';
-import { endsOf, radiusOf } from './geometry.ts';
+import { endsOf, pointAlong, radiusOf } from './geometry.ts';
 import type { Label } from './label-board.ts';
 import type { ChannelLook } from './model.ts';
 import type { Palette } from './palette.ts';
 import type { Particle } from './particles.ts';
-import { isOfSource, type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 
 export interface Frame extends Scene {
   readonly labels: readonly Label[];
@@ -71,27 +71,30 @@ function drawLines(context: CanvasRenderingContext2D, { channels, transform, pal
 /** A channel that is shorter than this, in pixels, gets no bar. */
 const SHORTEST = 26;
 /** The bar covers this part of the channel's length. */
-const [FROM, TO] = [0.24, 0.76];
-const WIDTHS = [2.5, 4, 5.5, 7] as const;
+const [FROM, TO] = [0.16, 0.84];
+const WIDTHS = [3.5, 5, 6.5, 8] as const;
 
-/** Draws a bar along each channel whose balances are known. Each side's share is at its own end. */
-function drawBalances(context: CanvasRenderingContext2D, scene: Frame): void {
-  const { channels, transform, palette } = scene;
-  for (const width of WIDTHS) {
-    for (const isAccent of [true, false]) {
-      context.lineWidth = width;
-      context.strokeStyle = isAccent ? palette.accent : palette.remote;
+/** The two shares are so many pixels apart, since neighbours in a large mesh may have the same colour. */
+const GAP = 2;
+
+/** Draws a bar along each channel whose balances are known. Each side's share is at its own end, in its own colour. */
+function drawBalances(context: CanvasRenderingContext2D, { channels, transform, palette }: Frame): void {
+  for (const placed of channels) {
+    const { balance, capacityMsat } = placed.channel;
+    const ends = endsOf(placed, transform);
+    const length = Math.hypot(ends[2] - ends[0], ends[3] - ends[1]);
+    if (balance === undefined || length < SHORTEST) continue;
+    const split = FROM + (TO - FROM) * share(balance.aMsat, balance.aMsat + balance.bMsat);
+    context.lineWidth = widthOf(capacityMsat);
+    for (const [{ colour }, start, end] of [
+      [placed.source, FROM, split - GAP / 2 / length],
+      [placed.target, split + GAP / 2 / length, TO],
+    ] as const) {
+      if (end <= start) continue;
+      context.strokeStyle = palette[colour ?? 'node'];
       context.beginPath();
-      for (const placed of channels) {
-        const { balance, capacityMsat } = placed.channel;
-        if (balance === undefined || widthOf(capacityMsat) !== width) continue;
-        const [x1, y1, x2, y2] = endsOf(placed, transform);
-        if (Math.abs(x2 - x1) + Math.abs(y2 - y1) < SHORTEST) continue;
-        const split = FROM + (TO - FROM) * share(balance.aMsat, balance.aMsat + balance.bMsat);
-        const [start, end] = isAccent === isOfSource(placed, scene) ? [FROM, split] : [split, TO];
-        context.moveTo(x1 + (x2 - x1) * start, y1 + (y2 - y1) * start);
-        context.lineTo(x1 + (x2 - x1) * end, y1 + (y2 - y1) * end);
-      }
+      context.moveTo(...pointAlong(ends, start));
+      context.lineTo(...pointAlong(ends, end));
       context.stroke();
     }
   }
@@ -136,7 +139,7 @@ function drawParticles(context: CanvasRenderingContext2D, { particles, transform
 
 function drawNodes(context: CanvasRenderingContext2D, scene: Frame): void {
   const { seenNodes, transform, palette, selectedNode, hovered, focus } = scene;
-  for (const { id, node, degree, x, y } of seenNodes) {
+  for (const { id, node, colour, degree, x, y } of seenNodes) {
     const [left, top] = [x * transform.k + transform.x, y * transform.k + transform.y];
     const radius = radiusOf(degree, transform.k);
     context.globalAlpha = focus.isAlone && !focus.nodes.has(id) ? FADED : 1;
@@ -144,11 +147,11 @@ function drawNodes(context: CanvasRenderingContext2D, scene: Frame): void {
     if (node.watches === undefined) context.arc(left, top, radius, 0, 2 * Math.PI);
     else context.rect(left - radius, top - radius, 2 * radius, 2 * radius);
     const isDown = node.state === 'down';
-    const colour = node.isOwn ? palette.accent : node.watches === undefined ? palette.node : palette.good;
-    context.fillStyle = isDown || node.state === 'starting' || node.isOfRoute ? palette.surface : colour;
+    const own = palette[colour ?? 'node'];
+    context.fillStyle = isDown || node.state === 'starting' || node.isOfRoute ? palette.surface : own;
     context.fill();
     context.lineWidth = 2;
-    context.strokeStyle = isDown ? palette.bad : node.isOwn ? palette.accent : palette.strongLine;
+    context.strokeStyle = isDown ? palette.bad : node.isOwn ? palette.text : own;
     context.stroke();
     if (isDown) cross(context, left, top, radius * 0.45);
     context.globalAlpha = 1;

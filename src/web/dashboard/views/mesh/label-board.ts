@@ -1,9 +1,10 @@
 /** Gives each label a place on the screen that nothing else has. Labels that come first get the best places. */
+import type { NodeColour } from '../../lib/node-colour.ts';
 import type { Ends } from './geometry.ts';
 
 export interface Line {
   readonly text: string;
-  readonly colour?: 'text' | 'strongLine' | 'accent' | 'good' | 'warn' | 'bad';
+  readonly colour?: 'text' | 'strongLine' | 'accent' | 'good' | 'warn' | 'bad' | NodeColour | undefined;
   readonly isBold?: boolean;
 }
 

@@ -5,7 +5,7 @@ import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { endsOf, pointAlong, pointOf, radiusOf, type Ends } from './geometry.ts';
 import { around, beside, crosses, LabelBoard, type Label, type Line, type Measure } from './label-board.ts';
 import type { PlacedChannel, PlacedNode } from './layout.ts';
-import { isOfSource, type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 
 /** If there are more nodes than this, those with the most channels show their names. */
 const MOST_NAMES = 100;
@@ -64,7 +64,7 @@ const FAR = [10, 30, 56, 90, 130];
 
 function placeName(board: LabelBoard, scene: Scene, node: PlacedNode, lines: readonly Ends[], isNeeded: boolean): void {
   const { transform, route, selectedNode, isCrowded, focus } = scene;
-  const name: Line = { text: labelOf(node.node), isBold: !isCrowded || focus.nodes.has(node.id) };
+  const name: Line = { text: labelOf(node.node), colour: node.colour, isBold: !isCrowded || focus.nodes.has(node.id) };
   const all = [name, ...(route?.notes.get(node.id) ?? [])];
   const anchor = pointOf(node, transform);
   const gap = radiusOf(node.degree, transform.k) + (node.id === selectedNode ? 7 : 2);
@@ -119,17 +119,16 @@ function cardOf(placed: PlacedChannel, format: Format): Line[] {
     channel: { balance },
   } = placed;
   const sides = balance && [
-    `${source.node.name}: ${format(balance.aMsat)}`,
-    `${target.node.name}: ${format(balance.bMsat)}`,
+    { text: `${source.node.name}: ${format(balance.aMsat)}`, colour: source.colour },
+    { text: `${target.node.name}: ${format(balance.bMsat)}`, colour: target.colour },
   ];
-  return [...(sides ?? []).map((text) => ({ text })), ...capacityLines(placed, format)];
+  return [...(sides ?? []), ...capacityLines(placed, format)];
 }
 
 /** Writes each balance at its owner's end of a channel, and the capacity in the middle. Tells whether they had room. */
 function placeNumbers(board: LabelBoard, scene: Scene, placed: PlacedChannel, lines: readonly Ends[]): boolean {
   const { balance } = placed.channel;
   const ends = endsOf(placed, scene.transform);
-  const accented = isOfSource(placed, scene) ? 0 : 1;
   // A number that stands close to another channel would be read as that one's.
   const others = lines.filter((line) => line.some((value, index) => value !== ends[index]));
   const isClear = ({ x, y, width, height }: Label): boolean =>
@@ -138,7 +137,7 @@ function placeNumbers(board: LabelBoard, scene: Scene, placed: PlacedChannel, li
   return (isLong ? [formatWholeSat, shortSat] : [shortSat]).some((format) => {
     const capacity = capacityLines(placed, format).map((line) => board.sized([line]));
     const sides = (balance === undefined ? [] : [balance.aMsat, balance.bMsat]).map((amountMsat, side) =>
-      board.sized([{ text: format(amountMsat), colour: side === accented ? 'accent' : 'text' }]),
+      board.sized([{ text: format(amountMsat), colour: (side === 0 ? placed.source : placed.target).colour }]),
     );
     return ARRANGEMENTS.some(([along, gap, capacityGap]) => {
       const labels = [

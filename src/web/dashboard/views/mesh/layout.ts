@@ -13,11 +13,14 @@ import {
   type SimulationLinkDatum,
   type SimulationNodeDatum,
 } from 'd3-force';
-import type { Mesh, MeshChannel, MeshNode } from './model.ts';
+import type { NodeColour } from '../../lib/node-colour.ts';
+import { lineOf } from './line.ts';
+import { coloursOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
 export interface PlacedNode extends SimulationNodeDatum {
   readonly id: string;
   node: MeshNode;
+  colour?: NodeColour | undefined;
   degree: number;
   x: number;
   y: number;
@@ -39,6 +42,7 @@ export interface PlacedChannel extends SimulationLinkDatum<PlacedNode> {
 const ANGLE = Math.PI * (3 - Math.sqrt(5));
 /** Up to this many nodes begin in a ring. If the mesh is mostly a ring itself, its lines then do not cross. */
 const MOST_IN_RING = 24;
+const CHANNEL_LENGTH = 170;
 
 /** Returns the first position of one of `count` nodes. */
 function beginning(index: number, count: number): { readonly x: number; readonly y: number } {
@@ -54,6 +58,7 @@ export class Layout {
   readonly #byId = new Map<string, PlacedNode>();
   readonly #byKey = new Map<string, PlacedChannel>();
   readonly #simulation: Simulation<PlacedNode, PlacedChannel>;
+  #isLine = false;
 
   constructor() {
     this.#simulation = forceSimulation<PlacedNode, PlacedChannel>([]).alphaMin(0.01).alphaDecay(0.03).stop();
@@ -84,12 +89,22 @@ export class Layout {
   take(mesh: Mesh): void {
     const before = `${this.#byId.size} ${this.#byKey.size}`;
     let isChanged = this.#takeNodes(mesh);
+    const colours = coloursOf(mesh);
+    for (const node of this.#byId.values()) node.colour = colours.get(node.id);
     isChanged = this.#takeChannels(mesh) || isChanged;
     if (!isChanged) return;
     this.nodes.splice(0, this.nodes.length, ...this.#byId.values());
     this.channels.splice(0, this.channels.length, ...this.#byKey.values());
     this.#arrange();
-    this.#simulation.alpha(before === '0 0' ? 1 : Math.max(this.#simulation.alpha(), 0.4));
+    const line = lineOf(mesh);
+    // The forces could not unfold nodes that stand exactly in a row.
+    const beginsAgain = this.#isLine && line === undefined;
+    if (beginsAgain) this.nodes.forEach((node, index) => Object.assign(node, beginning(index, this.nodes.length)));
+    this.#isLine = line !== undefined;
+    if (line !== undefined) this.#lineUp(line);
+    this.#simulation.alpha(
+      before === '0 0' || beginsAgain || this.#isLine ? 1 : Math.max(this.#simulation.alpha(), 0.4),
+    );
   }
 
   #takeNodes(mesh: Mesh): boolean {
@@ -125,6 +140,17 @@ export class Layout {
     return isChanged;
   }
 
+  /** Pulls each node to its place in a row, and a tower above the middle. */
+  #lineUp(line: readonly string[]): void {
+    const placeOf = ({ id }: PlacedNode): number => (line.includes(id) ? line.indexOf(id) - (line.length - 1) / 2 : 0);
+    this.#simulation
+      .force('charge', null)
+      .force('link', null)
+      .force('collide', null)
+      .force('x', forceX<PlacedNode>((node) => placeOf(node) * CHANNEL_LENGTH).strength(0.5))
+      .force('y', forceY<PlacedNode>(({ id }) => (line.includes(id) ? 0 : -CHANNEL_LENGTH)).strength(0.5));
+  }
+
   #arrange(): void {
     const pairs = new Map<string, PlacedChannel[]>();
     for (const node of this.nodes) node.degree = 0;
@@ -156,7 +182,7 @@ export class Layout {
     this.#simulation.force(
       'link',
       forceLink<PlacedNode, PlacedChannel>(this.channels)
-        .distance(isLarge ? 70 : 170)
+        .distance(isLarge ? 70 : CHANNEL_LENGTH)
         .iterations(1),
     );
   }

@@ -31,9 +31,9 @@ export function Legend(props: {
 
 function ofMesh({ nodes, channels }: Mesh): Entry[] {
   return [
-    ['key-bar', 'balances and capacity in sat', true],
+    ['key-bar', "balances in sat, in their owners' colours", true],
     ['key-line plain', 'balances unknown', [...channels.values()].some(({ balance }) => balance === undefined)],
-    ['key-line', 'opening, offline or closing', true],
+    ['key-line', 'opening, offline or closing', [...channels.values()].some(({ look }) => look !== 'open')],
     ['key-dot', 'HTLC', true],
     ['key-dot back', 'its answer', true],
     ['', 'Zoom in or select a node for more numbers.', nodes.size > FEW_NODES],

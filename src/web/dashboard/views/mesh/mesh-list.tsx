@@ -8,7 +8,7 @@ import { formatWholeSat } from '../../../../common/short-amounts.ts';
 import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { BalanceBar } from '../../ui/amount.tsx';
 import { words } from '../../ui/badge.tsx';
-import type { Mesh, MeshChannel, MeshNode } from './model.ts';
+import { coloursOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
 export type Selection = { readonly node: string } | { readonly channel: string };
 
@@ -24,6 +24,7 @@ export function MeshList(props: {
   const sought = useSignal('');
   const text = sought.value.trim().toLowerCase();
   const { nodes, channels } = useMemo(() => found(mesh, text), [mesh, text]);
+  const colours = useMemo(() => coloursOf(mesh), [mesh]);
   return (
     <div class="mesh-list">
       <label class="hidden" for="mesh-search">
@@ -45,7 +46,7 @@ export function MeshList(props: {
         selected={selection !== undefined && 'node' in selection ? selection.node : undefined}
         onSelect={(node) => onSelect({ node })}
       >
-        {(node) => <NodeRow node={node} />}
+        {(node) => <NodeRow node={node} colour={colours.get(node.id)} />}
       </List>
       <List
         title="Channels"
@@ -54,7 +55,9 @@ export function MeshList(props: {
         selected={selection !== undefined && 'channel' in selection ? selection.channel : undefined}
         onSelect={(channel) => onSelect({ channel })}
       >
-        {(channel) => <ChannelRow channel={channel} mesh={mesh} />}
+        {(channel) => (
+          <ChannelRow channel={channel} mesh={mesh} colours={[colours.get(channel.a), colours.get(channel.b)]} />
+        )}
       </List>
     </div>
   );
@@ -77,17 +80,23 @@ function found(
   return { nodes, channels };
 }
 
-function NodeRow({ node: { name, state, isOwn, watches, implementation } }: { readonly node: MeshNode }) {
+function NodeRow({ node, colour }: { readonly node: MeshNode; readonly colour: string | undefined }) {
+  const { name, state, isOwn, watches, implementation } = node;
   return (
     <>
-      <span class={`dot dot-${state}`} aria-hidden="true" />
+      <span class={`dot dot-${state}`} style={{ color: colour }} aria-hidden="true" />
       <span class="name">{watches === undefined ? labelOf({ name, implementation }) : `${name} (tower)`}</span>
       <span class="muted">{isOwn ? 'this node' : state === 'unknown' ? '' : state}</span>
     </>
   );
 }
 
-function ChannelRow({ channel, mesh }: { readonly channel: MeshChannel; readonly mesh: Mesh }) {
+function ChannelRow(props: {
+  readonly channel: MeshChannel;
+  readonly mesh: Mesh;
+  readonly colours: readonly (string | undefined)[];
+}) {
+  const { channel, mesh, colours } = props;
   const nameOf = (id: string): string => mesh.nodes.get(id)?.name ?? '';
   const { a, b, balance, capacityMsat, look } = channel;
   return (
@@ -95,7 +104,9 @@ function ChannelRow({ channel, mesh }: { readonly channel: MeshChannel; readonly
       <span class="name">
         {nameOf(a)} – {nameOf(b)}
       </span>
-      {balance !== undefined && <BalanceBar localMsat={balance.aMsat} remoteMsat={balance.bMsat} label="Balances" />}
+      {balance !== undefined && (
+        <BalanceBar localMsat={balance.aMsat} remoteMsat={balance.bMsat} label="Balances" colours={colours} />
+      )}
       {look !== 'open' && <span class="look">{words(look)}</span>}
       <span class="mesh-numbers muted">
         {balance === undefined

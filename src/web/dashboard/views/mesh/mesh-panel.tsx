@@ -16,20 +16,18 @@ import { Facts } from '../../ui/panel.tsx';
 import { ForeignNote } from '../foreign.tsx';
 import { ClusterTowerFacts } from '../towers/cluster-tower.tsx';
 import type { Selection } from './mesh-list.tsx';
-import type { Mesh, MeshChannel, MeshNode } from './model.ts';
+import { coloursOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
-export function MeshPanel({ mesh, selection }: { readonly mesh: Mesh; readonly selection: Selection | undefined }) {
-  const node = selection !== undefined && 'node' in selection ? mesh.nodes.get(selection.node) : undefined;
-  const channel = selection !== undefined && 'channel' in selection ? mesh.channels.get(selection.channel) : undefined;
+export function MeshPanel({ mesh, selection }: { readonly mesh: Mesh; readonly selection: Selection }) {
+  const node = 'node' in selection ? mesh.nodes.get(selection.node) : undefined;
+  const channel = 'channel' in selection ? mesh.channels.get(selection.channel) : undefined;
   const tower = node?.watches && clusterMesh.value?.tower;
   return (
     <section class="panel mesh-panel" aria-label="Selection">
       {tower !== undefined && <ClusterTowerFacts tower={tower} />}
       {node !== undefined && tower === undefined && <NodePanel key={node.id} node={node} mesh={mesh} />}
       {channel !== undefined && <ChannelPanel key={channel.key} channel={channel} mesh={mesh} />}
-      {node === undefined && channel === undefined && (
-        <p class="muted">Select a node or a channel, in the picture or in the lists, to see it and to act on it.</p>
-      )}
+      {node === undefined && channel === undefined && <p class="muted">The mesh has no such node or channel now.</p>}
     </section>
   );
 }
@@ -42,7 +40,7 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
   return (
     <>
       <header>
-        <h2>{labelOf(node)}</h2>
+        <h2 style={{ color: coloursOf(mesh).get(node.id) }}>{labelOf(node)}</h2>
         {node.state !== 'unknown' && <Badge tone={tones[node.state]}>{node.isOwn ? 'this node' : node.state}</Badge>}
       </header>
       <Facts pairs={{ Id: <Id of={node.id} what="node id" />, Channels: own.length }} />
@@ -130,6 +128,8 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
   const ownerName = isCluster.value ? owner?.name : undefined;
   const peer = ends.find((end) => end !== owner);
   const peerName = peer?.name ?? '';
+  const all = coloursOf(mesh);
+  const colours = [all.get(a), all.get(b)];
   return (
     <>
       <header>
@@ -146,18 +146,24 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
       </header>
       {balance !== undefined && (
         <>
-          <BalanceBar localMsat={balance.aMsat} remoteMsat={balance.bMsat} label="Balances" />
+          <BalanceBar localMsat={balance.aMsat} remoteMsat={balance.bMsat} label="Balances" colours={colours} />
           <p class="ends">
-            <span>
+            <span style={{ color: colours[0] }}>
               {nameA} <Sat msat={balance.aMsat} />
             </span>
-            <span>
+            <span style={{ color: colours[1] }}>
               {nameB} <Sat msat={balance.bMsat} />
             </span>
           </p>
         </>
       )}
-      {balance === undefined && <p class="muted">Only the channel's two nodes know its balances.</p>}
+      {balance === undefined && (
+        <p class="muted">
+          {state === 'closing'
+            ? 'The transactions on chain decide who gets what.'
+            : "Only the channel's two nodes know its balances."}
+        </p>
+      )}
       <Facts pairs={{ Channel: key, Capacity: capacityMsat > 0n ? <Sat msat={capacityMsat} /> : undefined }} />
       {isCluster.value && owner !== undefined && (
         <Actor names={ups.map(({ name }) => name)} chosen={owner.name} onChoose={(name) => (chosen.value = name)} />

@@ -3,7 +3,7 @@ import type { Hit } from './hit.ts';
 import { Legend } from './legend.tsx';
 import { MeshCanvas } from './mesh-canvas.ts';
 import { realNodes, type Mesh } from './model.ts';
-import type { Marks } from './scene.ts';
+import { FEW_NODES, type Marks } from './scene.ts';
 
 const ZOOM = 1.4;
 const PAN = 80;
@@ -18,7 +18,7 @@ const KEYS: Readonly<Record<string, (canvas: MeshCanvas) => void>> = {
   '0': (canvas) => canvas.fit(),
 };
 
-/** Shows the mesh as a picture. Lists beside it have the same content for people who cannot see it. */
+/** Shows the mesh as a picture. The lists under Find have the same content for people who cannot see it. */
 export function MeshView(props: {
   readonly mesh: Mesh;
   readonly marks: Marks;
@@ -57,13 +57,17 @@ export function MeshView(props: {
       <canvas ref={element} role="img" aria-label={label} tabIndex={0} onKeyDown={press} />
       <Legend mesh={mesh} route={marks.route} hasTower={hasTower} />
       <div class="mesh-zoom">
-        <button type="button" aria-label="Zoom in" onClick={() => drawn.current?.zoomBy(ZOOM)}>
-          +
-        </button>
-        <button type="button" aria-label="Zoom out" onClick={() => drawn.current?.zoomBy(1 / ZOOM)}>
-          −
-        </button>
-        <button type="button" onClick={() => drawn.current?.fit()}>
+        {nodes.length > FEW_NODES && (
+          <>
+            <button type="button" aria-label="Zoom in" onClick={() => drawn.current?.zoomBy(ZOOM)}>
+              +
+            </button>
+            <button type="button" aria-label="Zoom out" onClick={() => drawn.current?.zoomBy(1 / ZOOM)}>
+              −
+            </button>
+          </>
+        )}
+        <button type="button" class="quiet" onClick={() => drawn.current?.fit()}>
           Fit
         </button>
       </div>

@@ -1,3 +1,4 @@
+import { signal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { ChainControls } from '../../actions/chain-actions.tsx';
 import { MineBlocks, TrafficControl } from '../../actions/cluster-actions.tsx';
@@ -6,6 +7,7 @@ import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
 import { clusterMesh, isCluster } from '../../api/server.ts';
 import { counted, shortId } from '../../lib/text.ts';
+import { Panel } from '../../ui/panel.tsx';
 import { Problem } from '../../ui/states.tsx';
 import { useCalm } from '../../ui/use-calm.ts';
 import { Cheat } from '../towers/cheat.tsx';
@@ -23,6 +25,9 @@ import { layerOf } from './route.ts';
 import type { Marks } from './scene.ts';
 import { createMeshSource } from './source.ts';
 import './mesh.css';
+
+/** What was unfolded stays so while the visitor looks at other pages. */
+const [isFinding, isChanging] = [signal(false), signal(false)];
 
 /** Shows the whole mesh, live. The address holds the selection, or the payment that is drawn. */
 export function MeshPage() {
@@ -56,6 +61,11 @@ export function MeshPage() {
   };
   const failure = source.failure.value;
   const cheat = clusterMesh.value?.cheat;
+  const hasLists = isFinding.value && choice === undefined;
+  const toggleLists = (): void => {
+    isFinding.value = !hasLists;
+    if (choice !== undefined) select(undefined);
+  };
   return (
     <div class="mesh-page">
       <div class="page-head">
@@ -63,15 +73,22 @@ export function MeshPage() {
         <p class="muted">
           {counted(realNodes(mesh).length, 'node')}, {counted(mesh.channels.size, 'channel')}
         </p>
-        {isCluster.value && (
-          <div class="end buttons">
-            <TopologyControls />
-            <TrafficControl />
-            <AllLinksControl />
-            <MineBlocks />
-          </div>
-        )}
+        <div class="end buttons">
+          <button type="button" aria-expanded={hasLists} onClick={toggleLists}>
+            Find
+          </button>
+          {isCluster.value && (
+            <button
+              type="button"
+              aria-expanded={isChanging.value}
+              onClick={() => (isChanging.value = !isChanging.value)}
+            >
+              Change
+            </button>
+          )}
+        </div>
       </div>
+      {isChanging.value && <Changes />}
       {failure !== undefined && <Problem failure={failure} />}
       {clusterMesh.value?.phase === 'preparing' && (
         <p class="notice" role="status">
@@ -88,23 +105,39 @@ export function MeshPage() {
             canvas.current = ready;
           }}
         />
-        <aside class="mesh-side">
-          {choice === undefined ? (
-            <>
-              <MeshPanel mesh={mesh} selection={selection} />
-              <PaymentPicker />
-              <MeshList mesh={calm} selection={selection} onSelect={select} />
-            </>
-          ) : (
+        {choice !== undefined && (
+          <aside class="mesh-side">
             <RoutePanel
               loader={loader}
               choice={choice}
               payerName={payerId === undefined ? 'this node' : nameOf(payerId)}
               nameOf={nameOf}
             />
-          )}
-        </aside>
+          </aside>
+        )}
+        {choice === undefined && (hasLists || selection !== undefined) && (
+          <aside class="mesh-side">
+            {selection !== undefined && <MeshPanel mesh={mesh} selection={selection} />}
+            {hasLists && <PaymentPicker />}
+            {hasLists && <MeshList mesh={calm} selection={selection} onSelect={select} />}
+          </aside>
+        )}
       </div>
+    </div>
+  );
+}
+
+function Changes() {
+  return (
+    <div class="grid mesh-changes">
+      <Panel title="Nodes and links">
+        <div class="buttons">
+          <TopologyControls />
+          <TrafficControl />
+          <AllLinksControl />
+          <MineBlocks />
+        </div>
+      </Panel>
       <ChainControls />
     </div>
   );

@@ -7,6 +7,7 @@ import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amou
 import type { Implementation } from '../../../../devnet/cluster/choices.ts';
 import type { LinkView } from '../../../../devnet/link-shaping/inputs.ts';
 import type { ClusterMesh, ClusterTower, Output } from '../../api/types.ts';
+import { nodeColours, type NodeColour } from '../../lib/node-colour.ts';
 import { nameOr } from '../../lib/text.ts';
 
 export type NodeState = 'up' | 'starting' | 'down' | 'unknown';
@@ -61,6 +62,19 @@ export const emptyMesh: Mesh = { nodes: new Map(), channels: new Map() };
 /** Returns the nodes without a tower that is drawn among them. */
 export const realNodes = ({ nodes }: Mesh): MeshNode[] =>
   [...nodes.values()].filter(({ watches }) => watches === undefined);
+
+/** Returns each node's colour by its id. The page's own node and its peers choose first, and a tower gets none. */
+export function coloursOf(mesh: Mesh): ReadonlyMap<string, NodeColour | undefined> {
+  const all = realNodes(mesh);
+  const ownId = all.find(({ isOwn }) => isOwn)?.id;
+  const peers = new Set(
+    [...mesh.channels.values()].flatMap(({ a, b }) => (a === ownId ? [b] : b === ownId ? [a] : [])),
+  );
+  const rankOf = ({ id }: MeshNode): number => (id === ownId ? 2 : Number(peers.has(id)));
+  const nodes = all.toSorted((a, b) => rankOf(b) - rankOf(a));
+  const colours = nodeColours(nodes.map(({ name }) => name));
+  return new Map(nodes.map(({ id }, index) => [id, colours[index]]));
+}
 
 type Summary = Output<'channels'>['channels'][number];
 
@@ -191,7 +205,8 @@ function channelOf(channel: Summary, ownId: string): MeshChannel {
     a: isA ? ownId : nodeId,
     b: isA ? nodeId : ownId,
     capacityMsat: satToMsat(capacitySat),
-    balance: { aMsat: msatOf(aMsat), bMsat: msatOf(bMsat) },
+    // Once the channel closes on chain, its transactions decide who gets what.
+    ...(state !== 'closing' && { balance: { aMsat: msatOf(aMsat), bMsat: msatOf(bMsat) } }),
     look: lookOf(state, connection),
     state,
   };

@@ -107,9 +107,3 @@ export function fitted(layout: Layout, marks: Marks, width: number, height: numb
   const k = Math.min(2.2, (width - margins) / (right - left || 1), (height - margins) / (bottom - top || 1));
   return { k, x: width / 2 - ((left + right) / 2) * k, y: height / 2 - ((top + bottom) / 2) * k };
 }
-
-/** Tells whose share has the accent colour: that of our own node or the selected one, or else the source's. */
-export function isOfSource({ source, target }: PlacedChannel, { selectedNode }: Marks): boolean {
-  if (source.node.isOwn !== target.node.isOwn) return source.node.isOwn;
-  return selectedNode !== target.id;
-}
