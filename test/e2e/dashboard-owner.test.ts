@@ -92,6 +92,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await submits(visitor, 'Receive', { Description: 'Coffee', Amount: '$2.50' });
     await visitor.sees('$ stands for several currencies');
+    await visitor.sees('In sat, or a price such as 2.50usd.');
     await visitor.fills('Amount', '12.500');
     await visitor.sees(/12\.500 is read as 12\.5 sat/);
     await visitor.fills('Amount', '2.50usd');
@@ -105,6 +106,8 @@ describeInBrowser('an owner at the dashboard', () => {
     expect(await mesh.carol.pay({ invoice })).toMatchObject({ status: 'succeeded', amountMsat: 2_500_000n });
     await visitor.sees('✓ Paid');
     await visitor.clicks('button', 'Done');
+    const row = await visitor.find('link', /^Received Coffee \+2.500 sat/).boundingBox();
+    expect(row!.y + row!.height).toBeLessThan(PHONE.height!);
 
     await visitor.clicks('button', 'Receive');
     await visitor.fills('Amount', '20 USD');

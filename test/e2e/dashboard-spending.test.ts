@@ -66,9 +66,30 @@ describeInBrowser('spending from the dashboard', () => {
     expect(await paid()).toBe(before);
     await pay.dblclick();
     await visitor.sees('20 000 sat paid, for a fee of 3 sat');
+    await expectSound(visitor);
+    await visitor.clicks('button', 'Done');
     await submits(visitor, 'Send', { To });
     await visitor.sees('this node has paid this invoice already');
     expect(await paid()).toBe(before + 1);
+  });
+
+  it('shows that payment by name below one balance, and neither commands nor dollars', SLOW, async () => {
+    await visitor.page.setViewportSize({ width: 390, height: 664 });
+    await visitor.goTo('#/overview');
+    const { channels, onchain } = await alice.balance();
+    const sum = await visitor.find('region', 'Balance').locator('.sum').innerText();
+    expect(BigInt(sum.replaceAll(/\D/g, ''))).toBe(channels.localMsat / 1_000n + onchain.confirmedSat);
+    await visitor.find('link', /^To carol .*fee 3 sat −20.000 sat/).waitFor();
+    await visitor.clicks('button', 'Receive');
+    await visitor.sees('In sat. If empty, the payer chooses.');
+    await visitor.press('Escape');
+    expect(await visitor.page.locator('main').innerText()).not.toMatch(/`|runnel |[0-9a-f]{8}…/);
+    await submits(visitor, 'Add a tower', { Address: 'attic' });
+    await visitor
+      .find('dialog', 'Add a tower')
+      .getByRole('alert')
+      .getByText(/expected/)
+      .waitFor();
   });
 
   it('says how it reads 12.500, and names a link that contradicts itself', SLOW, async () => {
@@ -88,6 +109,7 @@ describeInBrowser('spending from the dashboard', () => {
     served = greedy;
     await visitor.clicks('button', 'Pay at most 1 010 sat');
     await visitor.sees(/^1.000 sat paid/);
+    await visitor.clicks('button', 'Done');
     await submits(visitor, 'Send', fields);
     await visitor.sees('expected the amount of the invoice');
     served = honest;

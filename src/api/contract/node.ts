@@ -82,6 +82,7 @@ const nodeInfo = z
     numGraphNodes: count,
     numGraphChannels: count,
     graphSync: graphSync.optional(),
+    hasRates: z.boolean().optional().meta({ description: 'Present if the node converts prices such as 2.50usd' }),
     apiPort: u16.meta({ description: 'Port of the API on 127.0.0.1; 0 for a node inside an app that has opened none' }),
     remote: z
       .object({

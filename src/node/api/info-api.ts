@@ -18,7 +18,7 @@ import type { RaisedAlarms } from './reads.ts';
 /** The parts of a node that `getinfo` uses. */
 export interface InfoApiParts extends RaisedAlarms, GraphSyncParts {
   readonly nodeId: NodeId;
-  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'tor'> & {
+  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'tor' | 'rates'> & {
     readonly network: Pick<Network, 'listenAddresses' | 'reachability'>;
     readonly chain: Pick<Chain, 'light'>;
   };
@@ -60,6 +60,7 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
     addresses: [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])],
     ...(tor && { tor }),
+    ...((node.options.rates?.sources.length ?? 0) > 0 && { hasRates: true }),
     ...(reachability && { reachability: { status: reachability.status, relays: [...reachability.relays] } }),
     numPeers: node.peers.list().filter(({ isConnected }) => isConnected).length,
     numActiveChannels: active.length,

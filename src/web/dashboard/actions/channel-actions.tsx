@@ -62,7 +62,7 @@ export function OpenChannel(props: {
         label="Capacity in sat"
         inputMode="numeric"
         required
-        hint="From the on-chain wallet; at most channel.max_funding_sat."
+        hint="It comes from the on-chain wallet, and stays yours."
       />
       <Field
         name="pushSat"
@@ -73,11 +73,14 @@ export function OpenChannel(props: {
       />
       <div class="field">
         <label for="field-visibility">Visibility</label>
-        <select id="field-visibility" name="visibility">
-          <option value="">Public, unless channel.private is set</option>
+        <select id="field-visibility" name="visibility" aria-describedby="field-visibility-hint">
+          <option value="">Default: as the node's settings say</option>
           <option value="public">Public: announce it to the network</option>
           <option value="private">Private: do not announce it</option>
         </select>
+        <small id="field-visibility-hint" class="muted">
+          The default is public, unless the setting <code>channel.private</code> is on.
+        </small>
       </div>
     </SpendAction>
   );

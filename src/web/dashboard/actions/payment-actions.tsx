@@ -78,7 +78,14 @@ export function InvoiceAndPay(props: {
 
 export function Send({ client }: { readonly client: NodeClient }) {
   return (
-    <SpendAction client={client} needs="pay" title="Send" class="primary" quote={(fields) => quoteOf(client, fields)}>
+    <SpendAction
+      client={client}
+      needs="pay"
+      title="Send"
+      class="primary"
+      hasReceipt
+      quote={(fields) => quoteOf(client, fields)}
+    >
       <SendFields client={client} />
     </SpendAction>
   );

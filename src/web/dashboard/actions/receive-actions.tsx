@@ -1,11 +1,13 @@
 /** Makes invoices, and shows one until it is paid. */
 import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import { formatPrice, formatRate } from '../../../common/currencies.ts';
-import { localTime } from '../../../common/local-time.ts';
 import { msatOf } from '../../../common/short-amounts.ts';
+import { timeLeftText } from '../../checkout/time-left.ts';
 import { isForeign } from '../api/server.ts';
 import type { NodeClient, Output } from '../api/types.ts';
 import { harmless, nameOr, satText } from '../lib/text.ts';
+import { nowMs } from '../state/clock.ts';
 import { may } from '../state/rights.ts';
 import { Check, Field, FormAction } from '../ui/action.tsx';
 import { Sat } from '../ui/amount.tsx';
@@ -18,14 +20,16 @@ import { Arrivals } from './wallet-actions.tsx';
 
 type Invoice = Output<'invoices'>['invoices'][number];
 
-export const AmountOrPrice = () => (
-  <Field
-    name="amount"
-    label="Amount"
-    isAmount
-    hint="In sat, or a price such as 2.50usd. If empty, the payer chooses."
-  />
-);
+/** Suggests a price only if the node has exchange rates. */
+export function AmountOrPrice({ client }: { readonly client: NodeClient }) {
+  const info = useLoader(
+    'rates',
+    async (abort) => (may('getinfo') ? client.call('getinfo', {}, abort) : undefined),
+    () => false,
+  ).data.value;
+  const units = info?.hasRates === true ? 'In sat, or a price such as 2.50usd.' : 'In sat.';
+  return <Field name="amount" label="Amount" isAmount hint={`${units} If empty, the payer chooses.`} />;
+}
 
 export function Receive({ client }: { readonly client: NodeClient }) {
   return (
@@ -51,7 +55,7 @@ export function Receive({ client }: { readonly client: NodeClient }) {
         );
       }}
     >
-      <AmountOrPrice />
+      <AmountOrPrice client={client} />
       <Field name="description" label="Description" hint="The payer sees it." />
       {!isForeign(client) && <Ways />}
     </FormAction>
@@ -142,7 +146,7 @@ export function LiveInvoice(props: {
         {status === 'open' ? (
           <>
             <Badge tone="busy">Waiting for the payment</Badge>
-            {expiresAt !== undefined && <p class="muted">until {localTime(expiresAt * 1_000)}</p>}
+            {expiresAt !== undefined && <Countdown endMs={expiresAt * 1_000} />}
           </>
         ) : (
           <p class={`ending ending-${status}`}>{ENDINGS[status]}</p>
@@ -151,5 +155,18 @@ export function LiveInvoice(props: {
       </div>
       {loader.failure.value !== undefined && <Problem failure={loader.failure.value} />}
     </>
+  );
+}
+
+function Countdown({ endMs }: { readonly endMs: number }) {
+  const now = useSignal(nowMs());
+  useEffect(() => {
+    const timer = setInterval(() => (now.value = nowMs()), 1_000);
+    return () => clearInterval(timer);
+  }, [now]);
+  return (
+    <p class="muted" role="timer" aria-live="off">
+      {timeLeftText(Math.max(0, Math.ceil((endMs - now.value) / 1_000)))}
+    </p>
   );
 }

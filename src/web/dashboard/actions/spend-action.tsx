@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { NodeClient } from '../api/types.ts';
 import { harmless } from '../lib/text.ts';
 import { Form } from '../ui/action.tsx';
-import { DialogButton, Step, useClose, type DialogProps } from '../ui/dialog.tsx';
+import { DialogButton, Result, Step, useClose, type DialogProps } from '../ui/dialog.tsx';
 import { Facts } from '../ui/panel.tsx';
 import { Warnings } from '../ui/states.tsx';
 import type { Fields } from './fields.ts';
@@ -14,6 +14,8 @@ interface SpendProps extends DialogProps {
   readonly client: NodeClient;
   /** Finds out what the form's fields would cost. It must spend nothing. */
   readonly quote: (fields: Fields) => Promise<Quote>;
+  /** The dialog ends with a receipt, instead of closing. */
+  readonly hasReceipt?: boolean;
 }
 
 export function SpendAction(props: SpendProps) {
@@ -24,7 +26,7 @@ export function SpendAction(props: SpendProps) {
   );
 }
 
-function Steps({ client, quote, children }: SpendProps) {
+function Steps({ client, quote, hasReceipt = false, children }: SpendProps) {
   // Whoever has lost an answer meets that call first, instead of filling in the form a second time.
   const shown = useSignal(unanswered(client));
   const form = useRef<HTMLDivElement>(null);
@@ -39,7 +41,7 @@ function Steps({ client, quote, children }: SpendProps) {
         </Form>
       </div>
       {shown.value !== undefined && (
-        <Confirm client={client} quote={shown.value} onBack={() => (shown.value = undefined)} />
+        <Confirm client={client} quote={shown.value} hasReceipt={hasReceipt} onBack={() => (shown.value = undefined)} />
       )}
     </>
   );
@@ -65,14 +67,24 @@ function ConfirmOrClose({ client, quote }: ConfirmProps) {
   return <Confirm client={client} quote={shown} onBack={useClose()} />;
 }
 
-function Confirm(props: { readonly client: NodeClient; readonly quote: Quote; readonly onBack: () => void }) {
+function Confirm(props: {
+  readonly client: NodeClient;
+  readonly quote: Quote;
+  readonly hasReceipt?: boolean;
+  readonly onBack: () => void;
+}) {
   const { client, quote } = props;
   const state = useSignal<'new' | 'inDoubt' | 'failed'>(isUnanswered(client, quote) ? 'inDoubt' : 'new');
-  const act = (): Promise<string> =>
-    spend(client, quote).catch((error: unknown) => {
+  const receipt = useSignal<string | undefined>(undefined);
+  const bill = useRef<HTMLDivElement>(null);
+  const act = async (): Promise<string | undefined> => {
+    const message = await spend(client, quote).catch((error: unknown) => {
       state.value = isUnanswered(client, quote) ? 'inDoubt' : 'failed';
       throw error;
     });
+    // If the owner has hidden the dialog meanwhile, a toast says how it ended.
+    return props.hasReceipt === true && bill.current !== null ? void (receipt.value = message) : message;
+  };
   const goBack = (): void => {
     forget(client, quote);
     props.onBack();
@@ -80,6 +92,20 @@ function Confirm(props: { readonly client: NodeClient; readonly quote: Quote; re
   const isInDoubt = state.value === 'inDoubt';
   const submit = { new: quote.confirm, inDoubt: isRepeatable(quote) ? 'Try again' : undefined, failed: undefined };
   const facts = Object.entries(quote.facts).map(([name, text = '']) => [name, harmless(text)] as const);
+  const { Amount, To } = Object.fromEntries(facts);
+  const amount = Amount && <p class="sum">{Amount}</p>;
+  if (receipt.value !== undefined)
+    return (
+      <Result>
+        <div class="asked">
+          {amount}
+          {To && <p class="muted wrap">to {To}</p>}
+        </div>
+        <p class="receipt wrap" role="status">
+          {harmless(receipt.value, 1_500)}
+        </p>
+      </Result>
+    );
   return (
     <Step>
       <Form submit={submit[state.value]} act={act} back={{ text: isInDoubt ? 'Forget it' : 'Back', go: goBack }}>
@@ -90,7 +116,8 @@ function Confirm(props: { readonly client: NodeClient; readonly quote: Quote; re
             Before you forget it and start over, look at the payments or the wallet.
           </p>
         )}
-        <div class="bill">
+        {amount && <div class="asked">{amount}</div>}
+        <div ref={bill} class="bill">
           <Facts pairs={Object.fromEntries(facts)} />
         </div>
         <Warnings texts={quote.warnings} />

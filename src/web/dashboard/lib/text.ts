@@ -1,7 +1,7 @@
 /** Makes text from strangers (aliases, descriptions, errors) harmless to read. */
 import { harmless as withoutControls } from '../../../../protocols/harmless-text.ts';
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatGroupedMsat } from '../../../common/short-amounts.ts';
+import { formatGroupedMsat, formatWholeSat } from '../../../common/short-amounts.ts';
 
 const ACCENT = '(?=\\p{M})\\p{Script=Inherited}';
 /**
@@ -32,3 +32,9 @@ export function nameOr(alias: string | undefined, id: string): string {
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
 
 export const satText = (amountMsat: Msat): string => `${formatGroupedMsat(amountMsat)} sat`;
+
+/** Writes a small amount without decimals, since many people read `1.420` as 1420. */
+export function roughSatText(amountMsat: Msat): string {
+  if (amountMsat % 1_000n === 0n) return satText(amountMsat);
+  return amountMsat < 1_000n ? 'less than 1 sat' : `about ${formatWholeSat(amountMsat + 500n)} sat`;
+}

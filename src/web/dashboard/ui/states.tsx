@@ -4,6 +4,12 @@ import type { ApiFailure } from '../api/failure.ts';
 import type { Loader } from '../api/loader.ts';
 import { harmless } from '../lib/text.ts';
 
+/** Makes a node's message harmless, and shows what stands between backticks as code. */
+export const withCode = (text: string): ComponentChildren =>
+  harmless(text, 500)
+    .split('`')
+    .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>));
+
 export function Waiting() {
   return (
     <p class="muted" role="status">
@@ -16,8 +22,8 @@ export function Waiting() {
 export function Problem({ failure }: { readonly failure: ApiFailure }) {
   return (
     <p class="problem" role="alert">
-      {harmless(failure.message, 500)}
-      {failure.hint !== undefined && <span class="hint"> → {harmless(failure.hint, 500)}</span>}
+      {withCode(failure.message)}
+      {failure.hint !== undefined && <span class="hint"> → {withCode(failure.hint)}</span>}
     </p>
   );
 }
@@ -46,7 +52,7 @@ export function Warnings({ texts }: { readonly texts: readonly (string | undefin
         (text) =>
           text && (
             <p key={text} class="notice warning">
-              {harmless(text, 500)}
+              {withCode(text)}
             </p>
           ),
       )}

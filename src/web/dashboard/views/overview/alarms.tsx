@@ -1,44 +1,83 @@
-import type { ComponentChildren } from 'preact';
-import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
-import { routeNode } from '../../api/location.ts';
+import type { AlarmCode } from '../../../../common/alarms/alarms.ts';
+import { formatRoute, type View } from '../../../../devnet/cluster/dashboard-route.ts';
+import { Deposit } from '../../actions/wallet-actions.tsx';
+import { route, routeNode } from '../../api/location.ts';
+import { isTowerOnly, nodeClient } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
-import { harmless, shortId } from '../../lib/text.ts';
+import { notLeading } from '../../state/node-info.ts';
+import { withCode } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
 
-/** Shows what stands between backticks as code. */
-const withCommands = (text: string): ComponentChildren =>
-  harmless(text, 500)
-    .split('`')
-    .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>));
+type Alarm = Output<'overview'>['alarms'][number];
 
-/** Shows the problems that the node cannot solve by itself, each with advice. */
+const NEED_COINS: readonly string[] = ['fee_reserve_low', 'no_fee_coins'] satisfies AlarmCode[];
+
+/** The page on which the owner deals with an alarm, and the text of the button that leads there. */
+const PAGES: Readonly<Record<string, readonly [View, string]>> = {
+  backup_outdated: ['backup', 'Go to the backup'],
+  restore_failed: ['backup', 'Go to the backup'],
+  broadcast_rejected: ['wallet', 'Go to the wallet'],
+  unconfirmed: ['wallet', 'Go to the wallet'],
+  inbound_low: ['liquidity', 'Buy a channel'],
+  provider_cheated: ['liquidity', 'See the purchases'],
+  sale_refused: ['liquidity', 'See the sales'],
+  stream_late: ['streams', 'See the streams'],
+  stream_lost: ['streams', 'See the streams'],
+  webhook_failing: ['webhooks', 'See the webhooks'],
+} satisfies Partial<Record<AlarmCode, readonly [View, string]>>;
+
+/** Shows the problems that the node cannot solve by itself. Advice for the command line is folded away. */
 export function Alarms({
   alarms,
   node = routeNode.value,
 }: {
-  readonly alarms: Output<'overview'>['alarms'];
+  readonly alarms: readonly Alarm[];
   readonly node?: string | undefined;
 }) {
   if (alarms.length === 0) return null;
   return (
     <section class="alarms" aria-label={node === undefined ? 'Alarms' : `Alarms of ${node}`}>
-      {alarms.map(({ code, message, channelId, sinceMs, advice, mild }) => (
-        <div key={`${code} ${channelId}`} class={mild ? 'alarm mild' : 'alarm'}>
-          <p>
-            {node !== undefined && <span class="muted">{node}: </span>}
-            <strong>{withCommands(message)}</strong>{' '}
-            {channelId !== undefined && (
-              <a href={formatRoute({ view: 'channel', id: channelId, ...(node !== undefined && { node }) })}>
-                channel {shortId(channelId)}
-              </a>
-            )}{' '}
-            <span class="muted">
-              since <Ago timeMs={sinceMs} />
-            </span>
-          </p>
-          <p>→ {withCommands(advice)}</p>
-        </div>
-      ))}
+      {alarms.map((alarm) => {
+        const { code, message, channelId, sinceMs, advice, mild } = alarm;
+        // The first clause says what is wrong, and the rest what follows from it.
+        const [, problem = message, effect] = /^(.{40,}?): (.+)$/s.exec(message) ?? [];
+        return (
+          <div key={`${code} ${channelId}`} class={mild ? 'alarm mild' : 'alarm'}>
+            <p class="warning">
+              {node !== routeNode.value && <strong>At {node}: </strong>}
+              {withCode(problem)}
+            </p>
+            {!isTowerOnly.value && notLeading.value === undefined && <Remedy alarm={alarm} node={node} />}
+            <details open={!advice.includes('`')}>
+              <summary>
+                Details, since <Ago timeMs={sinceMs} />
+              </summary>
+              {effect !== undefined && <p class="warning">{withCode(effect)}.</p>}
+              <p class="warning">{withCode(advice)}.</p>
+            </details>
+          </div>
+        );
+      })}
     </section>
+  );
+}
+
+function Remedy({ alarm: { code, channelId }, node }: { readonly alarm: Alarm; readonly node: string | undefined }) {
+  const [view, text] = PAGES[code] ?? [];
+  const of = node === undefined ? {} : { node };
+  return (
+    <div class="buttons">
+      {NEED_COINS.includes(code) && <Deposit client={nodeClient(node)} />}
+      {view !== undefined && view !== route.value?.view && (
+        <a class="button" href={formatRoute({ view, ...of })}>
+          {text}
+        </a>
+      )}
+      {channelId !== undefined && (
+        <a class="button" href={formatRoute({ view: 'channel', id: channelId, ...of })}>
+          See the channel
+        </a>
+      )}
+    </div>
   );
 }

@@ -2,69 +2,67 @@ import type { ComponentChildren } from 'preact';
 import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import type { Output } from '../../api/types.ts';
 import { Sat } from '../../ui/amount.tsx';
+import { Warnings } from '../../ui/states.tsx';
 
-/** Shows the most important numbers for an operator. */
+/** Shows an operator's figures on request. Those that are zero are left out. */
 export function Figures({ overview }: { readonly overview: Output<'overview'> }) {
   const { fees, onchain, pending, numChannels, numPeers, payments, invoices, forwards } = overview;
-  const lost = msatOf(fees.lostMsat);
+  // A bigint is an amount in msat, and a number is a count.
+  const groups: Readonly<Record<string, Readonly<Record<string, bigint | number>>>> = {
+    'Fees earned': {
+      'in all': msatOf(fees.totalMsat),
+      'in the last day': msatOf(fees.dayMsat),
+      'in 7 days': msatOf(fees.weekMsat),
+      'in 30 days': msatOf(fees.monthMsat),
+      'lost by forwards': msatOf(fees.lostMsat),
+    },
+    'On chain': {
+      confirmed: satToMsat(onchain.confirmedSat),
+      unconfirmed: satToMsat(onchain.unconfirmedSat),
+      immature: satToMsat(onchain.immatureSat),
+      'needed for fees': satToMsat(onchain.reservedForFeesSat),
+    },
+    Pending: {
+      'in opening channels': msatOf(pending.openingMsat),
+      'in closing channels': msatOf(pending.closingMsat),
+      'HTLCs out': msatOf(pending.offeredHtlcsMsat),
+      'HTLCs in': msatOf(pending.receivedHtlcsMsat),
+    },
+    Channels: {
+      open: numChannels.normal,
+      opening: numChannels.opening,
+      closing: numChannels.closing,
+      frozen: numChannels.frozen,
+      'peers online': numPeers,
+    },
+    Payments: { made: payments.succeeded, 'in flight': payments.inFlight, failed: payments.failed },
+    Invoices: { paid: invoices.paid, open: invoices.open },
+    Forwards: {
+      settled: forwards.settled,
+      'in flight': forwards.inFlight,
+      failed: forwards.failed,
+      lost: forwards.lost,
+    },
+  };
+  const shown = Object.entries(groups)
+    .map(([title, rows]) => ({ title, rows: Object.entries(rows).filter(([, value]) => value > 0) }))
+    .filter(({ rows }) => rows.length > 0);
+  if (shown.length === 0) return null;
   return (
-    <div class="figures">
-      <Figure title="Can be sent" main={<Sat msat={msatOf(overview.spendableMsat)} whole />}>
-        of <Sat msat={msatOf(overview.localMsat)} whole /> in channels
-      </Figure>
-      <Figure title="Can be received" main={<Sat msat={msatOf(overview.receivableMsat)} whole />}>
-        of <Sat msat={msatOf(overview.remoteMsat)} whole /> with peers
-      </Figure>
-      <Figure title="Fees earned" main={<Sat msat={msatOf(fees.totalMsat)} />}>
-        <dl class="pairs">
-          <Pair name="day" value={<Sat msat={msatOf(fees.dayMsat)} />} />
-          <Pair name="week" value={<Sat msat={msatOf(fees.weekMsat)} />} />
-          <Pair name="30 days" value={<Sat msat={msatOf(fees.monthMsat)} />} />
-          {lost > 0n && <Pair name="lost" value={<Sat msat={lost} />} />}
-        </dl>
-      </Figure>
-      <Figure title="On chain" main={<Sat msat={satToMsat(onchain.confirmedSat)} />}>
-        <dl class="pairs">
-          <Pair name="unconfirmed" value={<Sat msat={satToMsat(onchain.unconfirmedSat)} />} />
-          <Pair name="needed for fees" value={<Sat msat={satToMsat(onchain.reservedForFeesSat)} />} />
-          {onchain.immatureSat !== '0' && (
-            <Pair name="immature" value={<Sat msat={satToMsat(onchain.immatureSat)} />} />
-          )}
-        </dl>
-        {onchain.warning !== undefined && <p class="warning">{onchain.warning}</p>}
-      </Figure>
-      <Figure title="Pending" main={<Sat msat={msatOf(pending.openingMsat) + msatOf(pending.closingMsat)} />}>
-        <dl class="pairs">
-          <Pair name="opening" value={<Sat msat={msatOf(pending.openingMsat)} />} />
-          <Pair name="closing" value={<Sat msat={msatOf(pending.closingMsat)} />} />
-          <Pair name="HTLCs out" value={<Sat msat={msatOf(pending.offeredHtlcsMsat)} />} />
-          <Pair name="HTLCs in" value={<Sat msat={msatOf(pending.receivedHtlcsMsat)} />} />
-        </dl>
-      </Figure>
-      <Figure title="Channels" main={numChannels.normal}>
-        <dl class="pairs">
-          <Pair name="opening" value={numChannels.opening} />
-          <Pair name="closing" value={numChannels.closing} />
-          {numChannels.frozen > 0 && <Pair name="frozen" value={numChannels.frozen} />}
-          <Pair name="peers online" value={numPeers} />
-        </dl>
-      </Figure>
-      <Figure title="Payments made" main={payments.succeeded}>
-        <dl class="pairs">
-          <Pair name="in flight" value={payments.inFlight} />
-          <Pair name="failed" value={payments.failed} />
-          <Pair name="invoices paid" value={invoices.paid} />
-          <Pair name="invoices open" value={invoices.open} />
-        </dl>
-      </Figure>
-      <Figure title="Forwarded" main={forwards.settled}>
-        <dl class="pairs">
-          <Pair name="in flight" value={forwards.inFlight} />
-          <Pair name="failed" value={forwards.failed} />
-          {forwards.lost > 0 && <Pair name="lost" value={forwards.lost} />}
-        </dl>
-      </Figure>
-    </div>
+    <details class="panel all-figures">
+      <summary>Fees, coins and counts</summary>
+      {shown.map(({ title, rows }) => (
+        <div key={title}>
+          <h3>{title}</h3>
+          <dl class="pairs">
+            {rows.map(([name, value]) => (
+              <Pair key={name} name={name} value={typeof value === 'bigint' ? <Sat msat={value} /> : value} />
+            ))}
+          </dl>
+        </div>
+      ))}
+      <Warnings texts={[onchain.warning]} />
+    </details>
   );
 }
 

@@ -1,7 +1,5 @@
 import { useMemo } from 'preact/hooks';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
-import { Send } from '../../actions/payment-actions.tsx';
-import { Receive } from '../../actions/receive-actions.tsx';
 import { routeNode } from '../../api/location.ts';
 import { currentClient, implementationOf, isCluster, isPlayground, isTowerOnly, isViewed } from '../../api/server.ts';
 import { nameOr } from '../../lib/text.ts';
@@ -16,12 +14,14 @@ import { Guests } from '../towers/guests.tsx';
 import { towerLoads } from '../towers/loads.ts';
 import { TowerOverview } from '../towers/tower-overview.tsx';
 import { Towers } from '../towers/towers.tsx';
+import { ActivityList } from './activity-list.tsx';
+import { MOST_RECENT } from './activity.ts';
 import { Alarms } from './alarms.tsx';
+import { Balance } from './balance.tsx';
 import { ClusterSummary } from './cluster-summary.tsx';
 import { Figures } from './figures.tsx';
 import { Liquidity } from './liquidity.tsx';
 import { NextStep } from './next-step.tsx';
-import { RecentForwards, RecentInvoices, RecentPayments } from './recent.tsx';
 import { Risk } from './risk.tsx';
 import { SyncLine } from './sync-line.tsx';
 import './overview.css';
@@ -37,8 +37,6 @@ function OwnFailover() {
   return failover === undefined ? null : <FailoverPanel failover={failover} />;
 }
 
-const MOST_RECENT = 8;
-
 function NodeOverview() {
   const client = currentClient();
   const isOfRunnel = implementationOf(client.name) === undefined;
@@ -47,14 +45,16 @@ function NodeOverview() {
     'overview',
     async (abort) => {
       const limit = { limit: MOST_RECENT };
-      const [overview, { payments }, { invoices }, { forwards }, watching] = await Promise.all([
+      const [overview, { payments }, latest, paid, { forwards }, watching] = await Promise.all([
         client.call('overview', {}, abort),
         client.call('payments', limit, abort),
         client.call('invoices', limit, abort),
+        // A shop's unpaid invoices must not push its receipts off the list.
+        isOfRunnel ? client.call('invoices', { status: 'paid', ...limit }, abort) : { invoices: [] },
         isOfRunnel ? client.call('forwards', limit, abort) : { forwards: [] },
         isOfRunnel ? loadTowers(abort) : { towers: [], ownTower: undefined },
       ]);
-      return { overview, payments, invoices, forwards, ...watching };
+      return { overview, payments, invoices: [...latest.invoices, ...paid.invoices], forwards, ...watching };
     },
     (_, node) => isViewed(node),
     COVER_REFRESH_MS,
@@ -62,35 +62,34 @@ function NodeOverview() {
   return (
     <Loaded from={loader}>
       {({ overview, payments, invoices, forwards, towers, ownTower }) => (
-        <div class="stack">
+        <div class="stack overview">
           <div class="page-head">
             <h1>{nameOr(overview.alias, overview.nodeId)}</h1>
             <p class="muted">
               {overview.network}, block {overview.blockHeight}
               {overview.numBitcoinPeers !== undefined && `; light node, Bitcoin peers: ${overview.numBitcoinPeers}`}
             </p>
-            <div class="end buttons">
-              <Receive client={client} />
-              <Send client={client} />
-              <ConnectAnyPeer client={client} />
-            </div>
           </div>
           <ForeignNote name={client.name} />
           <SyncLine sync={overview.sync} daemon="node" />
+          <Balance client={client} overview={overview} />
           <Alarms alarms={overview.alarms} />
           {isOfRunnel && !isPlayground.value && may('open') && <NextStep client={client} overview={overview} />}
-          {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
-          <Figures overview={overview} />
+          <div class="overview-columns">
+            <ActivityList recent={{ overview, payments, invoices, forwards }} />
+            <div class="stack">
+              {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
+              <Liquidity overview={overview} />
+              <Figures overview={overview} />
+              <div class="buttons">
+                <ConnectAnyPeer client={client} />
+              </div>
+            </div>
+          </div>
           {overview.risk !== undefined && <Risk risk={overview.risk} />}
           <OwnFailover />
-          <Liquidity overview={overview} />
           {isOfRunnel && <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />}
           {ownTower !== undefined && <Guests tower={ownTower} />}
-          <div class="grid">
-            <RecentPayments payments={payments} />
-            <RecentInvoices invoices={invoices} />
-            {isOfRunnel && <RecentForwards forwards={forwards} />}
-          </div>
         </div>
       )}
     </Loaded>

@@ -15,7 +15,7 @@ export function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['
       </summary>
       <div class="grid">
         <Table label="Parts of the money at risk" head={['Part', { number: 'At risk, sat' }]}>
-          {RISK_PART_NAMES.map(([key, name]) => (
+          {RISK_PART_NAMES.filter(([key]) => (parts?.[key] ?? '0') !== '0').map(([key, name]) => (
             <Row key={key} name={name} amountsSat={[parts?.[key] ?? '0']} />
           ))}
         </Table>

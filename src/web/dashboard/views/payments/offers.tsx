@@ -53,7 +53,7 @@ function NewOffer({ client }: { readonly client: NodeClient }) {
         return <OfferCode of={await client.call('offer', { ...amountOrPrice(fields), ...terms })} />;
       }}
     >
-      <AmountOrPrice />
+      <AmountOrPrice client={client} />
       <Field name="description" label="Description" hint="Payers see it. An offer with an amount needs one." />
       <Check name="singleUse">Take only one payment</Check>
     </FormAction>

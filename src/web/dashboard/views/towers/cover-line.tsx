@@ -1,6 +1,7 @@
-import { isPlayground } from '../../api/server.ts';
-import { harmless } from '../../lib/text.ts';
+import { AddTower } from '../../actions/tower-actions.tsx';
+import { currentClient, isPlayground } from '../../api/server.ts';
 import { Badge } from '../../ui/badge.tsx';
+import { withCode } from '../../ui/states.tsx';
 import './towers.css';
 
 /** Towers come and go without an event, so a view that shows cover is loaded again at this interval. */
@@ -10,10 +11,13 @@ export const COVER_REFRESH_MS = 3_000;
 export function CoverLine({ cover }: { readonly cover: { readonly covered: boolean; readonly text: string } }) {
   // The playground has no towers to advise.
   if (isPlayground.value) return null;
+  // A node without towers points to the help of the command line, and the page has a button for that.
+  const text = cover.text.replace(/, or see `[^`]*`/, '');
   return (
-    <p class={`cover ${cover.covered ? 'covered' : 'exposed'}`}>
+    <div class={`cover ${cover.covered ? 'covered' : 'exposed'}`}>
       <Badge tone={cover.covered ? 'good' : 'warn'}>{cover.covered ? 'covered' : 'not covered'}</Badge>
-      <span>{harmless(cover.text, 500).replaceAll('`', '')}</span>
-    </p>
+      <p>{withCode(text)}</p>
+      {text !== cover.text && <AddTower client={currentClient()} />}
+    </div>
   );
 }

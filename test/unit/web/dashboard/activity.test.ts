@@ -1,0 +1,57 @@
+/** What the overview lists, and how pages write and mark amounts. */
+import { expect, it } from 'vitest';
+import { contract } from '../../../../src/api/contract.ts';
+import { isPlayMoney } from '../../../../src/web/checkout/play-money.ts';
+import { roughSatText } from '../../../../src/web/dashboard/lib/text.ts';
+import { activityOf, type Recent } from '../../../../src/web/dashboard/views/overview/activity.ts';
+
+const examples = {
+  overview: contract.overview.example.output,
+  ...contract.payments.example.output,
+  ...contract.invoices.example.output,
+  ...contract.forwards.example.output,
+} as Recent;
+const [payment, invoice, forward] = [examples.payments[0]!, examples.invoices[0]!, examples.forwards[0]!];
+
+it('lists each payment and receipt once, newest first, without hashes and unpaid invoices', () => {
+  const paid = { ...invoice, status: 'paid', createdAt: 1, paidAt: 30 } as const;
+  const rows = activityOf(
+    {
+      ...examples,
+      payments: [
+        { ...payment, createdAt: 40, destinationAlias: 'carol', status: 'failed' },
+        { ...payment, createdAt: 20, destination: `02${'ab'.repeat(32)}`, destinationAlias: undefined },
+      ],
+      invoices: [paid, paid, { ...invoice, paymentHash: 'cd'.repeat(32), status: 'open' }],
+      forwards: [],
+    },
+    () => undefined,
+  );
+  expect(rows.map(({ title, status }) => [title, status])).toEqual([
+    ['To carol', 'failed'],
+    ['Received', undefined],
+    ['To an unnamed node', undefined],
+  ]);
+});
+
+it("keeps a busy node's own payments among its forwards", () => {
+  const payments = Array.from({ length: 8 }, () => ({ ...payment, createdAt: 1 }));
+  const forwards = payments.map(() => forward);
+  const rows = activityOf({ ...examples, payments, invoices: [], forwards }, () => undefined);
+  expect(rows.map(({ kind }) => kind)).toEqual([...Array(3).fill('forwarded'), ...Array(5).fill('sent')]);
+});
+
+it('writes fees without decimals', () => {
+  expect([0n, 420n, 1_420n, 1_500n, 3_000n].map(roughSatText)).toEqual([
+    '0 sat',
+    'less than 1 sat',
+    'about 1 sat',
+    'about 2 sat',
+    '3 sat',
+  ]);
+});
+
+it('takes the money of every network but mainnet for play money', () => {
+  const invoices = ['lnbc25u1p', 'lnbc1p', 'LNBC25U1P', '', 'lnbcrt25u1p', 'lntb1p', 'lntbs25u1p'];
+  expect(invoices.filter(isPlayMoney)).toEqual(['lnbcrt25u1p', 'lntb1p', 'lntbs25u1p']);
+});
