@@ -13,6 +13,9 @@ const SEPARATOR = '\u202f';
 const inGroups = (number: string): string =>
   number.replace('-', '−').replace(/[0-9]+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, SEPARATOR));
 
+/** Takes the separators out of the numbers in a text. */
+export const ungrouped = (text: string): string => text.replaceAll(SEPARATOR, '');
+
 export const grouped = (value: bigint): string => inGroups(value.toString());
 
 /** Formats msat as `formatMsat` does, with grouped digits: `1 234` or `1 234.500`. */

@@ -5,9 +5,9 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { confirmedCommitment } from '../../lightning/channels/settlement.ts';
+import { confirmedCommitment, htlcTakingOf } from '../../lightning/channels/settlement.ts';
 import type { Outcome } from './trace.ts';
-import { keyOf, nodeOf, offererOf, roleOf, rowsOf, type StepFacts, type Transition } from './transition.ts';
+import { keyOf, nodeOf, roleOf, rowsOf, type StepFacts, type Transition } from './transition.ts';
 
 export const eventSteps = (transition: Transition): StepFacts[] => [
   ...ownEvents(transition),
@@ -47,7 +47,7 @@ function spends({ paymentHash, before, after: { data, rows } }: Transition): Ste
     const was = earlier.find(({ outpoint }) => outpoint?.outputIndex === output.outpoint?.outputIndex)?.spend;
     const spend = output.spend ?? was;
     if (spend === undefined || was?.blockHeight === output.spend?.blockHeight) return [];
-    const kind = output.spend === undefined ? 'reorganized' : takingOf(output);
+    const kind = output.spend === undefined ? 'reorganized' : htlcTakingOf(output);
     const txid = displayTxid(spend.txid);
     return [
       {
@@ -66,7 +66,7 @@ function spends({ paymentHash, before, after: { data, rows } }: Transition): Ste
 export function outcomeOf(data: ChannelData, row: HtlcRow): Outcome {
   if (data.fundingSpend === undefined) return 'inFlight';
   const output = outputsOf(row.details.paymentHash, data).find((each) => isOutputOf(row, each));
-  if (output !== undefined) return output.spend === undefined ? 'inFlight' : takingOf(output);
+  if (output !== undefined) return output.spend === undefined ? 'inFlight' : htlcTakingOf(output);
   const confirmed = confirmedCommitment(data);
   return confirmed !== undefined && stageIn(row.state, ...confirmed) === 'gone' ? lastOutcomeOf(row) : 'noOutput';
 }
@@ -84,12 +84,3 @@ export const outputsOf = (paymentHash: Uint8Array, { outputs = [] }: ChannelData
 
 const isOutputOf = ({ details }: HtlcRow, { htlc }: OutputRow): boolean =>
   htlc?.direction === details.direction && htlc.id === details.id;
-
-/** Says by which right an output was taken (BOLT 5, "HTLC Output Handling"). */
-function takingOf({ kind, htlc, spend, paymentPreimage }: OutputRow): 'claimed' | 'timedOut' | 'punished' {
-  const taker = spend?.by === 'us' ? 'local' : 'remote';
-  if (kind === 'revoked_htlc' && taker === 'local') return 'punished';
-  if (htlc !== undefined && offererOf(htlc) === taker) return 'timedOut';
-  // A peer that takes our HTLC without its preimage has used the revocation key.
-  return kind === 'htlc' && taker === 'remote' && paymentPreimage === undefined ? 'punished' : 'claimed';
-}

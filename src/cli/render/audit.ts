@@ -2,7 +2,8 @@
 import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
-import { harmless, list, section, table } from '../../common/text.ts';
+import { ungrouped } from '../../common/short-amounts.ts';
+import { harmless, list, paragraph, section, table } from '../../common/text.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../../services/audit/compare.ts';
 import type { Judgement } from '../../services/audit/judge-files.ts';
 import { headlineOf, headlineOfAll } from '../../services/audit/report-words.ts';
@@ -45,6 +46,7 @@ export function renderReport(report: AuditReport): string {
   const parts = [
     headlineOf(report),
     ...(failure ? [section('WHAT IS WRONG', failureText(failure))] : []),
+    ...(report.story ? [section('WHAT HAPPENED', storyText(report.story))] : []),
     ...channelText(report),
     ...(report.fundings ? [section('FUNDINGS', fundingsText(report.fundings))] : []),
     section(holds ? 'WHAT IS CORRECT' : 'WHAT IS CORRECT BEFORE THAT', checkedText(report)),
@@ -53,6 +55,13 @@ export function renderReport(report: AuditReport): string {
       : []),
   ];
   return parts.join('\n\n');
+}
+
+/** Writes the amounts without groups of digits, as all commands do. */
+function storyText({ headline, sentences, caveat }: NonNullable<AuditReport['story']>): string {
+  const wrapped = (text: string): string => paragraph(ungrouped(text));
+  const items = sentences.map(({ text }) => `- ${wrapped(text).replaceAll('\n', '\n  ')}`);
+  return [`${headline}.`, ...items, ...(caveat === undefined ? [] : [wrapped(caveat)])].join('\n');
 }
 
 function failureText({ sequence, line, code, reason, entry }: NonNullable<AuditReport['failure']>): string {

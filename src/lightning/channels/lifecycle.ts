@@ -1,5 +1,6 @@
 /** Reads from a channel's state where it stands in its life. Stored channels and moments of a journal need that too. */
 import type { ChannelSnapshot, ChannelStateValue } from '../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isImmature } from '../../../machines/channel/maturity.ts';
 
 type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
@@ -21,3 +22,18 @@ export const lifecycleOf = ({ lifecycle }: ChannelStateValue): Lifecycle =>
  */
 export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
+
+/** A channel that fails with one of these codes broadcasts no commitment. */
+const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_behind', 'data_lost']);
+
+/** Tells whether the channel has failed so that this node broadcast its commitment. Another may have confirmed. */
+export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boolean =>
+  failure !== undefined && localSignatures !== undefined && !PASSIVE_FAILURES.has(failure.code);
+
+/** Tells whether this node decided to force close, and a block holds a valid commitment of the peer in place of ours. */
+export const hasLostRace = (data: ChannelData): boolean =>
+  hasForceClosed(data) &&
+  data.failure?.by === 'local' &&
+  data.fundingSpend !== undefined &&
+  data.ending?.owner === 'remote' &&
+  data.ending.perCommitmentSecret === undefined;

@@ -133,3 +133,26 @@ const shares = (capacitySat: Sat, localSat: Sat): Settlement => ({
   remoteMsat: toMsat(capacitySat - localSat),
   pending: [],
 });
+
+/**
+ * Says by which right a spent output was taken (BOLT 5, "HTLC Output Handling"). Returns undefined if its owner swept
+ * it, and for an anchor.
+ */
+export function takingOf(row: OutputRow): Taking | undefined {
+  const { kind, spend } = row;
+  const isByUs = spend?.by === 'us';
+  if (kind.startsWith('revoked') && isByUs) return 'punished';
+  if (kind === 'to_local' || kind === 'second_stage') return isByUs ? undefined : 'punished';
+  return kind === 'htlc' || kind === 'revoked_htlc' ? htlcTakingOf(row) : undefined;
+}
+
+export type Taking = 'claimed' | 'timedOut' | 'punished';
+
+/** Says by which right the output of an HTLC was taken. */
+export function htlcTakingOf({ kind, htlc, spend, paymentPreimage }: OutputRow): Taking {
+  const isByUs = spend?.by === 'us';
+  if (kind === 'revoked_htlc' && isByUs) return 'punished';
+  if ((htlc?.direction === 'offered') === isByUs) return 'timedOut';
+  // A peer that takes our HTLC without its preimage has used the revocation key.
+  return kind === 'htlc' && !isByUs && paymentPreimage === undefined ? 'punished' : 'claimed';
+}

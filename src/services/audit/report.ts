@@ -13,6 +13,9 @@ import type { ChannelReplay } from '../../lightning/channels/replay.ts';
 import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
 import type { AuditHeader } from './header.ts';
 import type { AuditedFunding, SpliceRecord } from './splice-record.ts';
+import type { ChannelFacts } from './story/record.ts';
+import { storyOf } from './story/story.ts';
+import { asJson, type AsJson, type ChannelStory } from './story/types.ts';
 import type { Checked } from './tally.ts';
 
 /**
@@ -21,6 +24,8 @@ import type { Checked } from './tally.ts';
  */
 export interface AuditReport {
   readonly holds: boolean;
+  /** What happened up to the last entry that holds, and where the money went. */
+  readonly story?: AsJson<ChannelStory>;
   readonly channel?: AuditedChannel;
   /** A channel with splices has its fundings here, from the opening on, as of the last entry that holds. */
   readonly fundings?: readonly AuditedFunding[];
@@ -84,6 +89,7 @@ export interface Audited {
   readonly header: AuditHeader | undefined;
   readonly replay: ChannelReplay | undefined;
   readonly splices: SpliceRecord;
+  readonly facts: ChannelFacts | undefined;
   readonly checked: Checked;
   readonly times: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /** True if the peer has confirmed its identity and its keys with its node key. */
@@ -91,10 +97,12 @@ export interface Audited {
   readonly failure: AuditFailure | undefined;
 }
 
-export function reportOf({ header, replay, splices, checked, times, isPeerProven, failure }: Audited): AuditReport {
+export function reportOf(audited: Audited): AuditReport {
+  const { header, replay, splices, facts, checked, times, isPeerProven, failure } = audited;
   const { fundings } = splices;
   return {
     holds: failure === undefined,
+    ...(facts && { story: asJson(storyOf(facts, failure)) }),
     ...(header && { channel: channelOf({ ...header, ...splices.present }, replay?.data.shortChannelId) }),
     ...(fundings.length > 1 && { fundings }),
     ...(replay && failure === undefined && { state: stateOf(replay) }),
@@ -169,7 +177,7 @@ function notChecked(
   { isRecovered, localCommitmentNumber, remoteRevocations }: ChannelData,
   isPeerProven: boolean,
 ): string[] {
-  const { firstSequence, withheld, gossip, announce, remoteNodeId, chainHash } = header;
+  const { firstSequence, withheld, remoteNodeId, chainHash } = header;
   return [
     ...(isPeerProven
       ? []
@@ -195,6 +203,5 @@ function notChecked(
     ...(isRecovered
       ? ['balances and commitments: the node lost the state of the channel, and restored the channel from a backup']
       : []),
-    ...(announce && gossip.announcement === undefined ? ['the announcement of the channel: the file has none'] : []),
   ];
 }

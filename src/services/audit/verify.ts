@@ -19,6 +19,8 @@ import { reportOf, type AuditReport } from './report.ts';
 import { expectSigned } from './spend.ts';
 import { SpliceRecord } from './splice-record.ts';
 import { expectOwnCoins, expectSoundSplices } from './splices.ts';
+import { StoryRecord } from './story/record.ts';
+import type { BalancePlot } from './story/types.ts';
 import { Tally } from './tally.ts';
 
 export interface VerifyOptions {
@@ -34,6 +36,8 @@ export interface VerifyOptions {
   readonly onEntry?: (entry: JournalEntry, channel: ChannelReplay) => void;
   /** Called with each commitment that holds. */
   readonly onCommitted?: (committed: Committed) => void;
+  /** Called at the end, with the balances over the entries that hold. */
+  readonly onPlot?: (plot: BalancePlot) => void;
 }
 
 /** Progress is reported after this many entries. */
@@ -78,6 +82,7 @@ class Audit {
   readonly tally = new Tally();
   readonly #replay = new ChannelReplay();
   readonly #splices = new SpliceRecord();
+  readonly #story = new StoryRecord();
   readonly #options: VerifyOptions;
   #isPeerProven = false;
   /** The entry that is being checked. */
@@ -117,6 +122,7 @@ class Audit {
       expectConserved(committed.request.spec, committed.built);
       this.#options.onCommitted?.(committed);
     }
+    this.#story.take(entry, this.#replay);
     this.tally.take(step, data, commitments);
     this.#splices.take(step, data);
     this.#times = { firstMs: this.#times?.firstMs ?? entry.time, lastMs: entry.time };
@@ -159,10 +165,12 @@ class Audit {
     const sequence = isPlaced ? (this.header?.firstSequence ?? 0) + entries : undefined;
     const timeMs = this.#entry?.time ?? 0;
     const entry = this.#entry && { timeMs, timeIso: isoTime(timeMs), text: entryWords(this.#entry) };
+    this.#options.onPlot?.(this.#story.plot);
     return reportOf({
       header: this.header,
       replay: entries > 0 ? this.#replay : undefined,
       splices: this.#splices,
+      facts: this.#story.facts,
       checked: this.tally.counts,
       times: this.#times,
       isPeerProven: this.#isPeerProven,

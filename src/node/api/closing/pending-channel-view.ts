@@ -10,7 +10,7 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { peersWords } from '../../../lightning/channels/entry-words.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import { hasLostRace, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { offlineNote } from '../channels/splice-views.ts';
@@ -65,7 +65,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
       feesSat: sumOf([...fees.values()]),
     },
     ...(contestedSat > 0n && { contestedSat }),
-    ...(failure && { reason: { by: failure.by, code: failure.code, text: reasonText(failure) } }),
+    ...(failure && { reason: { by: failure.by, code: failure.code, text: reasonText(data, failure) } }),
   };
   return { view, fees };
 }
@@ -234,7 +234,9 @@ const outlookOf = (data: ChannelData, from: Here): Outlook => ({
 });
 
 /** Says in a sentence why a channel ended, and who ended it. */
-function reasonText({ by, code, reason }: ChannelFailure): string {
+function reasonText(data: ChannelData, { by, code, reason }: ChannelFailure): string {
+  if (hasLostRace(data))
+    return `both sides broadcast their commitments, and the peer's confirmed; our reason: ${reason}`;
   if (code === 'peer_error') return `ended by the peer, which says: ${peersWords(reason)}`;
   return `ended by ${by === 'local' ? 'us' : 'the peer'}: ${reason}`;
 }

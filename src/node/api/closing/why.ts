@@ -6,6 +6,7 @@ import { printableText } from '../../../../protocols/wire/text.ts';
 import type { Output } from '../../../api/contract.ts';
 import { peersWords } from '../../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../../lightning/channels/journal.ts';
+import { hasLostRace } from '../../../lightning/channels/lifecycle.ts';
 import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
 import type { EndingEntries } from './ending-entries.ts';
 
@@ -48,7 +49,8 @@ function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalE
   if (kind === 'revoked') {
     return `The peer cheated: it broadcast its commitment ${ending?.commitmentNumber ?? ''}, which it had revoked. This node takes all of the money`;
   }
-  if (failure !== undefined) return failureSentence(data, failure, kind);
+  const race = hasLostRace(data) ? ". Both sides broadcast their commitments, and the peer's confirmed" : '';
+  if (failure !== undefined) return `${failureSentence(data, failure, kind)}${race}`;
   // A later `close` only raises the fee.
   const isAsked = moves[0]?.event.type === 'close';
   const isSigned = [data.agreedClosing, data.simpleClose?.signed, data.fundingSpend].some((each) => each !== undefined);

@@ -1,0 +1,148 @@
+/** Reads off the transaction that ended a channel who gets each of its satoshis. */
+import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { onSpentFunding, readTransaction } from '../../../../machines/channel/found-splices.ts';
+import { isMutualClose } from '../../../../machines/channel/spending.ts';
+import { anchorScript, p2wsh } from '../../../../machines/commitment/scripts.ts';
+import type { Outpoint } from '../../../../machines/onchain/claim.ts';
+import type { OutputHtlc, OutputRow } from '../../../../machines/onchain/output.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { confirmedCommitment, takingOf } from '../../../lightning/channels/settlement.ts';
+import type { Party } from './types.ts';
+
+export const END_NAMES = {
+  cooperative: 'Cooperative close',
+  ours: "This node's commitment",
+  peers: "The peer's commitment",
+  revoked: 'Revoked commitment',
+  ownRevoked: 'Revoked commitment',
+  unexplained: 'Unknown transaction',
+} as const;
+
+export type Ending = keyof typeof END_NAMES;
+
+/** Returns what a block holds as the channel's end, or undefined if none does. */
+export function endingOf(data: ChannelData): Ending | undefined {
+  const { fundingSpend, ending, outputs } = data;
+  if (fundingSpend === undefined) return undefined;
+  if (ending === undefined)
+    return isMutualClose(data, Transaction.fromBuffer(fundingSpend.transaction)) ? 'cooperative' : 'unexplained';
+  if (ending.owner === 'local') return 'ours';
+  if (ending.perCommitmentSecret === undefined) return 'peers';
+  // A node takes any old commitment for the peer's. If the peer's secret opens none of its outputs, it is the node's own.
+  return outputs.some(({ kind }) => kind !== 'anchor' && kind !== 'no_output') ? 'revoked' : 'ownRevoked';
+}
+
+/** Names each reason for which somebody gets an amount. */
+export const REASONS = {
+  balance: 'balance',
+  unswept: 'balance, not swept yet',
+  rest: 'balance and any HTLCs',
+  forfeited: 'balance and penalty',
+  inFlight: 'HTLCs in flight',
+  timedOut: 'HTLC that timed out',
+  claimed: 'HTLC claimed on chain',
+  punished: 'penalty',
+  punishable: 'open to the penalty',
+  escaped: 'taken before the penalty',
+  dust: 'HTLC without an output',
+  fee: 'fee of the close',
+  sweepFees: "fees of this node's sweeps",
+  anchors: 'for raising the fee',
+  other: 'not in the journal',
+} as const;
+
+export interface Payout {
+  readonly party: Party;
+  readonly reason: keyof typeof REASONS;
+  readonly amountMsat: Msat;
+  readonly htlc?: OutputHtlc | undefined;
+  /** This node gets the amount by spending this output. */
+  readonly swept?: OutputRow;
+}
+
+type Holder = Omit<Payout, 'amountMsat'>;
+
+const keyOf = ({ txid, outputIndex }: Outpoint): string => `${displayTxid(txid)}:${outputIndex}`;
+
+/** Returns payouts that add up to the capacity, or none if no block holds the channel's end. */
+export function payoutsOf(channel: ChannelData): Payout[] {
+  const data = onSpentFunding(channel);
+  const { fundingSpend, fundingSatoshis, outputs } = data;
+  if (fundingSpend === undefined) return [];
+  const transaction = Transaction.fromBuffer(fundingSpend.transaction);
+  const ending = endingOf(channel);
+  const isCommitment = ending !== 'cooperative' && ending !== 'unexplained';
+  const holders = isCommitment ? commitmentHolders(data, transaction, ending) : closeHolders(data, transaction, ending);
+  const paid = holders.map((holder, at) => ({ ...holder, amountMsat: toMsat(transaction.outs[at]?.value ?? 0n) }));
+  const dust = (isCommitment ? outputs : [])
+    .filter(({ kind }) => kind === 'no_output')
+    .map(({ htlc, amountSat }): Payout => ({ party: 'miners', reason: 'dust', amountMsat: toMsat(amountSat), htlc }));
+  const feeMsat = toMsat(fundingSatoshis) - sumOf([...paid, ...dust].map(({ amountMsat }) => amountMsat));
+  const fee: Payout = { party: 'miners', reason: 'fee', amountMsat: feeMsat };
+  return [...paid, fee, ...dust].filter(({ amountMsat }) => amountMsat > 0n);
+}
+
+function closeHolders(data: ChannelData, { outs }: Transaction, ending: Ending): Holder[] {
+  const ours = outs.map(({ script }) => equals(script, data.localShutdownScript));
+  // A backup may lack the script to which the close paid this node.
+  const isKnown = ending === 'cooperative' && (!data.isRecovered || ours.includes(true));
+  return ours.map((isOurs) =>
+    isKnown ? { party: isOurs ? 'node' : 'peer', reason: 'balance' } : { party: 'unknown', reason: 'other' },
+  );
+}
+
+function commitmentHolders(data: ChannelData, transaction: Transaction, ending: Ending | undefined): Holder[] {
+  const { outputs, local, remote = local } = data;
+  const txid = transaction.getHash();
+  const anchors = [local, remote].map(({ fundingPubkey }) => p2wsh(anchorScript(fundingPubkey)));
+  const rows = new Map(outputs.flatMap((row) => (row.outpoint ? [[keyOf(row.outpoint), row] as const] : [])));
+  const seconds = new Map(outputs.flatMap((row) => (row.parent ? [[keyOf(row.parent), row] as const] : [])));
+  const reason = ending === 'ownRevoked' ? 'forfeited' : confirmedCommitment(data) ? 'balance' : 'rest';
+  const unwatched: Holder = ending === 'revoked' ? { party: 'unknown', reason: 'other' } : { party: 'peer', reason };
+  return transaction.outs.map(({ script }, outputIndex) => {
+    if (anchors.some((anchor) => equals(anchor, script))) return { party: 'anchors', reason: 'anchors' };
+    const key = keyOf({ txid, outputIndex });
+    const row = rows.get(key);
+    return row === undefined ? unwatched : holderOf(row, (row.spend && seconds.get(key)) ?? row);
+  });
+}
+
+/** `last` is the output of the HTLC transaction that spent `row`, or else `row` itself. */
+function holderOf(row: OutputRow, last: OutputRow): Holder {
+  const { kind, htlc, spend, state } = row;
+  const taker = last.spend?.by === 'us' ? ({ party: 'node', swept: last } as const) : ({ party: 'peer' } as const);
+  if (last.spend !== undefined && takingOf(last) === 'punished') return { ...taker, reason: 'punished' };
+  if (kind.startsWith('revoked'))
+    return last.spend === undefined ? { party: 'undecided', reason: 'punishable' } : { ...taker, reason: 'escaped' };
+  if (kind !== 'htlc') return { party: 'node', reason: spend === undefined ? 'unswept' : 'balance', swept: row };
+  // If nobody has taken the peer's HTLC long after its expiry, it counts as the peer's.
+  if (spend === undefined)
+    return state === 'resolved'
+      ? { party: 'peer', reason: 'timedOut', htlc }
+      : { party: 'undecided', reason: 'inFlight', htlc };
+  const reason = takingOf(row) === 'timedOut' ? 'timedOut' : 'claimed';
+  return spend.by === 'us' ? { party: 'node', reason, htlc, swept: last } : { party: 'peer', reason, htlc };
+}
+
+export interface SweepFees {
+  readonly amountMsat: Msat;
+  /** The fee of some sweep is not in the amount. One that also spends other coins does not show its fee. */
+  readonly isPartial: boolean;
+}
+
+/** Adds up what this node paid out of its payouts to sweep them. `spends` has the transactions, as far as known. */
+export function sweepFeesOf(payouts: readonly Payout[], spends: readonly Uint8Array[]): SweepFees {
+  const rows = payouts.flatMap(({ swept }) => swept ?? []);
+  const amounts = new Map(rows.flatMap(({ outpoint, amountSat }) => (outpoint ? [[keyOf(outpoint), amountSat]] : [])));
+  const txids = new Set(rows.flatMap(({ spend }) => (spend ? displayTxid(spend.txid) : [])));
+  const fees = new Map<string, Sat>();
+  for (const sweep of spends.flatMap((bytes) => readTransaction(bytes) ?? [])) {
+    const ins = sweep.ins.flatMap(({ hash, index }) => amounts.get(keyOf({ txid: hash, outputIndex: index })) ?? []);
+    const feeSat = sumOf(ins) - sumOf(sweep.outs.map(({ value }) => value));
+    if (txids.has(sweep.getId()) && ins.length === sweep.ins.length && feeSat >= 0n) fees.set(sweep.getId(), feeSat);
+  }
+  return { amountMsat: toMsat(sumOf([...fees.values()])), isPartial: fees.size < txids.size };
+}

@@ -1,0 +1,109 @@
+import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
+import { sumOf, type Msat } from '../../../../protocols/units.ts';
+import type { JournalEntry } from '../../../lightning/channels/journal.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import type { ChannelReplay } from '../../../lightning/channels/replay.ts';
+import { settlementOf } from '../../../lightning/channels/settlement.ts';
+import { isBeforeClose, marksBetween } from './marks.ts';
+import { Thinned } from './thinned.ts';
+import type { BalancePlot, PlotMark, PlotPoint } from './types.ts';
+
+const MOST_POINTS = 400;
+const MOST_MARKS = 100;
+
+/** Counts HTLCs that have ended in one way. */
+export interface HtlcSum {
+  readonly count: number;
+  readonly amountMsat: Msat;
+}
+
+/** The HTLCs that were fulfilled are counted by their direction. */
+export type Payments = Readonly<Record<'offered' | 'received' | 'failed', HtlcSum>>;
+
+const NONE: HtlcSum = { count: 0, amountMsat: 0n };
+
+export function withEnded(payments: Payments, { details, removal }: HtlcRow): Payments {
+  const outcome = removal?.kind === 'fulfilled' ? details.direction : 'failed';
+  const { count, amountMsat } = payments[outcome];
+  return { ...payments, [outcome]: { count: count + 1, amountMsat: amountMsat + details.amountMsat } };
+}
+
+/** A story is told from these facts. */
+export interface ChannelFacts {
+  readonly first: number;
+  readonly last: number;
+  /** The channel had this data when the journal first knew its balances. */
+  readonly start: ChannelData;
+  readonly snapshot: ChannelSnapshot;
+  readonly payments: Payments;
+  /** Entries were passed over, so `payments` lacks some. */
+  readonly hasGaps: boolean;
+  /** This side asked for a cooperative close. */
+  readonly closer: 'node' | 'peer' | undefined;
+  /** Blocks held these transactions, which spend outputs of the channel's end. */
+  readonly spends: readonly Uint8Array[];
+  readonly marks: readonly PlotMark[];
+}
+
+/** Notes the facts of a channel's story and the plot of its balances, while its journal is replayed. */
+export class StoryRecord {
+  readonly #points = new Thinned<PlotPoint>(MOST_POINTS);
+  readonly #marks = new Thinned<PlotMark>(MOST_MARKS, ({ label }) => label);
+  readonly #spends: Uint8Array[] = [];
+  #point: PlotPoint | undefined;
+  #facts: Omit<ChannelFacts, 'spends' | 'marks'> | undefined;
+
+  /** Undefined before the first entry. The facts stay those of the last entry that was taken, whatever the replay does. */
+  get facts(): ChannelFacts | undefined {
+    return this.#facts && { ...this.#facts, spends: this.#spends, marks: this.#marks.items };
+  }
+
+  get plot(): BalancePlot {
+    return { points: this.#points.items, marks: this.#marks.items };
+  }
+
+  /** Takes an entry that the replay has accepted. A checkpoint may follow after a gap. */
+  take({ sequence, event }: JournalEntry, { snapshot, htlcs }: ChannelReplay): void {
+    const { data } = snapshot;
+    const known = this.#facts ?? {
+      first: sequence,
+      last: sequence - 1,
+      start: data,
+      snapshot,
+      payments: { offered: NONE, received: NONE, failed: NONE },
+      hasGaps: false,
+      closer: undefined,
+    };
+    const before = known.snapshot;
+    const ended = before.htlcs.filter(
+      ({ details, removal }) => removal !== undefined && htlcs.get(details.direction, details.id) === undefined,
+    );
+    const payments = ended.reduce(withEnded, known.payments);
+    const beginsClose = isBeforeClose(lifecycleOf(before.value)) && !isBeforeClose(lifecycleOf(snapshot.value));
+    const asker =
+      event.type === 'close' ? 'node' : event.type === 'message' && event.name === 'shutdown' ? 'peer' : undefined;
+    this.#facts = {
+      first: known.first,
+      last: sequence,
+      start: known.start.toLocalMsat + known.start.toRemoteMsat > 0n ? known.start : data,
+      snapshot,
+      payments,
+      hasGaps: known.hasGaps || sequence !== known.last + 1,
+      closer: beginsClose ? asker : known.closer,
+    };
+    if (event.type === 'blockConnected') this.#spends.push(...(event.transactions ?? []));
+    if (payments.failed !== known.payments.failed)
+      this.#marks.add({ sequence, kind: 'failure', label: 'payment failed' });
+    for (const mark of marksBetween(before, snapshot)) this.#marks.add({ sequence, ...mark });
+    // A restored channel has no balances before its end shows them.
+    if (data.isRecovered && data.fundingSpend === undefined) return;
+    const { localMsat, remoteMsat, pending } = settlementOf(snapshot, htlcs);
+    const inHtlcsMsat = sumOf(pending.map(({ details }) => details.amountMsat));
+    const point = this.#point;
+    if (point?.localMsat === localMsat && point.remoteMsat === remoteMsat && point.inHtlcsMsat === inHtlcsMsat) return;
+    this.#point = { sequence, localMsat, inHtlcsMsat, remoteMsat };
+    this.#points.add(this.#point);
+  }
+}

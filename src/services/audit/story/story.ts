@@ -1,0 +1,101 @@
+/** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
+import { shortened } from '../../../../protocols/harmless-text.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import { outputsSentence, sharesText, standingOf } from './end-words.ts';
+import { balancesOf, firstCapacityOf, flowSplicesOf, hasLostState, sharesOf } from './flow.ts';
+import { openingText, paymentsText, splicesText } from './life-words.ts';
+import { END_NAMES, endingOf, payoutsOf, sweepFeesOf, type Ending, type SweepFees } from './payouts.ts';
+import type { ChannelFacts } from './record.ts';
+import type { ChannelStory, PlotMark, Sentence } from './types.ts';
+import { listed, sentence } from './words.ts';
+
+/** An audit file has this fault. It has no `sequence` if the fault is not in one entry. */
+export interface StoryFault {
+  readonly sequence?: number;
+  readonly code: string;
+  readonly reason: string;
+}
+
+const MAX_REASON = 160;
+
+export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
+  const { snapshot, last, marks } = facts;
+  const { data } = snapshot;
+  const lifecycle = lifecycleOf(snapshot.value);
+  const ending = endingOf(data);
+  const isFunded =
+    lifecycle !== 'abandoned' &&
+    (data.isRecovered || (data.confirmation ?? data.fundingSpend ?? data.formerFundings) !== undefined);
+  // A zero-conf channel is in use before a block holds its funding.
+  const hasMoney = isFunded || (data.isZeroConf === true && data.localReady && lifecycle !== 'abandoned');
+  const payouts = ending === undefined ? balancesOf(snapshot) : payoutsOf(data);
+  const fees = sweepFeesOf(payouts, facts.spends);
+  const shares = sharesOf(payouts, fees.amountMsat);
+  const [headline, close] = standingOf(facts, payouts, isFunded);
+  const outputs = ending && outputsSentence(payouts);
+  const isPaidOut = payouts.every(({ party, swept }) => party !== 'undecided' && (!swept || swept.spend));
+  const [lead, verb] =
+    ending === undefined
+      ? fault === undefined
+        ? ['now ', 'has']
+        : [`at entry ${last}, `, 'had']
+      : isPaidOut
+        ? ['in the end, ', 'got']
+        : ['as things stand, ', 'gets'];
+  const hasShares = hasMoney && (ending !== undefined || !hasLostState(snapshot));
+  // Where entries were passed over, a mark may stand later than its event.
+  const at = (mark: PlotMark | undefined) => mark && !facts.hasGaps && { sequence: mark.sequence };
+  const told = (text: string | false | undefined, mark?: PlotMark): Sentence[] => (text ? [{ text, ...at(mark) }] : []);
+  const firstOf = (kind: PlotMark['kind']): PlotMark | undefined => marks.find((mark) => mark.kind === kind);
+  const caveat = hasMoney && caveatOf(facts, ending, fees);
+  return {
+    headline: fault === undefined ? headline : faultHeadline(fault),
+    sentences: [
+      ...told(openingText(facts, hasMoney)),
+      ...told(hasMoney && paymentsText(facts)),
+      ...told(splicesText(data), firstOf('splice')),
+      ...told(close && sentence(close), firstOf('close')),
+      ...(outputs ? [{ ...outputs, ...at(firstOf('output')) }] : []),
+      ...told(hasShares && sharesText(shares, lead, verb)),
+      ...told(fault && faultText(fault)),
+    ],
+    ...(caveat && { caveat }),
+    ...(hasMoney && {
+      flow: {
+        opener: data.isOpener ? 'node' : 'peer',
+        fundingMsat: firstCapacityOf(data),
+        splices: flowSplicesOf(data),
+        end: ending ? END_NAMES[ending] : fault === undefined ? 'Balances now' : `Balances at entry ${last}`,
+        shares,
+      },
+    }),
+  };
+}
+
+const faultHeadline = ({ sequence }: StoryFault): string =>
+  sequence === undefined ? 'This story is not proven' : `The story breaks off at entry ${sequence}`;
+
+function faultText({ sequence, code, reason }: StoryFault): string {
+  const why = shortened(reason, MAX_REASON);
+  if (sequence === undefined) return `The file as a whole is wrong: ${why}. So nothing of this story is proven.`;
+  const what = code === 'audit_incomplete' ? `The file breaks off at entry ${sequence}` : `Entry ${sequence} is wrong`;
+  return `${what}: ${why}. The story ends there, so the file does not show who has the money now.`;
+}
+
+function caveatOf({ snapshot }: ChannelFacts, ending: Ending | undefined, fees: SweepFees): string {
+  const { formerFundings = [] } = snapshot.data;
+  const isOnChain = ending !== undefined && ending !== 'cooperative';
+  const hidden = listed(
+    [
+      ending === undefined && 'what happened after its last entry',
+      isOnChain && "the peer's sweeps and their fees",
+      fees.isPartial && "the fees of some of this node's sweeps",
+      formerFundings.some(({ remoteContributionSat }) => remoteContributionSat < 0n) &&
+        "how much of the peer's splice out was its fee",
+      'fees that were paid from a wallet, such as that of the funding',
+    ],
+    'or',
+  );
+  const mayChange = ending !== undefined && lifecycleOf(snapshot.value) !== 'closed';
+  return `The journal does not show ${hidden}.${mayChange ? ' A reorg can still change the end.' : ''}`;
+}
