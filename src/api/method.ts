@@ -37,7 +37,7 @@ export interface CliSpec<Input extends z.ZodObject, Output extends z.ZodType> {
  * A field of the input that is an object is for programs, and no option of the verb.
  */
 export interface MethodSpec<Input extends z.ZodObject = z.ZodObject, Output extends z.ZodType = z.ZodType> {
-  /** One line that says what the method does. `runnel --help` shows it beside the verb. */
+  /** One line that says what the method does. `runnel help --all` shows it beside the verb. */
   readonly summary: string;
   /** Further facts that a caller must know, in paragraphs. */
   readonly description?: string;

@@ -7,7 +7,9 @@ import { dataDirectory } from '../daemon/config/data-directory.ts';
 import { requireUtf8, withPriceJoined } from './arguments.ts';
 import type { Lookup } from './completion/complete.ts';
 import { addConnectionOptions, findNode, type ConnectionFlags } from './connection.ts';
-import { exitStatus, exitStatusHelp, reportFailure, type ExitStatus } from './exit.ts';
+import { exitStatus, reportFailure, type ExitStatus } from './exit.ts';
+import { withGuessRead } from './guesses.ts';
+import { addHelp } from './help-command.ts';
 import { createLocalVerbs } from './local/local-verbs.ts';
 import { createProgramVerbs, handOverOptions } from './local/program-verbs.ts';
 import { ReadingCheck } from './reading-check.ts';
@@ -89,11 +91,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
       outputError: (text, write) => write(abridged(text)),
     })
     .showHelpAfterError('(add --help to see all arguments and options)')
-    .exitOverride()
-    .addHelpText(
-      'after',
-      `${exitStatusHelp}\n\nExamples:\n  $ runnel init           # make a node\n  $ runnel getinfo\n  $ runnel help open      # how to open a channel`,
-    );
+    .exitOverride();
   addConnectionOptions(program);
   const localVerbs = createLocalVerbs((verb, call) => verb.run({ ...call, ...settings(), confirm }));
   const programVerbs = createProgramVerbs(surroundings, confirm);
@@ -102,6 +100,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     for (const inner of verb.commands) inner.copyInheritedSettings(program);
   }
   handOverOptions(program, programVerbs);
+  addHelp(program, (text) => surroundings.out(text));
 
   const [first, ...typed] = args;
   if (first === '__complete') {
@@ -114,7 +113,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
 
   try {
     requireUtf8(args);
-    await program.parseAsync(withFlagVerbs(withPriceJoined(args)), { from: 'user' });
+    await program.parseAsync(withFlagVerbs(withPriceJoined(withGuessRead(program, args))), { from: 'user' });
     check.finish();
     return exitStatus.done;
   } catch (error) {

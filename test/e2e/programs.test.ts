@@ -83,7 +83,11 @@ describe('runnel', () => {
   const runnel = (...args: string[]) => compiled.start('runnel', args, { RUNNEL_DIR: dataDir }).done;
 
   it('prints help and version without a node', async () => {
-    expect(await runnel('--help')).toMatchObject({ status: 0, stderr: '', stdout: expect.stringContaining('keysend') });
+    expect(await runnel('--help')).toMatchObject({
+      status: 0,
+      stderr: '',
+      stdout: expect.stringContaining('Audit a channel'),
+    });
     expect((await runnel('--version')).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
   });
 

@@ -16,7 +16,7 @@ const verbOf = (name: VerbName): string[] => ((contract[name] as VerbSpec).cli.v
 
 describe('every verb', () => {
   it('is listed in the help, which tells the exit statuses', async () => {
-    const { status, stdout } = await runnel('--help');
+    const { status, stdout } = await runnel('help', '--all');
     expect(status).toBe(0);
     for (const name of verbNames) expect(stdout).toMatch(new RegExp(`^  ${verbOf(name)[0]}\\b`, 'm'));
     expect(stdout).toContain('Exit status:');
