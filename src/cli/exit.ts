@@ -5,7 +5,7 @@ import { shellWord } from '../adapters/process/shell.ts';
 import { ApiError, ConnectionError, hintOf as hintOfNode, kindOf, type ErrorKind } from '../api/errors.ts';
 import { abridged } from '../common/input/error-size.ts';
 import { harmless, json } from '../common/text.ts';
-import { towerFlagOf } from '../daemon/data-files.ts';
+import { clusterRestartOf, towerFlagOf } from '../daemon/data-files.ts';
 import { UsageError } from './verbs.ts';
 
 export const exitStatus = {
@@ -19,7 +19,7 @@ export const exitStatus = {
 } as const;
 export type ExitStatus = (typeof exitStatus)[keyof typeof exitStatus];
 
-/** `runnel --help` ends with this text. */
+/** `runnel help --all` ends with this text. */
 export const exitStatusHelp = `
 Exit status:
   0  done
@@ -108,6 +108,8 @@ export async function noApiError(dataDir: string): Promise<NotDoneError> {
 }
 
 function unreachableHint(dataDir: string): string {
+  const inCluster = clusterRestartOf(dataDir);
+  if (inCluster !== undefined) return inCluster;
   const flag = towerFlagOf(dataDir);
   const start = `\`runneld --datadir ${shellWord(dataDir)}${flag === undefined ? '' : ` ${flag}`}\``;
   return `start ${flag === '--tower-only' ? 'the tower' : 'a node'} with ${start}, or name another data folder with --datadir or RUNNEL_DIR`;

@@ -1,4 +1,5 @@
 /** Waits for the end of calls that take a while, and shows their progress. */
+import { lifecycleText } from '../common/state-text.ts';
 import { harmless } from '../common/text.ts';
 import type { Client, NodeEvent, Output } from '../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
@@ -78,7 +79,7 @@ export async function followChannel(
       if (reached(channel)) return channel;
       const failure = failed(channel);
       if (failure !== undefined) throw new NotDoneError(exitStatus.failed, 'channel_failed', failure);
-      progress.show(`${channel.pending?.text ?? channel.splice?.text ?? channel.state} …`);
+      progress.show(`${channel.pending?.text ?? channel.splice?.text ?? lifecycleText(channel.state)} …`);
       return undefined;
     };
     const concerns = (event: NodeEvent): boolean =>

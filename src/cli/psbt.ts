@@ -18,7 +18,7 @@ export async function withPsbt(input: unknown): Promise<unknown> {
     if (word === '-') return { ...fields, psbt: psbtText(await standardInput(), 'standard input') };
     return { ...fields, psbt: psbtText(readFileBytes(userPath(word), MAX_FILE_BYTES), word) };
   } catch (error) {
-    if (!(error instanceof InputError)) throw error;
+    if (!(error instanceof InputError) || error.code === 'invalid_psbt') throw error;
     throw new NotDoneError(exitStatus.failed, error.code, error.message);
   }
 }

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { contract, type VerbName } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
+import { lifecycleText } from '../common/state-text.ts';
 import { harmless, json } from '../common/text.ts';
 import { createClient, type Client, type ClientOptions, type Input, type Output } from '../sdk/client/client.ts';
 import { canPrintCsv, type CsvVerb } from './csv/verbs.ts';
@@ -294,7 +295,7 @@ function waitForOpening(client: Client, progress: Progress, channelId: string): 
     ({ state, error }) =>
       OPENING.has(state) && error === undefined
         ? undefined
-        : `the channel did not open: ${error ?? `its state is ${state}`}`,
+        : `the channel did not open: ${error ?? `its state is ${lifecycleText(state)}`}`,
   );
 }
 
@@ -338,7 +339,7 @@ function closeAndWait(
         return `this node cannot close the channel: ${error ?? 'its data is older than that of the peer'}`;
       return isAsAsked(channel)
         ? undefined
-        : `the channel did not close cooperatively: ${error ?? `its state is ${state}`}`;
+        : `the channel did not close cooperatively: ${error ?? `its state is ${lifecycleText(state)}`}`;
     },
   );
 }

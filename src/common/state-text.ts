@@ -17,3 +17,10 @@ export function renderChanges(
   const changed = Object.entries(htlcs).map(([htlc, state]) => `HTLC ${htlc} → ${state ?? 'ended'}`);
   return [...regions, ...changed].join('; ');
 }
+
+/** The chart's names of these states would mislead: a force close may be wanted, and lost state does not catch up. */
+const LIFECYCLE_WORDS: Readonly<Record<string, string>> = { failed: 'force closing', fallenBehind: 'state lost' };
+
+/** Names the state of a channel's lifecycle for people. JSON has the chart's own names. */
+export const lifecycleText = (state: string): string =>
+  LIFECYCLE_WORDS[state] ?? state.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);

@@ -81,6 +81,9 @@ export function json(value: unknown): string {
   );
 }
 
+/** Returns a number with its noun, as in `1 channel` and `2 channels`. */
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
 /** Returns at most so many characters of a text, the last of them `…` if the text is longer. */
 export function cut(text: string, width: number): string {
   const characters = Array.from(text);

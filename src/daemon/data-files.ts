@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { shellWord } from '../adapters/process/shell.ts';
 
 /** A data folder has a database for its node, and another for its tower. */
 export const DATABASE_FILE = 'runnel.db';
@@ -15,4 +16,14 @@ export const PAGE_BYTES = 1_024;
 export function towerFlagOf(dataDir: string): '--tower' | '--tower-only' | undefined {
   if (!existsSync(join(dataDir, TOWER_DATABASE_FILE))) return undefined;
   return existsSync(join(dataDir, DATABASE_FILE)) ? '--tower' : '--tower-only';
+}
+
+/** The folder of a cluster has this file, and the data folders of its nodes. */
+export const CLUSTER_FILE = 'cluster.json';
+
+/** Says how to start a node of a cluster, since `runneld` would lack its ports and its chain. Undefined for any other. */
+export function clusterRestartOf(dataDir: string): string | undefined {
+  if (!existsSync(join(dirname(dataDir), CLUSTER_FILE))) return undefined;
+  const again = `if the cluster has ended, start that again with --keep ${shellWord(dirname(dataDir))}`;
+  return `start it with \`runnel cluster restart ${shellWord(basename(dataDir))}\`; ${again}`;
 }

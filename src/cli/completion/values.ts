@@ -1,4 +1,5 @@
 /** Looks up channels, peers, payments and transactions at the running node, to complete command lines with them. */
+import { lifecycleText } from '../../common/state-text.ts';
 import { createClient, findApi, type Client } from '../../sdk/client/client.ts';
 import type { Suggestion } from './complete.ts';
 
@@ -10,7 +11,7 @@ type Values = (client: Client, signal: AbortSignal) => Promise<readonly Suggesti
 const channels: Values = async (client, signal) =>
   (await client.channels({}, signal)).channels.map(({ shortChannelId, channelId, alias, nodeId, state }) => [
     shortChannelId ?? channelId,
-    `${alias ?? nodeId.slice(0, 12)}, ${state}`,
+    `${alias ?? nodeId.slice(0, 12)}, ${lifecycleText(state)}`,
   ]);
 
 /** The shell takes a word as it is, so an alias that has other characters than these is not offered. */

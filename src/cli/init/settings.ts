@@ -79,6 +79,15 @@ const BACKENDS = `How does the node read the chain?
   1  p2p       as a light node, from Bitcoin peers; it needs no other program
   2  bitcoind  from your own bitcoind, which checks every transaction`;
 
+/** A Bitcoin node on this machine is on regtest, unless it has the port of a public network. */
+function likelyNetwork(given: Given): Network {
+  const address = given['--chain-peers'] ?? given['--chain-rpc-url'] ?? '';
+  const port = Number(/(?:\b127\.[0-9.]+|\blocalhost|\[::1\]):([0-9]+)/.exec(address)?.[1] ?? 0);
+  const others = (Object.keys(usualRpcPort) as Network[]).filter((network) => network !== 'regtest');
+  const isPublic = others.some((network) => port === usualRpcPort[network] || port === BITCOIN_NETWORKS[network].port);
+  return port === 0 || isPublic ? 'signet' : 'regtest';
+}
+
 export async function askSettings(
   given: Given,
   environment: Surroundings['environment'],
@@ -89,7 +98,7 @@ export async function askSettings(
   const network = await answer('--network', {
     explanation: NETWORKS,
     prompt: 'Network',
-    usual: 'signet',
+    usual: likelyNetwork(given),
     read: readNetwork,
   });
   const rpcFlag = SETTING_FLAGS.find((flag) => flag.startsWith('--chain-rpc') && given[flag] !== undefined);

@@ -4,7 +4,7 @@ import { formatMsat } from '../../common/amounts.ts';
 import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import { entryTitle } from '../../common/entry-title.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
-import { renderChanges, renderState } from '../../common/state-text.ts';
+import { lifecycleText, renderChanges, renderState } from '../../common/state-text.ts';
 import { list, paragraph, section, table, time, type Cell } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
@@ -47,7 +47,8 @@ const DOUBTS = {
  * marks a channel that failed or is frozen.
  */
 function stateOf(channel: Output<'channels'>['channels'][number]): string {
-  const { state, closing, error, zeroConf, waitsForFunding, splice } = channel;
+  const { closing, error, zeroConf, waitsForFunding, splice } = channel;
+  const state = lifecycleText(channel.state);
   if (channel.doubt !== undefined && !closing?.confirmations) return `${state} (state ${channel.doubt})`;
   if (state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
     return `${state} (funding ${zeroConf})`;
@@ -65,8 +66,7 @@ export function renderClose(close: Output<'close'>): string {
   const isForced = closingTxid !== undefined && raisedBy === undefined;
   const facts = list({
     channel: channelId,
-    // The chart calls this state `failed`, though nothing went wrong.
-    state: isForced ? 'force closing' : state,
+    state: lifecycleText(isForced ? 'failed' : state),
     'closing transaction': closingTxid,
     'fee raised by': raisedBy && `${raisedBy.txid}, ${raisedBy.feeSat} sat`,
   });
@@ -100,11 +100,12 @@ export function renderChannel(channel: Channel): string {
       funding: channel.fundingOutpoint,
       confirmations: `${channel.fundingConfirmations} of ${channel.minimumDepth}`,
       'zero-conf': channel.zeroConf && `funding ${channel.zeroConf}`,
-      state: channel.state,
+      state: lifecycleText(channel.state),
       statechart: renderState(channel.stateValue),
       link: linkOf(channel, channel.waitsForFunding === true ? ' until its funding confirms' : ' for quiescence'),
       doubt: channel.doubt && DOUBTS[channel.doubt],
-      error: channel.error,
+      // The error of a restored channel speaks to its peer. The part on its close says why it ends.
+      error: channel.pending?.reason?.code === 'data_lost' ? undefined : channel.error,
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
       announced: channel.announced,
       type: channel.channelType?.join(', '),

@@ -1,6 +1,6 @@
 import { toMsat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import { cut, list, table, time } from '../../common/text.ts';
+import { counted, cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 const NODE_WIDTH = 20;
@@ -26,7 +26,7 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
     sale.capacitySat,
     formatMsat(sale.priceMsat),
     sale.state,
-    sale.problem ?? (sale.leaseBlocksLeft > 0 ? `${sale.leaseBlocksLeft} blocks left` : ''),
+    sale.problem ?? (sale.leaseBlocksLeft > 0 ? `${counted(sale.leaseBlocksLeft, 'block')} left` : ''),
   ]);
   const none = total === 0 ? 'No channel has been sold yet.' : `There are only ${total} sales.`;
   return `${summary}\n\n${table(['TIME', 'BUYER', 'CHANNEL', 'KIND', 'CAPACITY', 'PRICE', 'STATE', 'NOTE'], rows, none)}`;

@@ -2,7 +2,7 @@ import { harmless } from '../../../protocols/harmless-text.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import { cut, list, table } from '../../common/text.ts';
+import { counted, cut, list, table } from '../../common/text.ts';
 
 const NAME_WIDTH = 20;
 const BLOCKS_A_DAY = 144;
@@ -11,10 +11,14 @@ export const providerName = ({ alias, provider }: { alias?: string | undefined; 
   alias === undefined ? provider.slice(0, 16) : `${harmless(cut(alias, NAME_WIDTH))} (${provider.slice(0, 8)})`;
 
 export const blocksText = (blocks: number): string =>
-  blocks < 2 * BLOCKS_A_DAY ? `${blocks} blocks` : `${Math.round(blocks / BLOCKS_A_DAY)} days`;
+  blocks < 2 * BLOCKS_A_DAY ? counted(blocks, 'block') : `${Math.round(blocks / BLOCKS_A_DAY)} days`;
 
 const feeText = (leastMsat: Msat, feePpm = 0): string =>
   `${feePpm === 0 ? '' : `${feePpm / 10_000}%, at least `}${formatMsat(leastMsat)} sat`;
+
+/** A node that sells nothing answers with JSON-RPC's error for an unknown method. */
+const refusalText = (refusal: string): string =>
+  /(^|: )method not found$/i.test(refusal) ? 'sells no channels' : `names no price: ${refusal}`;
 
 export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
   const rows = quotes.map((quote) => [
@@ -28,7 +32,7 @@ export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
     quote.numDelivered,
   ]);
   const notes = quotes.flatMap((quote) => [
-    ...(quote.refusal === undefined ? [] : [`${providerName(quote)} names no price: ${quote.refusal}.`]),
+    ...(quote.refusal === undefined ? [] : [`${providerName(quote)} ${refusalText(quote.refusal)}.`]),
     ...(quote.jitRefusal === undefined
       ? []
       : [`${providerName(quote)} has no just-in-time channel for this node: ${quote.jitRefusal}.`]),

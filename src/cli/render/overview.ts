@@ -1,6 +1,7 @@
 /** Renders the overview of the node and the payments that it forwarded, for people. */
 import { formatMsat } from '../../common/amounts.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
+import { lifecycleText } from '../../common/state-text.ts';
 import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { withTotal } from './payments.ts';
@@ -83,7 +84,7 @@ function renderLiquidity(channels: Overview['liquidity']): string {
     channels.map((channel) => [
       channel.shortChannelId ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
-      channel.state,
+      lifecycleText(channel.state),
       channel.connection,
       formatMsat(channel.localMsat),
       formatMsat(channel.remoteMsat),

@@ -61,7 +61,10 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
     ...requestLines(invoice),
     label: invoice.label,
     status: invoice.status,
-    hold: invoice.hold && 'the node holds the payment until you settle or cancel the invoice',
+    hold:
+      invoice.hold && (invoice.status === 'open' || invoice.status === 'accepted')
+        ? 'the node holds the payment until you settle or cancel the invoice'
+        : undefined,
     blind: invoice.blind && hidingText(invoice),
     temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
     'paid (sat)': invoice.liquidityFeeMsat && satOf(paidMsatOf(invoice)),

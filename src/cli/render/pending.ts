@@ -3,7 +3,8 @@ import { maxOf, sumOf } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { localTime } from '../../common/local-time.ts';
-import { list, paragraph, section, table } from '../../common/text.ts';
+import { lifecycleText } from '../../common/state-text.ts';
+import { counted, list, paragraph, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { renderPendingSplices } from './splices.ts';
 import { renderStreams } from './streams.ts';
@@ -52,7 +53,7 @@ export function renderAlarms(alarms: readonly Alarm[]): string {
 function renderPendingChannel(channel: PendingChannel): string {
   const { shortChannelId, channelId, alias, nodeId, state } = channel;
   return section(
-    `channel ${shortChannelId ?? channelId.slice(0, 16)} with ${alias ?? nodeId.slice(0, 12)}: ${state}`,
+    `channel ${shortChannelId ?? channelId.slice(0, 16)} with ${alias ?? nodeId.slice(0, 12)}: ${lifecycleText(state)}`,
     renderPendingBody(channel),
   );
 }
@@ -63,7 +64,7 @@ export function renderPendingBody(channel: PendingChannel): string {
   const bump = closing?.bump;
   const facts = list({
     now: channel.text,
-    why: channel.reason?.text,
+    why: reasonOf(channel),
     funding: confirmations === undefined ? undefined : `${confirmations} of ${confirmationsNeeded ?? 0} confirmations`,
     'closing transaction': closing?.txid,
     'waits since': closing?.sinceMs && localTime(closing.sinceMs),
@@ -72,8 +73,24 @@ export function renderPendingBody(channel: PendingChannel): string {
   });
   const parts = [facts];
   if (outputs.length > 0) parts.push(renderOutputs(outputs));
-  if (closing !== undefined || totals.limboSat > 0n) parts.push(renderTotals(totals, [channel]));
+  if (closing !== undefined || totals.limboSat > 0n || isUnknown(channel)) parts.push(renderTotals(totals, [channel]));
   return parts.join('\n\n');
+}
+
+/** A backup has no balances. So nobody here knows ours until a block holds the peer's commitment. */
+const isUnknown = ({ state, reason }: PendingChannel): boolean =>
+  state === 'fallenBehind' && reason?.code === 'data_lost';
+
+/** The reason of a restored channel is the error for its peer, and was made before the node had read the chain. */
+function reasonOf({ reason, closing }: PendingChannel): string | undefined {
+  if (reason?.code !== 'data_lost') return reason?.text;
+  const restored = 'the channel came back from a backup';
+  if (closing === undefined) return `${restored}, so this node asks the peer to close it with the peer's commitment`;
+  // Both kinds need a signature that a restored channel never gives.
+  const wasClosed = closing.kind === 'mutual' || closing.kind === 'local';
+  return wasClosed
+    ? `${restored}, and had been closed before the restore`
+    : `${restored}, and its close is on the chain`;
 }
 
 function renderFee({ feeSat, ownFeeSat, feeratePerKw }: NonNullable<PendingChannel['closing']>): string | undefined {
@@ -127,7 +144,7 @@ function renderWaiting(channels: NonNullable<Pending['waitingHtlcs']>): string {
     each.numHtlcs,
     formatMsat(each.amountMsat),
     each.peerOnline ? 'online' : 'offline',
-    `in ${each.blocksLeft} blocks, at ${each.cltvExpiry}`,
+    `in ${counted(each.blocksLeft, 'block')}, at ${each.cltvExpiry}`,
   ]);
   const advice = '`runnel channel <channel>` shows each. The node takes one to the chain if it is not settled in time.';
   return `${table(['CHANNEL', 'HTLCS', 'SAT', 'PEER', 'FIRST EXPIRY'], rows, 'none')}\n${advice}`;
@@ -154,8 +171,10 @@ function renderTotals(
 ): string {
   const contestedSat = sumOf(channels.map((channel) => channel.contestedSat ?? 0n));
   const paidOutSat = sumOf(channels.map(({ closing, totals }) => (closing?.toOtherWallet ? totals.recoveredSat : 0n)));
+  const knownSat = limboSat - contestedSat;
+  const unknown = knownSat === 0n ? 'unknown' : `${knownSat}, and an unknown amount in restored channels`;
   return list({
-    'ours, not yet in the wallet (sat)': limboSat - contestedSat,
+    'ours, not yet in the wallet (sat)': channels.some(isUnknown) ? unknown : knownSat,
     'in HTLCs that the peer may still take (sat)': contestedSat === 0n ? undefined : contestedSat,
     'back in the wallet (sat)': maxOf(0n, recoveredSat - paidOutSat - sweepFeesSat),
     'paid to another wallet (sat)': paidOutSat === 0n ? undefined : paidOutSat,

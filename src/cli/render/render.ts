@@ -4,7 +4,7 @@
 import type { Output, VerbName } from '../../api/contract.ts';
 import { isWithoutNode } from '../../api/without-node.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
-import { harmless, list, section, table, time } from '../../common/text.ts';
+import { counted, harmless, list, section, table, time } from '../../common/text.ts';
 import { renderExport } from './audit.ts';
 import { renderBackup, renderPeerBackups } from './backup.ts';
 import {
@@ -94,7 +94,7 @@ const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
   'active channels': info.numActiveChannels,
   'inactive channels': info.numInactiveChannels,
   'pending channels': renderNumPending(info),
-  graph: `${info.numGraphNodes} nodes, ${info.numGraphChannels} channels`,
+  graph: `${counted(info.numGraphNodes, 'node')}, ${counted(info.numGraphChannels, 'channel')}`,
   gossip: info.graphSync?.text,
 });
 
@@ -273,7 +273,7 @@ const renderers: Renderers = {
   graph: ({ nodes, channels }) =>
     [
       section(
-        `${nodes.length} nodes`,
+        counted(nodes.length, 'node'),
         table(
           ['NODE ID', 'ALIAS', 'UPDATED', 'ADDRESSES'],
           nodes.map((node) => [node.nodeId, node.alias, time(node.updatedAt), node.addresses.join(' ')]),
@@ -281,7 +281,7 @@ const renderers: Renderers = {
         ),
       ),
       section(
-        `${channels.length} channels`,
+        counted(channels.length, 'channel'),
         table(
           ['CHANNEL', 'NODE 1', 'NODE 2', 'SAT', 'FEE 1', 'FEE 2'],
           channels.map((channel) => [

@@ -16,8 +16,12 @@ const isTransaction = ([version = 0, ...rest]: Uint8Array): boolean =>
 const isKnown = (bytes: Uint8Array): boolean => isPsbt(bytes) || isTransaction(bytes.subarray(0, 4));
 
 /** Returns the content of a file as text that `psbtBytes` reads. Throws `InputError`. */
-export const psbtText = (content: Uint8Array, what: string): string =>
-  isKnown(content) ? base64.encode(content) : decodeText(content, what, 'save the PSBT again in your wallet');
+export function psbtText(content: Uint8Array, what: string): string {
+  const advice = 'save the PSBT again in your wallet';
+  const text = isKnown(content) ? base64.encode(content) : decodeText(content, what, advice);
+  if (text.trim() === '') throw new InputError('invalid_psbt', `${what} is empty: ${advice}`);
+  return text;
+}
 
 /** Tells a PSBT or a transaction on a command line from the name of a file. */
 export const looksLikePsbt = (text: string): boolean =>
@@ -25,7 +29,13 @@ export const looksLikePsbt = (text: string): boolean =>
 
 /** Returns the bytes of the PSBT or transaction in a text. Throws `InputError`. */
 export function psbtBytes(text: string): Uint8Array {
-  const word = pastedWord(withoutJson(withoutInvisible(text).trim())).replace(/\s+/g, '');
+  const word = pastedWord(
+    withoutJson(
+      withoutInvisible(text)
+        .replace(/^```[a-z]*/gm, '')
+        .trim(),
+    ),
+  ).replace(/\s+/g, '');
   if (word === '') throw wrong('got nothing');
   let bytes: Uint8Array;
   try {
@@ -37,16 +47,22 @@ export function psbtBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** `walletcreatefundedpsbt`, `walletprocesspsbt` and `finalizepsbt` answer with an object. */
+interface Answer {
+  readonly psbt?: unknown;
+  readonly hex?: unknown;
+}
+
+/** `walletcreatefundedpsbt`, `walletprocesspsbt` and `finalizepsbt` answer with an object, which JSON-RPC puts into `result`. */
 function withoutJson(text: string): string {
   if (!text.startsWith('{')) return text;
-  let fields: { readonly psbt?: unknown; readonly hex?: unknown };
+  let fields: Answer & { readonly result?: Answer | string | null };
   try {
     fields = JSON.parse(text) as typeof fields;
   } catch {
     throw wrong('got damaged JSON');
   }
-  const inner = fields.psbt ?? fields.hex;
+  const answer = fields.result ?? fields;
+  const inner = typeof answer === 'string' ? answer : (answer.psbt ?? answer.hex);
   if (typeof inner !== 'string') throw wrong('got JSON without a field `psbt` or `hex`');
   return inner;
 }

@@ -4,9 +4,10 @@ import { HttpChainRpc } from '../../adapters/bitcoind/rpc.ts';
 import { answers, ask } from '../../bitcoin/chain/answers.ts';
 import type { ChainRpc, LightBackend } from '../../bitcoin/chain/chain.ts';
 import { roughly } from '../../common/ago.ts';
+import { counted } from '../../common/text.ts';
 import { rpcOptions } from '../chain-connection.ts';
 import type { Config } from '../config/config.ts';
-import { counted, failed, ok, skipped, warning, type Finding } from './finding.ts';
+import { failed, ok, skipped, warning, type Finding } from './finding.ts';
 
 const WARNING_SECONDS = 5 * 60;
 /** An invoice lasts an hour by default, so with this error a new one looks expired to one side. */

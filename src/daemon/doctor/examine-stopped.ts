@@ -14,7 +14,7 @@ import { broadcastProblemOf } from '../../bitcoin/chain/broadcast-watch.ts';
 import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
 import { wantedChain } from '../chain-connection.ts';
 import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
-import { DATABASE_FILE, towerFlagOf } from '../data-files.ts';
+import { clusterRestartOf, DATABASE_FILE, towerFlagOf } from '../data-files.ts';
 import { askBitcoind, clockByBitcoind } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
 import { checksOf, failed, ok, skipped, warning, type Finding, type Findings } from './finding.ts';
@@ -42,7 +42,9 @@ export async function examineStopped(dataDir: string, environment: Environment):
     return checksOf({ node: failed(message, 'correct that setting; `runneld --help` lists all'), disk }, NOT_RUNNING);
   }
   const isTowerOnly = config.tower.only || towerFlag === '--tower-only';
-  const start = `start it with \`runneld --datadir ${shellWord(dataDir)}${towerFlag === undefined ? '' : ` ${towerFlag}`}\``;
+  const start =
+    clusterRestartOf(dataDir) ??
+    `start it with \`runneld --datadir ${shellWord(dataDir)}${towerFlag === undefined ? '' : ` ${towerFlag}`}\``;
   const obstacle = (isTowerOnly ? undefined : seedObstacle(config)) ?? (await portObstacle(config, isTowerOnly));
   const isLocked =
     obstacle === undefined && !isTowerOnly && config.passphrase === undefined && seedFileState(dataDir) === 'encrypted';

@@ -1,4 +1,3 @@
-/** Makes the checks of `runnel doctor` in a daemon that runs. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
@@ -8,6 +7,8 @@ import type { Check } from '../../api/contract/doctor.ts';
 import type { FailoverInfo } from '../../api/contract/failover.ts';
 import type { Sync } from '../../api/contract/sync.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
+/** Makes the checks of `runnel doctor` in a daemon that runs. */
+import { counted } from '../../common/text.ts';
 import type { RunningNode } from '../facade.ts';
 import { askBitcoind, clockByBitcoind, clockByPeers } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
@@ -16,7 +17,6 @@ import { checkFailover } from './failover-check.ts';
 import {
   alarmFindings,
   checksOf,
-  counted,
   failed,
   ok,
   skipped,

@@ -1,7 +1,8 @@
 /** Judges the role, the lag and the connection of a daemon whose log is in PostgreSQL. */
 import { TLS_ADVICE, tlsSettingsOf } from '../../adapters/postgres/tls-settings.ts';
 import type { FailoverInfo } from '../../api/contract/failover.ts';
-import { counted, failed, ok, warning, type Finding } from './finding.ts';
+import { counted } from '../../common/text.ts';
+import { failed, ok, warning, type Finding } from './finding.ts';
 
 /** Under load a machine is always some records behind. One that has not been level for this long does not keep up. */
 const MAX_LAG_MS = 5_000;

@@ -1,6 +1,7 @@
 /** Makes the results of the checks of `runnel doctor`. */
 import type { Output } from '../../api/contract.ts';
 import { checkNames, type Check } from '../../api/contract/doctor.ts';
+import { counted } from '../../common/text.ts';
 
 export type Finding = Omit<Check, 'name'>;
 export type Findings = Partial<Record<Check['name'], Finding | undefined>>;
@@ -10,8 +11,6 @@ export const ok = (message: string): Finding => ({ status: 'ok', message });
 export const skipped = (message: string): Finding => ({ status: 'skipped', message });
 export const warning = (message: string, advice: string): Finding => ({ status: 'warning', message, advice });
 export const failed = (message: string, advice: string): Finding => ({ status: 'failed', message, advice });
-
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 /**
  * Returns all checks in their order. One without a finding is skipped, for the reason `otherwise`. A node on SQLite alone

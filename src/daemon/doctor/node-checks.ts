@@ -4,7 +4,8 @@ import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
 import type { Output } from '../../api/contract.ts';
-import { counted, failed, ok, warning, type Finding } from './finding.ts';
+import { counted } from '../../common/text.ts';
+import { failed, ok, warning, type Finding } from './finding.ts';
 
 type Info = Omit<Output<'getinfo'>, 'version' | 'apiPort'>;
 type Overview = Output<'overview'>;

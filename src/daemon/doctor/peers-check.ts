@@ -2,9 +2,10 @@
 import { bytesOf } from '../../../protocols/hex.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { Output } from '../../api/contract.ts';
+import { counted } from '../../common/text.ts';
 import type { Config } from '../config/config.ts';
 import { discoveryOf } from '../discovery.ts';
-import { counted, ok, warning, type Finding } from './finding.ts';
+import { ok, warning, type Finding } from './finding.ts';
 
 type Peers = Output<'peers'>['peers'];
 

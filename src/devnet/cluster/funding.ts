@@ -22,8 +22,9 @@ export interface Need {
 
 /**
  * Gives each node the coins for the channels that it will open. Each channel gets a coin of its own, so
- * that no channel has to wait for the change of another. One more coin pays the fees when channels end. Resolves once
- * the wallets hold the coins. The nodes named in `empty` get none unless they have a need.
+ * that no channel has to wait for the change of another. One more coin pays the fees when channels end, and
+ * another lets its user open a channel without touching that one. Resolves once the wallets hold the coins.
+ * The nodes named in `empty` get none unless they have a need.
  */
 export async function fundWallets(
   { chain, nodes }: Cluster,
@@ -31,14 +32,17 @@ export async function fundWallets(
   empty: readonly string[] = [],
 ): Promise<void> {
   const addresses: string[] = [];
+  const spares: string[] = [];
   for (const node of nodes) {
     const own = needs.filter((need) => need.node === node);
     if (own.length === 0 && empty.includes(node.name)) continue;
     const { onchain } = await node.client.balance();
     if (onchain.confirmedSat > total(own)) continue;
     for (const _ of range(0, own.length + 1)) addresses.push((await node.client.newaddress()).address);
+    spares.push((await node.client.newaddress()).address);
   }
-  await giveCoins(chain, addresses, implementationsOf(nodes).length > 0);
+  // The spare coins come last, since the reward halves every 150 blocks.
+  await giveCoins(chain, [...addresses, ...spares], implementationsOf(nodes).length > 0);
   // eclair takes note of a block only after two seconds. It need not be waited for, since its wallet is bitcoind's.
   await waitForChain({ chain, nodes: nodes.filter(({ implementation }) => implementation !== 'eclair') });
   await waitUntil('every wallet holds its coins', patienceMs(nodes), async () => {

@@ -5,11 +5,10 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { lockDataFolder, type DataFolderLock } from '../../adapters/files/lock.ts';
+import { CLUSTER_FILE } from '../../daemon/data-files.ts';
 import { MAX_NODES, asJson, topologySchema } from '../topology/topology.ts';
 import { chainKinds, implementations } from './choices.ts';
 import { topologies } from './topology.ts';
-
-const STATE_FILE = 'cluster.json';
 
 const settingsSchema = z.strictObject({
   nodes: z.int().min(1).max(MAX_NODES),
@@ -47,10 +46,10 @@ export class StateFolder {
   constructor(keep: string | undefined) {
     this.isKept = keep !== undefined;
     this.path = keep ?? mkdtempSync(join(tmpdir(), 'runnel-'));
-    if (existsSync(this.path) && readdirSync(this.path).length > 0 && !existsSync(join(this.path, STATE_FILE))) {
+    if (existsSync(this.path) && readdirSync(this.path).length > 0 && !existsSync(join(this.path, CLUSTER_FILE))) {
       throw new StateError(
         'not_a_cluster',
-        `${this.path} is not the folder of a cluster (it has no ${STATE_FILE}): choose an empty or new folder`,
+        `${this.path} is not the folder of a cluster (it has no ${CLUSTER_FILE}): choose an empty or new folder`,
       );
     }
     this.#lock = lockDataFolder(this.path);
@@ -79,7 +78,7 @@ export class StateFolder {
   }
 
   get settingsPath(): string {
-    return join(this.path, STATE_FILE);
+    return join(this.path, CLUSTER_FILE);
   }
 
   get chain(): string {

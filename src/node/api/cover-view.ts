@@ -3,6 +3,7 @@ import type { Output } from '../../api/contract.ts';
 import { ago } from '../../common/ago.ts';
 import { listed } from '../../common/listed.ts';
 import { localTime } from '../../common/local-time.ts';
+import { counted } from '../../common/text.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { owedMsat } from '../../services/stream-channels/money.ts';
@@ -74,8 +75,6 @@ function streamEarnings({ streams }: CoverParts): Cover['streams'] {
 
 const beBack = ({ numChannels, earnedSat, onlineFromHeight }: NonNullable<Cover['streams']>): string =>
   `Be online from block ${onlineFromHeight} on: no tower can take the ${earnedSat} sat earned in ${counted(numChannels, 'stream channel')}`;
-
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 function watchedBy(working: readonly TowerStanding[], exposed: readonly LiveChannel[], nowMs: number): string {
   // Only a tower of the owner can take the HTLCs of a revoked commitment.

@@ -1,8 +1,9 @@
-import { z } from 'zod';
+import type { z } from 'zod';
 import { safeDecode, safeEncode } from '../../api/compiled.ts';
 import { contract, methodNames, type Input, type MethodName, type Output } from '../../api/contract.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
 import type { MethodSpec } from '../../api/method.ts';
+import { fieldProblems } from '../../common/input/field-problems.ts';
 import type { ReadFeed } from './feed-types.ts';
 
 export type Methods = {
@@ -24,18 +25,20 @@ export type Carry = (
   signal: AbortSignal | undefined,
 ) => Promise<unknown>;
 
+const problemsIn = (error: z.ZodError): string[] => fieldProblems(error).map(({ text }) => text);
+
 /** Makes the typed methods of a client. An input that the node would refuse is not sent. */
 export function typedMethods(url: string, carry: Carry): Methods {
   const call = async (name: MethodName, input: unknown, signal: AbortSignal | undefined): Promise<unknown> => {
     const spec: MethodSpec = contract[name];
     const encoded = safeEncode(spec.input, input);
-    if (!encoded.success) throw new ApiError('invalid', 'invalid_request', z.prettifyError(encoded.error));
+    if (!encoded.success) throw new ApiError('invalid', 'invalid_request', problemsIn(encoded.error).join('\n'));
     const output = safeDecode(spec.output, await carry(name, encoded.data, signal));
     if (output.success) return output.data;
     throw new ConnectionError(
       'bad_answer',
       url,
-      `the answer from ${url} is not that of a Runnel node of this version: ${z.prettifyError(output.error)}`,
+      `the answer from ${url} is not that of a Runnel node of this version: ${problemsIn(output.error).join('; ')}`,
     );
   };
   return Object.fromEntries(

@@ -130,6 +130,8 @@ export function checkedNode({
     return { client: node, place: node.dataDir };
   }
   if (node instanceof Promise) throw wrong('node', 'the result of `await openNode(…)`', 'a promise');
+  if (typeof node === 'object' && node !== null && 'url' in node)
+    throw wrong('node', 'an address, so pass `url` and `token`, as in { node: shop.url, token: shop.token }', node);
   const urls = (Array.isArray(node) && node.length > 0 ? node : [node]).map(checkedUrl).sort();
   const login = { token: checkedToken(token), ...(fingerprint !== undefined && { fingerprint }) };
   const [url = ''] = urls;
@@ -168,4 +170,7 @@ function checkedToken(token: unknown): string {
 }
 
 const wrong = (name: string, expected: string, got: unknown): PaywallError =>
-  new PaywallError('paywall_option', `${name}: expected ${expected}; got ${String(got)}`);
+  new PaywallError(
+    'paywall_option',
+    `${name}: expected ${expected}; got ${String(got).replace('[object Object]', 'an object')}`,
+  );

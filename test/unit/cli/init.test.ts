@@ -54,6 +54,13 @@ describe('runnel init for a person', () => {
     expect(stdout).toMatch(/not encrypted\n\nNext:\n +runneld .*\n +runnel doctor /);
   });
 
+  it.each([
+    ['127.0.0.1:40123', 'regtest'],
+    ['127.0.0.1:38333', 'signet'],
+  ])('suggests for the Bitcoin peer %s the network %s', async (peer, network) => {
+    expect((await typing(['--chain-peers', peer])).screen).toContain(`Network [${network}]`);
+  });
+
   it('asks again after each wrong answer, and shows the words again on request', async () => {
     const settings = [
       'testnet',

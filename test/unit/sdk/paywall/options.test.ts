@@ -42,6 +42,7 @@ describe('options of a paywall', () => {
       { token: undefined },
       'token: expected 64 hex digits from `runnel token create --can invoice,refund`; got nothing',
     ],
+    [{ node: { url: 'http://127.0.0.1:9737', token: 'ab' } }, 'pass `url` and `token`'],
     [{ token: 'ab' }, 'got 2 characters'],
     [{ name: 'a|b' }, 'name: expected'],
     [{ behindProxy: -1 }, 'behindProxy: expected'],
