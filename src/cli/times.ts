@@ -1,11 +1,12 @@
 /** Reads times as people write them. */
 import type { TimeEdge } from '../api/fields.ts';
+import { parseMilliseconds } from '../common/input/durations.ts';
 import { unixMsOf, wallClockMs } from '../common/local-time.ts';
 
 export const TIME_FORMS = '2026-12-31, "2026-12-31 14:30", 2026-12, yesterday or 7d (seven days ago)';
 
-const AGO = /^(\d{1,6})\s?(min|h|d|w|minutes?|hours?|days?|weeks?)(?:\s+ago)?$/;
-const MS_PER: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+/** The unit is needed, and `m` is none, since some people mean months by it. */
+const AGO = /^(\d[\d.]{0,9}\s?(?:[a-z]{2,12}|[a-ln-z]))(?:\s+ago)?$/;
 /** A date that begins with its year has one meaning, whatever stands between its numbers. */
 const DATE = /^(\d{4})(?:[-/.](\d\d?)(?:[-/.](\d\d?))?)?/;
 const QUARTER = /^(\d{4})[-/ ]?q([1-4])$/;
@@ -31,8 +32,8 @@ export function parseTimeMs(text: string, edge: TimeEdge, nowMs: number, zone?: 
   if (word === 'yesterday') return edgeOf(edge, dayFromNow(-1), dayFromNow(0), zone);
   if (/^\d{10}$/.test(word)) return Number(word) * 1_000 + restOfSecond(edge);
   if (/^\d{13}$/.test(word)) return Number(word);
-  const ago = AGO.exec(word);
-  if (ago !== null) return nowMs - Number(ago[1]) * (MS_PER[ago[2]?.[0] ?? ''] ?? 0);
+  const agoMs = parseMilliseconds(AGO.exec(word)?.[1] ?? '');
+  if (agoMs !== undefined) return nowMs - Math.round(agoMs);
   const [, year, quarter] = QUARTER.exec(word)?.map(Number) ?? [];
   if (year === undefined || quarter === undefined) return parseDate(word, edge, zone);
   return edgeOf(edge, [year, quarter * 3 - 3, 1], [year, quarter * 3, 1], zone);

@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { fieldProblems } from '../../common/input/field-problems.ts';
+import { camelCase } from '../../common/input/field-values.ts';
 import { readTextFile } from './read-file.ts';
 
 type Yaml = typeof import('yaml');
@@ -99,7 +100,9 @@ class DataFile {
     let node: unknown = this.#document.contents;
     let offset = this.#offsetOf(node);
     for (const key of path) {
-      const pair = isMap(node) ? node.items.find((each) => isScalar(each.key) && each.key.value === key) : undefined;
+      const wanted = camelCase(String(key));
+      const isKey = (each: unknown): boolean => isScalar(each) && camelCase(String(each.value)) === wanted;
+      const pair = isMap(node) ? node.items.find((each) => isKey(each.key)) : undefined;
       node = isSeq(node) && typeof key === 'number' ? node.items[key] : pair?.value;
       if (node === undefined) break;
       offset = this.#offsetOf(pair?.key ?? node);

@@ -6,6 +6,7 @@ import { p2wpkh, p2wsh } from '../../../machines/commitment/scripts.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { pastedWord } from '../../common/input/clean.ts';
+import { descriptorIn } from '../../common/input/descriptor-text.ts';
 import { bitcoinNetwork } from '../wallet/address.ts';
 
 export interface Descriptor {
@@ -16,7 +17,15 @@ export interface Descriptor {
 const FORM = 'wpkh(KEY), tr(KEY) or wsh(sortedmulti(2,KEY,KEY,…)), where KEY is like [fingerprint/path]xpub…/0/*';
 const SINGLE = /^(wpkh|tr)\(([^(),]+)\)$/;
 const MULTISIG = /^wsh\((sortedmulti|multi)\(([0-9]+),([^()]+)\)\)$/;
-const KEY = /^(?:\[[0-9a-fA-F]{8}(?:\/[0-9]+['hH]?)*\])?(\w+)(.*)$/;
+const KEY = /^(?:\[[0-9a-fA-F]{8}(?:\/[mM])?(?:\/[0-9]+['hH]?)*\])?(\w+)(.*)$/;
+/** SLIP 132, "Registered HD version bytes": these spellings of a key also say the type of its addresses. */
+const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: string; readonly version: number }> =
+  new Map([
+    ['zpub', { type: 'wpkh', prefix: 'xpub', version: 0x04b2_4746 }],
+    ['vpub', { type: 'wpkh', prefix: 'tpub', version: 0x045f_1cf6 }],
+    ['Zpub', { type: 'wsh', prefix: 'xpub', version: 0x02aa_7ed3 }],
+    ['Vpub', { type: 'wsh', prefix: 'tpub', version: 0x0257_5483 }],
+  ]);
 /** `OP_CHECKMULTISIG` takes no more. */
 const MAX_KEYS = 20;
 /** An extended private key in any spelling of SLIP 132, or a single one in WIF. */
@@ -24,11 +33,12 @@ const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}
 
 /** Throws `RunnelError` `invalid_descriptor`. Its message quotes nothing, since the text may hold a private key. */
 export function parseDescriptor(given: string, chainName: string): Descriptor {
-  const text = pastedWord(given).replace(/\s+/g, '');
-  if (PRIVATE_KEY.test(text))
+  if (PRIVATE_KEY.test(given) || PRIVATE_KEY.test(pastedWord(given).replace(/\s+/g, '')))
     throw wrong(
       'public keys only, got a private key: remove it from this machine, and export the watch-only descriptor',
     );
+  const text = descriptorIn(given);
+  if (text === undefined) throw wrong('one descriptor, got several: keep only the one for receiving');
   const [, body = text, checksum] = /^([^#]*)#(\w*)$/.exec(text) ?? [];
   const [, type, key] = SINGLE.exec(body) ?? [];
   const [, order, threshold, keys = key] = MULTISIG.exec(body) ?? [];
@@ -39,7 +49,7 @@ export function parseDescriptor(given: string, chainName: string): Descriptor {
   const needed = Number(threshold ?? 1);
   if (needed < 1 || needed > expressions.length || expressions.length > MAX_KEYS)
     throw wrong(`at most ${MAX_KEYS} keys, of which one to all must sign, got ${needed} of ${expressions.length}`);
-  const branches = expressions.map((expression) => branchOf(expression, chainName));
+  const branches = expressions.map((expression) => branchOf(expression, type ?? 'wsh', chainName));
   return {
     scriptAt(index) {
       const publicKeys = branches.map((branch) => branch.deriveChild(index).publicKey ?? new Uint8Array());
@@ -60,23 +70,31 @@ function whatElse(text: string): string {
 }
 
 /** Returns the key whose children are those of the receiving addresses. */
-function branchOf(expression: string, chainName: string): HDKey {
+function branchOf(expression: string, type: string, chainName: string): HDKey {
   const [, key, path = ''] = KEY.exec(expression) ?? [];
   if (key === undefined)
-    throw wrong('each key to be like [fingerprint/path]xpub…/0/*, with 8 hex digits in the fingerprint');
-  return stepsOf(path).reduce((parent, step) => parent.deriveChild(step), extendedKey(key, chainName));
+    throw wrong(
+      'each key to be like [fingerprint/path]xpub…/0/*, with 8 hex digits in the fingerprint, and a path such as 84h/0h/0h',
+    );
+  return stepsOf(path).reduce((parent, step) => parent.deriveChild(step), extendedKey(key, type, chainName));
 }
 
-function extendedKey(key: string, chainName: string): HDKey {
+function extendedKey(key: string, type: string, chainName: string): HDKey {
   const prefix = chainName === 'main' ? 'xpub' : 'tpub';
-  if (/^[xt]pub/.test(key) && !key.startsWith(prefix))
-    throw wrong(`a ${prefix} on the network ${chainName}, got a key of another network (${key.slice(0, 4)})`);
-  if (!key.startsWith(prefix))
+  const written = key.slice(0, 4);
+  const typed = TYPED_KEYS.get(written);
+  const plain = typed?.prefix ?? written;
+  if (/^[xt]pub/.test(plain) && plain !== prefix)
+    throw wrong(`a ${prefix} on the network ${chainName}, got a key of another network (${written})`);
+  if (plain !== prefix)
     throw wrong(`an extended public key that begins with ${prefix}: export the wallet's descriptor, not its key`);
+  if (typed !== undefined && typed.type !== type)
+    throw wrong(`a ${written} only in ${typed.type}(…), since its wallet watches no other addresses`);
+  const versions = bitcoinNetwork(chainName).bip32;
   try {
-    return HDKey.fromExtendedKey(key, bitcoinNetwork(chainName).bip32);
+    return HDKey.fromExtendedKey(key, { ...versions, public: typed?.version ?? versions.public });
   } catch {
-    throw wrong(`a valid ${prefix}, but this one has a typo or is cut short: copy it again`);
+    throw wrong(`a valid ${written}, but this one has a typo or is cut short: copy it again`);
   }
 }
 

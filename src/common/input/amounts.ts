@@ -1,5 +1,5 @@
 /** Reads amounts as people type them, with whole numbers only. The command line and the dashboard share this. */
-import type { Msat } from '../../../protocols/units.ts';
+import { toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { formatMsat, looksLikeThousands } from '../amounts.ts';
 import { InputError } from './errors.ts';
 
@@ -85,6 +85,12 @@ export function readAmountMsat(text: string, field: AmountField, onAmbiguity?: O
     onAmbiguity?.({ message, amountMsat });
   }
   return amountMsat;
+}
+
+/** Reads an amount like `readAmountMsat`, and returns it in `unit`, which is also that of a number without one. */
+export function readAmountIn(unit: AmountField['unit'], text: string, onAmbiguity?: OnAmbiguity): bigint {
+  const amountMsat = readAmountMsat(text, { unit, isWholeSat: unit === 'sat' }, onAmbiguity);
+  return unit === 'sat' ? toSatFloor(amountMsat) : amountMsat;
 }
 
 /** Says how a text for a field in sat is read, if it is ambiguous. Returns undefined for any other text. */

@@ -5,6 +5,7 @@ export type InputErrorCode =
   | 'invalid_encoding'
   | 'invalid_amount'
   | 'invalid_answer'
+  | 'invalid_value'
   | 'invalid_link'
   | 'invalid_psbt'
   | 'invalid_tower_address'

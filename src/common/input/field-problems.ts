@@ -6,10 +6,14 @@ export interface FieldProblem {
   readonly text: string;
 }
 
-/** Returns what a schema found wrong. An unknown field is named itself, and not the object that has it. */
+/** An unknown field is named itself, and not the object that has it. */
+export const pathOf = (issue: z.core.$ZodIssue): PropertyKey[] =>
+  issue.code === 'unrecognized_keys' ? [...issue.path, ...issue.keys.slice(0, 1)] : issue.path;
+
+/** Returns what a schema found wrong. */
 export function fieldProblems({ issues }: z.ZodError): FieldProblem[] {
   return issues.map((issue) => {
-    const path = issue.code === 'unrecognized_keys' ? [...issue.path, ...issue.keys.slice(0, 1)] : issue.path;
+    const path = pathOf(issue);
     const field = path.map((key) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`)).join('');
     // A key comes from the input, and must not steer a terminal.
     const text = `${field.replace(/^\./, '')}${field === '' ? '' : ': '}${issue.message}`.replaceAll(/\p{Cc}/gu, '?');

@@ -1,4 +1,5 @@
 /** Reads the figures of a link as people type them. Each reader returns undefined for text that is no such figure. */
+import { parseMilliseconds } from './durations.ts';
 
 const FIGURE = /^\s*([0-9]{1,12}(?:\.[0-9]{1,9})?|\.[0-9]{1,9})\s*([a-z%/]{0,8})\s*$/i;
 
@@ -11,8 +12,9 @@ const reader =
     return Number((Number(number) * (units[unit.toLowerCase()] ?? 1)).toPrecision(12));
   };
 
-/** Reads `150`, `150ms` or `1.5 s`. */
-export const readMilliseconds = reader({ '': 1, ms: 1, s: 1_000, sec: 1_000 });
+/** No link takes thousands of seconds, so `1.500 s` has decimals. A further zero says so. */
+export const readMilliseconds = (text: string): number | undefined =>
+  parseMilliseconds(text.replace(/\.[0-9]{3}(?![0-9])/, (decimals) => `${decimals}0`));
 
 /** Reads `0.01` or `1%`. */
 export const readShare = reader({ '': 1, '%': 0.01 });

@@ -8,12 +8,11 @@ import type { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { userPath } from '../../adapters/files/paths.ts';
 import { readTextFile } from '../../adapters/files/read-file.ts';
-import { thousandsProblem } from '../../common/input/amounts.ts';
 import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { readAmountSetting } from './amount-setting.ts';
+import { readSetting } from '../../common/input/field-values.ts';
 import { coldContradictions } from './cold-settings.ts';
-import { configKeys, type ConfigKey } from './keys.ts';
+import { adviceForKey, configKeys, keyNamed, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
 import { publicContradictions } from './public-settings.ts';
 import { configSchema } from './schema.ts';
@@ -51,11 +50,6 @@ const MAX_SHOWN_CHARACTERS = 300;
 type Environment = Readonly<Record<string, string | undefined>>;
 
 export const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
-
-const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
-  ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),
-  ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
-]);
 
 interface Entry {
   readonly value: unknown;
@@ -142,12 +136,12 @@ function readConfigFile(path: string, problems: string[]): Map<string, Entry> {
     else if (error.details.reason !== 'ENOENT') problems.push(error.message);
     return entries;
   }
-  const known = new Map(configKeys.map((key) => [key.name, key]));
   const tables = new Set(configKeys.filter((key) => key.path.length > 1).map((key) => key.name.split('.')[0]));
   const put = (name: string, value: unknown): void => {
-    const key = known.get(name);
-    if (key !== undefined) entries.set(name, { value: fromTable(key, value, dirname(path)), source: path });
-    else problems.push(`${name} (in ${path}): there is no such key; expected one of ${siblingsOf(name)}`);
+    const key = keyNamed(name);
+    if (key === undefined) problems.push(`${name} (in ${path}): there is no such key; ${adviceForKey(name, value)}`);
+    else if (entries.has(key.name)) problems.push(`${key.name} (in ${path}): it is given twice: remove one`);
+    else entries.set(key.name, { value: fromTable(key, value, dirname(path)), source: path });
   };
   for (const [name, value] of Object.entries(table)) {
     if (!tables.has(name)) put(name, value);
@@ -178,19 +172,14 @@ function readOptions(options: object, problems: string[], table: readonly string
   return entries;
 }
 
-/** Completes a path in the file. It counts from the file's folder, or from the working directory if it is only there. */
+/**
+ * Completes a path in the file. It counts from the file's folder, or from the working directory if it is only there. A
+ * list may be one text, as in a flag.
+ */
 function fromTable(key: ConfigKey, value: unknown, folder: string): unknown {
+  if (key.type === 'list' && typeof value === 'string') return itemsOf(value);
   if (key.type !== 'file' || typeof value !== 'string' || value === '') return value;
   return userPath(value, [folder, '.']);
-}
-
-/** Returns the keys of the table that contains a misspelt key. */
-function siblingsOf(name: string): string {
-  const table = name.slice(0, name.lastIndexOf('.') + 1);
-  const siblings = configKeys
-    .map((key) => key.name)
-    .filter((other) => other.slice(0, other.lastIndexOf('.') + 1) === table);
-  return siblings.join(', ');
 }
 
 function fromFlag(key: ConfigKey, flags: Readonly<Record<string, string>>): Entry | undefined {
@@ -206,17 +195,14 @@ function fromEnvironment(key: ConfigKey, environment: Environment): Entry | unde
   return { value: fromText(key, text), source: key.environment };
 }
 
-/**
- * Converts the text of a flag or variable to the value that the file would hold: a number, or a list from
- * comma-separated text.
- */
+/** Converts the text of a flag or variable to the value that the file would hold. */
 function fromText(key: ConfigKey, text: string): unknown {
   if (key.type === 'file' && text !== '') return userPath(text);
-  if (key.type === 'list') return text === '' ? [] : text.split(',').map((part) => part.trim());
-  if (key.type === 'switch') return SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text;
-  if (key.type === 'number' && /^-?[0-9]{1,15}$/.test(text)) return Number(text);
-  return text;
+  if (key.type === 'list') return itemsOf(text);
+  return key.type === 'number' && /^-?[0-9]{1,15}$/.test(text) ? Number(text) : text;
 }
+
+const itemsOf = (text: string): string[] => (text === '' ? [] : text.split(',').map((part) => part.trim()));
 
 /**
  * Reads the words that stand for a whole list. A variable cannot give an empty list but by `none` or `[]`. With `all` a
@@ -229,15 +215,21 @@ function fromListWord(name: string, value: unknown): unknown {
   return word === 'all' && name === 'channel.splice_peers' ? undefined : value;
 }
 
+/** A value that cannot be read stays as it is. The schema then refuses it, and `problem` says why. */
+function readEntry({ name, type, schema }: ConfigKey, given: unknown): { value: unknown; problem?: string } {
+  try {
+    return { value: type === 'list' ? fromListWord(name, given) : readSetting(name, schema, given) };
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error;
+    return { value: given, problem: error.message };
+  }
+}
+
 function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> {
   const config: Record<string, unknown> = {};
-  for (const {
-    path: [first = '', second],
-    name,
-    type,
-  } of configKeys) {
-    const given = entries.get(name)?.value;
-    const value = type === 'list' ? fromListWord(name, given) : (readAmountSetting(name, given).digits ?? given);
+  for (const key of configKeys) {
+    const [first = '', second] = key.path;
+    const { value } = readEntry(key, entries.get(key.name)?.value);
     if (second === undefined) config[first] = value;
     else config[first] = { ...(config[first] as object | undefined), [second]: value };
   }
@@ -251,8 +243,7 @@ function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Ent
   const index = issue.path[key.path.length];
   const value = Array.isArray(entry.value) && typeof index === 'number' ? entry.value[index] : entry.value;
   const got = key.flag === undefined ? 'something else' : abridged(show(value), MAX_SHOWN_CHARACTERS);
-  const ambiguity = key.type === 'number' && typeof value === 'string' ? thousandsProblem(value) : undefined;
-  const problem = ambiguity ?? readAmountSetting(key.name, value).problem ?? issue.message;
+  const problem = readEntry(key, value).problem ?? issue.message;
   return `${key.name} (from ${entry.source}): ${problem}, got ${got}`;
 }
 

@@ -1,5 +1,6 @@
 /** Derives the names of each setting from the schema: in the file, in the environment and on the command line. */
 import { z } from 'zod';
+import { camelCase } from '../../common/input/field-values.ts';
 import { configSchema } from './schema.ts';
 import { file } from './values.ts';
 
@@ -21,6 +22,7 @@ export interface ConfigKey {
   /** The flag on the command line. Secrets have none. */
   readonly flag: string | undefined;
   readonly type: 'text' | 'number' | 'list' | 'file' | 'switch';
+  readonly schema: z.ZodType;
   readonly help: string;
   /** The heading above the key in the help. */
   readonly topic: string;
@@ -45,6 +47,7 @@ function keyOf(path: readonly string[], schema: z.ZodType, topic = 'The node, th
     environment: `RUNNEL_${all.join('_').toUpperCase()}`,
     flag: secretKeys.has(path.join('.')) ? undefined : `--${all.join('-')}`,
     type: typeOf(inner),
+    schema,
     help,
     topic,
     default: defaultValue,
@@ -65,3 +68,25 @@ export const configKeys: readonly ConfigKey[] = Object.entries(configSchema.shap
       )
     : [keyOf([key], schema)],
 );
+
+const keysByPath: ReadonlyMap<string, ConfigKey> = new Map(configKeys.map((key) => [key.path.join('.'), key]));
+
+/** Finds a key by its name in the file, in any spelling. */
+export const keyNamed = (name: string): ConfigKey | undefined => keysByPath.get(camelCase(name));
+
+const tableOf = (name: string): string => name.slice(0, Math.max(name.lastIndexOf('.'), 0));
+
+/**
+ * Says where a key belongs that the file has in the wrong place, or else which keys its table has. In TOML, a line at the
+ * end of a file belongs to the last table, even if its key has a dot.
+ */
+export function adviceForKey(name: string, value: unknown): string {
+  const [table, word] = [tableOf(name), camelCase(name.slice(name.lastIndexOf('.') + 1))];
+  const [inner] = typeof value === 'object' && value !== null ? Object.keys(value) : [];
+  const dotted = keyNamed(`${word}.${inner}`);
+  const meant = dotted === undefined ? configKeys.filter(({ path }) => path.at(-1) === word) : [dotted];
+  const places = meant.map((key) => (key.path.length > 1 ? `under [${key.path[0]}]` : 'above the first table'));
+  if (meant[0] !== undefined) return `put ${meant[0].name.split('.').at(-1)} ${places.join(' or ')}`;
+  const siblings = configKeys.filter((key) => tableOf(key.name) === table);
+  return `expected one of ${siblings.map((key) => key.name).join(', ')}`;
+}

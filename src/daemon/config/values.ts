@@ -13,7 +13,7 @@ export const integer = (min: number, max: number) =>
 
 const amountError = (min: bigint, max: bigint): string => `expected an amount from ${min} to ${max}`;
 
-/** Accepts an amount as a TOML integer or as a decimal string. `readAmountSetting` has made that of any other form. */
+/** Accepts an amount as a TOML integer or as a decimal string. `readSetting` has made that of any other form. */
 export const amount = (min: bigint, max: bigint) =>
   z
     .union([z.string().regex(/^[0-9]{1,19}$/, { error: amountError(min, max) }), z.int().min(0), z.bigint()], {

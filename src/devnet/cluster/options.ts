@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { parseSeconds } from '../../common/input/durations.ts';
 import { profileNames, type LinkProfile } from '../link-shaping/shape.ts';
 import {
   MAX_PER_SECOND,
@@ -145,7 +146,7 @@ export function createClusterCommand(program: string): Command {
     .option(
       '--block-interval <seconds>',
       'Seconds from one block to the next after the first payments; 0 mines none',
-      integer(0, 86_400),
+      seconds(0, 86_400),
       5,
     )
     .option(
@@ -220,6 +221,15 @@ function folder(text: string): string {
 function perSecond(text: string): number {
   if (/^[0-9]{1,3}(\.[0-9]{1,3})?$/.test(text) && Number(text) <= MAX_PER_SECOND) return Number(text);
   throw new InvalidArgumentError(`Expected a number from 0 to ${MAX_PER_SECOND}.`);
+}
+
+/** Makes a parser for a duration, as an option of a command. */
+export function seconds(least: number, most: number): (text: string) => number {
+  return (text) => {
+    const value = parseSeconds(text);
+    if (value !== undefined && value >= least && value <= most) return value;
+    throw new InvalidArgumentError(`Expected ${least} to ${most} whole seconds, or a duration such as 5s or 10m.`);
+  };
 }
 
 /** Makes a parser for whole numbers, as an option of a command. */

@@ -1,9 +1,9 @@
 /** Declares the inputs of the commands for links. Test meshes, control API, command line and files share them. */
 import { z } from 'zod';
 import { integer } from '../../api/fields.ts';
+import { anyName as nodeName } from '../../common/input/names.ts';
 import { MAX_DELAY_MS, MAX_KBPS, profileNames } from './shape.ts';
 
-const nodeName = z.string({ error: "expected a node's name, such as alice" }).min(1).max(64);
 const share = 'expected a share from 0 to 1, such as 0.01 for one packet in a hundred';
 
 export const shapeSchema = z.strictObject({

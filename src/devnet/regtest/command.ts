@@ -1,5 +1,6 @@
 /** The command line of the embedded chain. */
 import { Command, InvalidArgumentError } from 'commander';
+import { seconds } from '../cluster/options.ts';
 import type { ChainProgramOptions } from './program.ts';
 
 /** Makes the command, which starts a chain. `program` is how the user calls it: `scripts/chain` or `runnel chain`. */
@@ -19,7 +20,7 @@ export function createChainCommand(program: string): Command {
     .option(
       '--block-interval <seconds>',
       'Seconds from one block to the next (default: no blocks by itself)',
-      integer(1, 86_400),
+      seconds(1, 86_400),
     )
     .option(
       '--maxmempool <megabytes>',

@@ -1,4 +1,5 @@
 /** Lets a test write `mesh.alice`, with the names that the compiler can read from a topology. */
+import { plainName } from '../../common/input/names.ts';
 import type { TopologyInput } from '../topology/topology.ts';
 import type { TestMesh, TestNode } from './test-mesh.ts';
 
@@ -24,7 +25,7 @@ export type MeshWith<Name extends string> = TestMesh & Readonly<Record<Exclude<N
 export function withNamedNodes<Name extends string>(mesh: TestMesh): MeshWith<Name> {
   const find = (key: string | symbol): TestNode | undefined =>
     // A promise would take a mesh with `then` for another promise.
-    key === 'then' ? undefined : mesh.nodes.find(({ name }) => name === key);
+    key === 'then' || typeof key !== 'string' ? undefined : mesh.nodes.find(({ name }) => name === plainName(key));
   return new Proxy(mesh, {
     get: (target, key): unknown => (key in target ? Reflect.get(target, key) : find(key)),
     has: (target, key) => key in target || find(key) !== undefined,

@@ -1,21 +1,21 @@
 /** Defines the scalar fields of a topology. They take values as code, JSON, YAML and the command line give them. */
 import { z } from 'zod';
 import { MAX_SATOSHIS } from '../../../protocols/units.ts';
-import { readAmountMsat } from '../../common/input/amounts.ts';
-import { pastedWord } from '../../common/input/clean.ts';
+import { readAmountIn } from '../../common/input/amounts.ts';
 import { InputError } from '../../common/input/errors.ts';
+import { pathOf } from '../../common/input/field-problems.ts';
+import { readFields } from '../../common/input/field-values.ts';
+import { anyName } from '../../common/input/names.ts';
 
 /** A cluster's folder and logs use these names for other things than nodes. */
 const RESERVED_NAMES = ['attic', 'bin', 'chain', 'dashboard', 'logs'];
 
-const notAName = { error: "expected a node's name, such as alice: up to 32 small letters and digits, a letter first" };
-
-export const nodeName = z
-  .string(notAName)
-  .overwrite(pastedWord)
-  .regex(/^[a-z][a-z0-9]{0,31}$/, notAName)
+export const nodeName = anyName
   .refine((name) => !RESERVED_NAMES.includes(name), {
     error: `expected another name: a cluster itself uses ${RESERVED_NAMES.join(', ')}`,
+  })
+  .refine((name) => !name.endsWith('-cli'), {
+    error: "expected another name: in a cluster, <name>-cli is the command line of another implementation's node",
   });
 
 /** An amount is a bigint, a whole number, or a text such as `0.01 btc`. Without a unit it has that of its field. */
@@ -31,8 +31,7 @@ export function amount(unit: 'sat' | 'msat', least = 0n, most: bigint = MAX_SATO
         return z.NEVER;
       };
       try {
-        const amountMsat = readAmountMsat(String(input), { unit, isWholeSat: unit === 'sat' });
-        const value = unit === 'sat' ? amountMsat / 1_000n : amountMsat;
+        const value = readAmountIn(unit, String(input));
         return value < least || value > most ? refuse(`expected ${least} to ${most} ${unit}, got ${value}`) : value;
       } catch (error) {
         if (!(error instanceof InputError)) throw error;
@@ -41,15 +40,26 @@ export function amount(unit: 'sat' | 'msat', least = 0n, most: bigint = MAX_SATO
     });
 }
 
+/** Returns the schema of an object that also takes other spellings of its keys, and values with their units. */
+export function asWritten<Schema extends z.ZodObject>(
+  object: Schema,
+): z.ZodType<z.output<Schema>, z.input<Schema>> & Pick<Schema, 'shape'> {
+  const read = (input: unknown, context: z.RefinementCtx): unknown =>
+    readFields(object.shape, input, (key, message) => context.addIssue({ code: 'custom', path: [key], message }));
+  const schema = z.preprocess(read, object) as unknown as z.ZodType<z.output<Schema>, z.input<Schema>>;
+  return Object.assign(schema, { shape: object.shape });
+}
+
 /** Returns a strict object whose error for a wrong key lists the right ones. */
 export function fields<Shape extends z.ZodRawShape>(what: string, shape: Shape) {
   const keys = Object.keys(shape).join(', ');
-  return z.strictObject(shape, {
+  const object = z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
         ? `${what} has no field ${issue.keys[0]}, only ${keys}`
         : `expected ${what}, with the fields ${keys}`,
   });
+  return asWritten(object);
 }
 
 /**
@@ -64,7 +74,9 @@ export function shortOrLong<Short extends z.ZodType, Long extends z.ZodType>(
   return z.custom<z.input<Short> | z.input<Long>>().transform((input, context) => {
     const result = (isShort(input) ? short : long).safeParse(input);
     if (result.success) return result.data;
-    context.issues.push(...result.error.issues.map((issue) => ({ ...issue, input }) as z.core.$ZodRawIssue));
+    // Zod goes on after an unknown key. Later checks would then miss the value, and report what is not wrong.
+    for (const issue of result.error.issues)
+      context.issues.push({ code: 'custom', input, path: pathOf(issue), message: issue.message });
     return z.NEVER;
   });
 }

@@ -1,6 +1,5 @@
 /** Says which settings of `runneld` a topology may give to a node. The mesh itself chooses addresses, chain and files. */
 import { z } from 'zod';
-import { thousandsProblem } from '../../common/input/amounts.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
 import { amount, fields, type AmountInput } from './fields.ts';
@@ -11,19 +10,9 @@ type Typed<Values> = {
 };
 type Given<Values> = { readonly [Key in keyof Values]?: Values[Key] };
 
-function numberOf(value: unknown, context: z.RefinementCtx): unknown {
-  if (typeof value !== 'string') return value;
-  const message = thousandsProblem(value);
-  if (message !== undefined) context.addIssue({ code: 'custom', message });
-  return /^[0-9]{1,15}$/.test(value) ? Number(value) : value;
-}
-
 /** Returns a setting without its default, so that a topology holds only what its author gave. */
 function given(key: string, schema: z.ZodType): z.ZodType {
   const bare = (schema instanceof z.ZodDefault ? schema.unwrap() : schema) as z.ZodType;
-  if (bare instanceof z.ZodNumber || (bare instanceof z.ZodOptional && bare.unwrap() instanceof z.ZodNumber)) {
-    return z.preprocess(numberOf, bare).optional();
-  }
   const unit = key.endsWith('Msat') ? 'msat' : key.endsWith('Sat') ? 'sat' : undefined;
   return (unit === undefined ? bare : amount(unit).pipe(bare as z.ZodType<unknown, bigint>)).optional();
 }
@@ -52,7 +41,7 @@ function checkFollowing({ followMinPpm, followMaxPpm }: Given<Config['policy']>,
 export const sidePolicy = table('a policy', ofOneChannel).superRefine(checkFollowing);
 export type SidePolicy = z.output<typeof sidePolicy>;
 
-/** These have the names and meanings of the keys of `runneld.toml`, in camel case. */
+/** These have the names and meanings of the keys of `runneld.toml`. */
 export const nodeSettings = {
   color: color.unwrap().optional(),
   legacyClose: legacyClose.unwrap().optional(),

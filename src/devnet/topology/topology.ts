@@ -7,6 +7,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { toMsat, MAX_SATOSHIS, type Msat, type Sat } from '../../../protocols/units.ts';
 import { firstProblems } from '../../common/input/error-size.ts';
 import { fieldProblems } from '../../common/input/field-problems.ts';
+import { plainName } from '../../common/input/names.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
 import { implementations } from '../cluster/choices.ts';
 import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
@@ -33,7 +34,7 @@ const peerNames = shortOrLong(
     .readonly(),
 );
 
-export const nodeFields = fields('a node', {
+export const nodeShape = {
   name: nodeName,
   /** Without it, the node is Runnel's. */
   implementation: z.enum(implementations, { error: `expected one of ${implementations.join(', ')}` }).optional(),
@@ -42,15 +43,19 @@ export const nodeFields = fields('a node', {
   /** The node connects to these at its start, without a channel, and gets their gossip. */
   peers: peerNames.optional(),
   ...nodeSettings,
-}).superRefine(({ name, implementation, empty: _empty, peers, ...settings }, context) => {
-  if (peers?.includes(name) === true)
-    context.addIssue({ code: 'custom', path: ['peers'], message: `expected other nodes than ${name} itself` });
-  if (implementation === undefined) return;
-  for (const [key] of Object.entries(settings).filter(([, value]) => value !== undefined)) {
-    const message = `expected none for a node of ${implementation}: these are Runnel's settings; fees go into a channel's policies`;
-    context.addIssue({ code: 'custom', path: [key], message });
-  }
-});
+};
+
+export const nodeFields = fields('a node', nodeShape).superRefine(
+  ({ name, implementation, empty: _empty, peers, ...settings }, context) => {
+    if (peers?.includes(name) === true)
+      context.addIssue({ code: 'custom', path: ['peers'], message: `expected other nodes than ${name} itself` });
+    if (implementation === undefined) return;
+    for (const [key] of Object.entries(settings).filter(([, value]) => value !== undefined)) {
+      const message = `expected none for a node of ${implementation}: these are Runnel's settings; fees go into a channel's policies`;
+      context.addIssue({ code: 'custom', path: [key], message });
+    }
+  },
+);
 export type TopologyNode = Readonly<z.output<typeof nodeFields>>;
 
 /** A node is a name, or a name with settings. */
@@ -105,13 +110,15 @@ export const channelFields = fields('a channel', {
   policies: z
     .record(z.string(), sidePolicy.optional(), { error: 'expected a policy under the name of each side' })
     .default({}),
-}).transform(({ from, to, capacitySat, pushMsat: given, private: isPrivate, policies }, context) => {
+}).transform(({ from, to, capacitySat, pushMsat: given, private: isPrivate, policies: written }, context) => {
   const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
   const pushMsat = typeof given === 'bigint' ? given : pushOf(capacitySat, given);
   if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
   if (pushMsat >= toMsat(capacitySat)) {
     refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
   }
+  const policies = Object.fromEntries(Object.entries(written).map(([side, policy]) => [plainName(side), policy]));
+  if (Object.keys(policies).length < Object.keys(written).length) refuse(['policies'], 'expected each side once');
   for (const side of Object.keys(policies)) {
     if (side !== from && side !== to) refuse(['policies', side], `expected a side of the channel: ${from} or ${to}`);
   }

@@ -13,7 +13,7 @@ export function answerAuditFile(
   playground: Playground,
   { path }: PlaygroundRequest,
 ): Promise<PlaygroundAnswer> | undefined {
-  const channelPath = /^(\/nodes\/\w+\/v1\/channels\/\w+)\/audit-file$/.exec(path)?.[1];
+  const channelPath = /^(\/nodes\/[\w-]+\/v1\/channels\/\w+)\/audit-file$/.exec(path)?.[1];
   return channelPath === undefined ? undefined : auditFileOf(playground, channelPath);
 }
 

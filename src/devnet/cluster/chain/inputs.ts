@@ -1,8 +1,8 @@
 /** Defines what the commands for chain and time take and show. Code, control API and command line share these. */
 import { z } from 'zod';
 import { bitcoinAddress, blockHeight, count, feeratePerKw, integer, txid } from '../../../api/fields.ts';
-import { parseSeconds } from '../../../common/durations.ts';
 import { parseFeerate } from '../../../common/feerates.ts';
+import { parseSeconds } from '../../../common/input/durations.ts';
 import { amount, fields, nodeName, shortOrLong } from '../../topology/fields.ts';
 import { MAX_BLOCKS, MAX_REORG_DEPTH, chainKinds } from '../choices.ts';
 

@@ -3,13 +3,12 @@ import { z } from 'zod';
 import { towerMethods } from '../../../api/contract/tower.ts';
 import type { eventSchema } from '../../../api/events.ts';
 import { blockHeight, channelId, channelRef, count, integer, nodeId } from '../../../api/fields.ts';
+import { anyName as nodeName } from '../../../common/input/names.ts';
 import { linkSchema, shapeSchema } from '../../link-shaping/inputs.ts';
 import { chainRulesSchema } from '../chain/inputs.ts';
 import { cheatSteps } from '../cheat/steps.ts';
 import { MAX_PER_SECOND, chainKinds, implementations } from '../choices.ts';
 import { lessonRunSchema } from '../lessons/contract.ts';
-
-const nodeName = z.string().regex(/^[a-z][a-z0-9]{0,31}$/, { error: "expected a node's name, such as alice" });
 
 /** The number of random payments in a second. 0 stops them. */
 const perSecond = z.number().min(0).max(MAX_PER_SECOND);

@@ -2,13 +2,21 @@
 import { z } from 'zod';
 import { fields, nodeName } from '../../topology/fields.ts';
 import { topologyText } from '../../topology/text.ts';
-import { MAX_NODES, asJson, channelSchema, channelFields, checked, nodeFields } from '../../topology/topology.ts';
+import {
+  MAX_NODES,
+  asJson,
+  channelSchema,
+  channelFields,
+  checked,
+  nodeFields,
+  nodeShape,
+} from '../../topology/topology.ts';
 import { nodeInput } from './contract.ts';
 import type { LayoutControl } from './layout-control.ts';
 import type { Routes } from './routes.ts';
 
 const newNodeInput = fields('a node', {
-  ...nodeFields.shape,
+  ...nodeShape,
   channels: z.array(channelSchema, { error: 'expected a list of channels' }).max(MAX_NODES).default([]),
 });
 

@@ -1,7 +1,7 @@
 /** The verbs for the chain and the time of a running cluster. */
 import { Argument, Option } from 'commander';
-import { parseSeconds } from '../../../common/durations.ts';
 import { perVbyte } from '../../../common/feerates.ts';
+import { parseSeconds } from '../../../common/input/durations.ts';
 import { table } from '../../../common/text.ts';
 import type { ChainStatus } from '../chain/inputs.ts';
 import { autoMineText, durationText, feesText } from '../chain/texts.ts';

@@ -1,16 +1,11 @@
 /** The verbs by which a node of a running cluster keeps HTLCs. */
 import { Argument, Option } from 'commander';
 import { formatMsat } from '../../../common/amounts.ts';
-import { parseSeconds } from '../../../common/durations.ts';
+import { parseSeconds } from '../../../common/input/durations.ts';
+import { readShare } from '../../../common/input/link-figures.ts';
 import { numberIn, type ClusterVerb } from './verb.ts';
 
 const pathOf = (node: string, verb: string): string => `/cluster/nodes/${encodeURIComponent(node)}/${verb}`;
-
-/** People type a share as `0.5` or as `50%`. */
-function shareIn(text: string): unknown {
-  const percent = numberIn(/^(.*)%\s*$/.exec(text)?.[1]);
-  return typeof percent === 'number' ? percent / 100 : numberIn(text);
-}
 
 const hold: ClusterVerb = {
   name: 'hold',
@@ -26,7 +21,7 @@ const hold: ClusterVerb = {
   ],
   async run({ args: [node = ''], options: { share = '1', untilBlocks, seconds, pastExpiry }, cluster }) {
     const terms = {
-      share: shareIn(String(share)),
+      share: readShare(String(share)) ?? share,
       untilBlocks: numberIn(untilBlocks),
       seconds: typeof seconds === 'string' ? (parseSeconds(seconds) ?? seconds) : undefined,
       pastExpiry,

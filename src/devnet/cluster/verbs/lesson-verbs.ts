@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, Option } from 'commander';
 import { ApiError } from '../../../api/api-error.ts';
-import { parseSeconds } from '../../../common/durations.ts';
+import { parseSeconds } from '../../../common/input/durations.ts';
 import { paragraph, table } from '../../../common/text.ts';
 import type { LessonCommand, LessonRun } from '../lessons/contract.ts';
 import { numberIn, type ClusterCall, type ClusterVerb } from './verb.ts';

@@ -4,7 +4,7 @@ import type { ClusterVerb } from './verb.ts';
 
 /** Adds `policy.feePpm=500` to the fields before it, as `{ policy: { feePpm: 500 } }`. */
 function withField(text: string, before: object = {}): object {
-  const [, path, typed = ''] = /^([A-Za-z0-9]+(?:\.[A-Za-z0-9]+)?)=(.*)$/s.exec(text) ?? [];
+  const [, path, typed = ''] = /^([A-Za-z0-9][\w-]*(?:\.[A-Za-z0-9][\w-]*)?)=(.*)$/s.exec(text) ?? [];
   if (path === undefined) throw new InvalidArgumentError('Expected a name and a value, as in the example of --help.');
   const [first = '', second] = path.split('.');
   const value = typed === 'true' || (typed !== 'false' && typed);

@@ -1,11 +1,13 @@
 /** Turns a scenario and a seed into a list of plain steps, before anything runs. */
 import { fieldProblems } from '../../../common/input/field-problems.ts';
+import { camelCase } from '../../../common/input/field-values.ts';
 import { checked, topologyOf, type Topology } from '../../topology/topology.ts';
 import { MeshError } from '../mesh-error.ts';
 import { Seeded } from '../seeded.ts';
 import { givenSteps, scenarioFields, type Scenario } from './scenario.ts';
 import type { Dice, Fields, Pair, Step, StepKind } from './step.ts';
 import { stepKinds } from './steps/kinds.ts';
+import { NODE_FIELDS, spelledFields } from './written-step.ts';
 
 export interface Plan {
   readonly seed: number;
@@ -14,8 +16,6 @@ export interface Plan {
   readonly steps: readonly Step[];
 }
 
-/** These fields of a step name nodes. */
-const NODE_FIELDS = ['node', 'from', 'to', 'a', 'b', 'groups'];
 /** A step is drawn this often at most, until it fits the nodes that the scenario names for it. */
 const MAX_DRAWS = 200;
 
@@ -37,7 +37,7 @@ export function planOf(scenario: Scenario, seed: number): Plan {
   const add = (kind: string, given: Fields): void => {
     const step = drawStep(scenario, dice, kind, given);
     steps.push(step);
-    if (kind === 'open') dice.pairs.push([String(step.fields['from']), String(step.fields['to'])]);
+    if (step.kind === 'open') dice.pairs.push([String(step.fields['from']), String(step.fields['to'])]);
   };
   const first = typeof scenario.steps === 'function' ? checked(givenSteps, scenario.steps(dice)) : scenario.steps;
   for (const { kind, given } of first) add(kind, given);
@@ -74,14 +74,16 @@ function optionsOf(value: unknown): readonly unknown[] | undefined {
   return Array.isArray(options) && options.length > 0 ? options : undefined;
 }
 
-function drawStep(scenario: Scenario, dice: Dice, name: string, { pauseMs, ...written }: Fields): Step {
-  const kind = kindOf(scenario, name);
-  const given = Object.fromEntries(
+function drawStep(scenario: Scenario, dice: Dice, spelling: string, { pauseMs, ...written }: Fields): Step {
+  const name = Object.hasOwn(scenario.stepKinds, spelling) ? spelling : camelCase(spelling);
+  const [kind, isOwn] = [kindOf(scenario, name), Object.hasOwn(scenario.stepKinds, name)];
+  const picked = Object.fromEntries(
     Object.entries(written).map(([key, value]) => {
       const options = optionsOf(value);
       return [key, options === undefined ? value : dice.random.pick(options)];
     }),
   );
+  const given = isOwn ? picked : spelledFields(kind, picked);
   const named = NODE_FIELDS.filter((key) => typeof given[key] === 'string');
   const draw = (): Fields => (kind.draw?.(dice) ?? {}) as Fields;
   let drawn = draw();
@@ -90,7 +92,7 @@ function drawStep(scenario: Scenario, dice: Dice, name: string, { pauseMs, ...wr
   // An address, as the faucet takes, is longer than any name.
   const names = NODE_FIELDS.flatMap((key) => [fields[key] ?? []].flat(2)).filter((each) => String(each).length <= 32);
   const stranger = names.find((each) => !dice.nodes.includes(String(each)));
-  if (stranger !== undefined && !Object.hasOwn(scenario.stepKinds, name))
+  if (stranger !== undefined && !isOwn)
     throw refusal(`the topology has no node ${String(stranger)}: it has ${dice.nodes.join(', ')}`);
   // Steps mostly follow closely, and sometimes leave time for everything to calm down.
   const { random } = dice;

@@ -1,12 +1,14 @@
 /** Defines a scenario: a topology, what happens to it, and what must hold in the end. */
 import { z } from 'zod';
 import { integer } from '../../../api/fields.ts';
-import { fields, shortOrLong } from '../../topology/fields.ts';
+import { parseMilliseconds } from '../../../common/input/durations.ts';
+import { asWritten, fields, shortOrLong } from '../../topology/fields.ts';
 import { topologySchema, type TopologyInput } from '../../topology/topology.ts';
 import type { Seeded } from '../seeded.ts';
 import type { TestMesh } from '../test-mesh.ts';
 import type { Outcome, PlayOptions } from './play.ts';
 import type { Dice, Fields, Step, StepKind } from './step.ts';
+import { shortFields } from './written-step.ts';
 
 const MAX_STEPS = 10_000;
 const MAX_PAUSE_MS = 3_600_000;
@@ -23,6 +25,10 @@ export interface World {
 const isFunction = (input: unknown): boolean => typeof input === 'function';
 const code = <Type>() => z.custom<Type>(isFunction, { error: 'expected a function, which only a module can give' });
 const pauseMs = integer(0, MAX_PAUSE_MS).optional();
+const delayMs = z.preprocess(
+  (given: number | string) => (typeof given === 'string' ? parseMilliseconds(given) : given),
+  integer(1, 10_000),
+);
 
 /** A number stands for itself, and `[least, most]` for one that the seed draws. */
 const range = (most: number) =>
@@ -34,13 +40,27 @@ const range = (most: number) =>
       .refine(([least, greatest]) => least <= greatest, { error: 'expected the smaller number first' }),
   );
 
-/** A step is written as `heal`, or as `pay: { from: alice }`. The seed draws the fields that are left out. */
+type WrittenStep = string | Readonly<Record<string, Fields | string | number | null>>;
+
+/** Writes out the short forms `heal` and `kill: bob`. */
+function longStep(input: WrittenStep, context: z.RefinementCtx): unknown {
+  if (typeof input === 'string') return { [input]: {} };
+  if (typeof input !== 'object' || input === null || Array.isArray(input)) return input;
+  const entries = Object.entries(input).map(([kind, given]) => {
+    const long = typeof given === 'object' ? given : shortFields(kind, given);
+    if (typeof long === 'string') context.addIssue({ code: 'custom', path: [kind], message: long });
+    return [kind, long];
+  });
+  return Object.fromEntries(entries);
+}
+
+const stepFields = asWritten(z.looseObject({ pauseMs }, { error: 'expected fields between { and }' }));
+
+/** A step is written as `heal`, `kill: bob` or `pay: { from: alice }`. The seed draws the fields that are left out. */
 const givenStep = z
   .preprocess(
-    (input: string | Readonly<Record<string, Fields | null>>) => (typeof input === 'string' ? { [input]: {} } : input),
-    z.record(z.string(), z.looseObject({ pauseMs }, { error: 'expected fields, such as { node: alice }' }).nullable(), {
-      error: 'expected a step, such as pay: { from: alice, to: bob }',
-    }),
+    longStep,
+    z.record(z.string(), stepFields.nullable(), { error: 'expected a step, such as pay: { from: alice, to: bob }' }),
   )
   .refine((step) => Object.keys(step).length === 1, { error: 'expected one kind of step, with its fields inside it' })
   .transform((step) => {
@@ -53,7 +73,7 @@ const weight = integer(0, 1_000_000);
 const choice = shortOrLong(
   (input) => typeof input !== 'object',
   weight.transform((often) => ({ weight: often, atMost: undefined, pauseMs: undefined })),
-  z.looseObject({ weight, atMost: integer(0, MAX_STEPS).optional(), pauseMs }),
+  asWritten(z.looseObject({ weight, atMost: integer(0, MAX_STEPS).optional(), pauseMs })),
 );
 const choices = z
   .record(z.string(), choice, { error: 'expected a weight for each kind of step, such as pay: 10' })
@@ -70,7 +90,7 @@ export const scenarioFields = fields('a scenario', {
   length: range(MAX_STEPS).default([15, 60]),
   /** The longest time that a message takes on a link without a shape. The seed picks one of a list. */
   maxDelayMs: z
-    .union([integer(1, 10_000), z.array(integer(1, 10_000)).min(1)], {
+    .union([delayMs, z.array(delayMs).min(1)], {
       error: 'expected 1 to 10000 milliseconds, or a list of such numbers',
     })
     .default(20),

@@ -9,6 +9,8 @@ import { account, descriptorOf } from '../../../harness/cold/cold-wallet.ts';
 /** These are the accounts of the test vectors of BIP 84 and BIP 86. */
 const BIP84 =
   'xpub6CatWdiZiodmUeTDp8LT5or8nmbKNcuyvz7WyksVFkKB4RHwCD3XyuvPEbvqAQY3rAPshWcMLoP2fMFMKHPJ4ZeZXYVUhLv1VMrjPC7PW6V';
+const ZPUB =
+  'zpub6rFR7y4Q2AijBEqTUquhVz398htDFrtymD9xYYfG1m4wAcvPhXNfE3EfH1r1ADqtfSdVCToUG868RvUUkgDKf31mGDtKsAYz2oz2AGutZYs';
 const BIP86 =
   'xpub6BgBgsespWvERF3LHQu6CnqdvfEvtMcQjYrcRzx53QJjSxarj2afYWcLteoGVky7D3UKDP9QyrLprQ3VCECoY49yfdDEHGCtMMj92pReUsQ';
 
@@ -19,6 +21,10 @@ describe('a descriptor', () => {
   it.each([
     `wpkh(${BIP84}/0/*)`,
     `wpkh([73c5da0a/84h/0h/0h]${BIP84}/<0;1>/*)`,
+    `wpkh([73c5da0a/m/84’/0’/0’]${BIP84}/0/*)`,
+    `wpkh(${ZPUB}/0/*)`,
+    `  "desc": "wpkh(${BIP84}/0/*)",`,
+    `# For change:\r\nwpkh(${BIP84}/1/*)\r\n\r\n# For receiving:\r\nwpkh(${BIP84}/0/*)\r\n`,
     `wpkh([73C5DA0A/84'/0'/0']${BIP84}/**)`,
     `\ufeff "wpkh([73c5da0a/84H/0H/0H]${BIP84.slice(0, 60)}\r\n  ${BIP84.slice(60)}/0/*)"\n`,
   ])('gives the addresses of BIP 84: %j', (text) => {
@@ -42,7 +48,11 @@ describe('a descriptor', () => {
     [`wpkh(${BIP84.replace('Wdi', 'Wdj')}/0/*)`, /typo/],
     [`wpkh(${BIP84}/0/5)`, /ends in \/\*/],
     [`wpkh(${BIP84}/0h/*)`, /no hardened step/],
-    [`wpkh(z${BIP84.slice(1)}/0/*)`, /begins with xpub/],
+    [`tr(${ZPUB}/0/*)`, /a zpub only in wpkh/],
+    [`wpkh(${BIP84}/0/*)\n#qqqqqqqq`, /checksum/],
+    [`# ${account.privateExtendedKey}\nwpkh(${BIP84}/0/*)`, /got a private key/],
+    [`wpkh(${BIP84}/0/*)\ntr(${BIP84}/0/*)`, /got several/],
+    [`wpkh(y${BIP84.slice(1)}/0/*)`, /begins with xpub/],
     [BIP84, /a key alone/],
     [`wpkh([73c5da0/84h]${BIP84}/0/*)`, /8 hex digits/],
     [`sh(wpkh(${BIP84}/0/*))`, /not native segwit/],
@@ -54,7 +64,7 @@ describe('a descriptor', () => {
     [`wsh(sortedmulti(2,${BIP84}/0/*,${account.privateExtendedKey}/0/*))`, /got a private key/],
     [`wsh(and_v(v:pk(${BIP84}/0/*),older(144)))`, /got Miniscript/],
     [`tr(${BIP86}/0/*,pk(${BIP84}/0/*))`, /taproot with scripts/],
-    [`# Receive descriptor:\nwpkh(${BIP84}/0/*)\n\n# Change descriptor:\nwpkh(${BIP84}/1/*)\n`, /got several/],
+    [`# Receive descriptor:\nwpkh(${BIP84}/0/*)\n\n# Change descriptor:\nwpkh(${BIP86}/1/*)\n`, /got several/],
   ])('is refused with its cause: %s', (text, cause) => {
     expect(() => parseDescriptor(text, 'main')).toThrow(cause);
   });

@@ -7,9 +7,9 @@ import { amountMarkup } from '../../../../src/cli/books/page.ts';
 import { formatMsat } from '../../../../src/common/amounts.ts';
 import * as currencies from '../../../../src/common/currencies.ts';
 import { ambiguityOf, readAmountMsat } from '../../../../src/common/input/amounts.ts';
+import { readSetting } from '../../../../src/common/input/field-values.ts';
 import { namesCurrency, readFiatPrice, readRate } from '../../../../src/common/input/prices.ts';
 import { formatGroupedMsat, formatWholeSat } from '../../../../src/common/short-amounts.ts';
-import { readAmountSetting } from '../../../../src/daemon/config/amount-setting.ts';
 import { amount } from '../../../../src/devnet/topology/fields.ts';
 import { tariffOf, type Price } from '../../../../src/sdk/paywall/prices.ts';
 import { priceText, readPrice } from '../../../../src/sdk/paywall/proxy/price-text.ts';
@@ -56,7 +56,7 @@ describe('an amount', () => {
         readAmountMsat(text, { unit: 'sat', isWholeSat: false }),
         readAmountMsat(withUnit, { unit: 'msat', isWholeSat: false }),
         amountOrPrice({ amount: text }).amountMsat,
-        readAmountSetting('limit_msat', withUnit).digits,
+        String(readSetting('limit_msat', undefined, withUnit)),
         amount('msat', 0n, MAX_MSAT).parse(withUnit),
         tariffOf(readPrice(withUnit)).rateMsat,
       ];
@@ -64,7 +64,7 @@ describe('an amount', () => {
       if (meantMsat % 1_000n !== 0n) return;
       const onChain = [
         satField({ text }, 'text'),
-        readAmountSetting('limit_sat', text).digits,
+        String(readSetting('limit_sat', undefined, text)),
         amount('sat').parse(text),
       ];
       expect(onChain.map(String)).toEqual(onChain.map(() => String(meantMsat / 1_000n)));

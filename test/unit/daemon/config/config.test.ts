@@ -225,7 +225,7 @@ describe('the configuration', () => {
     ['alias = ', /is not valid TOML/],
     ['chain = 1', /expected a table, \[chain\], got 1/],
     ['[alias]\nx = 1', /alias .*got a table/],
-    ['listen = "/ip4/0.0.0.0/tcp/9736"', /^listen [^\n]*a list in brackets, such as \["\/ip4[^\n]*$/],
+    ['listen = 9736', /^listen [^\n]*a list in brackets, such as \["\/ip4[^\n]*$/],
     ['[policy]\nfee_base_msat = "1000 coins"', /expected an amount in msat, such as .*, got "1000 coins"/],
     ['api_port = 1.5', /api_port .*got 1.5/],
     ['alias = "ß234567890123456789012345678901234"', /32 bytes/],
@@ -255,7 +255,7 @@ describe('the configuration', () => {
   it.each([
     [
       'beside it',
-      '[chain]\nrpc_password = "hunter2"\npoll_interval_ms = 1s\n',
+      '[chain]\nrpc_password = "hunter2"\npoll_interval_ms = [1s]\n',
       /toml is not valid TOML: line 3, column/,
     ],
     ['in its own line', '[chain]\nrpc_password = hunter2\n', /line 2, column 16: invalid value/],

@@ -27,13 +27,42 @@ it.each([
   ['policy = { fee_ppm=20.000 }', /fee_ppm.*20 or 20000 without a point/],
   ['[policy]\nfee_ppm = 2,000', /line 2.*digits alone/],
   ['[policy]\nfee_ppm = 2 000', /line 2.*digits alone/],
-  ['[channel]\nmax_funding_sat = 1.000.000', /line 2.*digits alone/],
-  ['[channel]\nmax_funding_sat = 0.1 btc', /line 2.*without a unit/],
+  ['[policy]\nfee_ppm = 20 ppm', /line 2.*without a unit/],
+  ['[channel]\nmax_funding_sat = 500,000', /max_funding_sat.*without a comma/],
+  ['[policy]\nfee_base_msat = 12.500 sat', /12500 msat or 12500 sat/],
+  ['[chain]\npoll_interval_ms = 1.500 s', /poll_interval_ms.*a duration such as/],
+  ['[rates]\nmax_age_seconds = "2 months"', /max_age_seconds.*a duration such as/],
+  ['[policy]\nfee_ppm = 1\nfeePpm = 2', /policy.fee_ppm .*given twice/],
+  ['[chain]\nliquidity.max_price_sat = 700', /put max_price_sat under \[liquidity\]$/],
+  ['[chain]\nalias = "shop"', /put alias above the first table$/],
+  ['fee_ppm = 7', /put fee_ppm under \[policy\] or under \[provider\]$/],
+  ['[log]\nlevel = "info"\n[log]\nformat = "json"', /line 3.*\[log\] is there twice: move these lines/],
+  ['alias = "a"\nalias = "b"', /line 2.*alias is given twice/],
+  ['[cold]\ndescriptor = tr([00000000/86h]key/0/*)', /line 2.*put it in quotes$/],
   ['alias =\u00a0"shop"', /line 1.*no-break space/],
   ['color = #ff0000', /line 1.*colour in quotes/],
   ['alias = “shop”', /line 1.*straight quotes/],
 ])('%j is refused with its cause', (text, cause) => {
   expect(() => load(text)).toThrow(cause);
+});
+
+it.each([
+  ['[channel]\nmax_funding_sat = 2 000 000 # two million\r\n', { channel: { maxFundingSat: 2_000_000n } }],
+  ['[channel]\nmaxFundingSat = 0.1 btc\nprivate = Yes', { channel: { maxFundingSat: 10_000_000n, private: true } }],
+  ['[chain]\npoll-interval-ms = 2s', { chain: { pollIntervalMs: 2_000 } }],
+  ['[jamming]\nheld_seconds = "2 min"\nslots_percent = 40%', { jamming: { heldSeconds: 120, slotsPercent: 40 } }],
+  ['network = "Signet"\napiPort = 1', { network: 'signet', apiPort: 1 }],
+  ['[rates]\nsources = "fixed:90000eur"', { rates: { sources: ['fixed:90000eur'] } }],
+  [
+    "alias = '''\na_sat = 1 000'''\n[tower]\nmin_gain_sat = 1k",
+    { alias: 'a_sat = 1 000', tower: { minGainSat: 1_000n } },
+  ],
+])('%j is read as commands would read it', (text, expected) => {
+  expect(load(text)).toMatchObject(expected);
+});
+
+it('a flag takes a duration', () => {
+  expect(load('', { 'rates.max_age_seconds': '2h' }).rates.maxAgeSeconds).toBe(7_200);
 });
 
 it('a flag with a point for thousands is refused too', () => {

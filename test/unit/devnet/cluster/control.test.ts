@@ -147,7 +147,7 @@ describe('what is asked of a mesh', () => {
     ['/cluster/mine', { blocks: 0 }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: 5_001 }, 400, 'invalid_request'],
     ['/cluster/mine', { blocks: 1.5 }, 400, 'invalid_request'],
-    ['/cluster/mine', { blocks: '1' }, 400, 'invalid_request'],
+    ['/cluster/mine', { blocks: 'one' }, 400, 'invalid_request'],
     ['/cluster/mine', {}, 400, 'invalid_request'],
     ['/cluster/traffic', { perSecond: -1 }, 400, 'invalid_request'],
     ['/cluster/traffic', { perSecond: 101 }, 400, 'invalid_request'],

@@ -114,7 +114,9 @@ describe('the detours of a node', () => {
 });
 
 it('reads the figures of a link as people type them', () => {
-  expect(['150', '150ms', ' 1.5 S', '1,5s', '-1', '1m'].map(readMilliseconds).join()).toBe('150,150,1500,,,');
+  expect(['150', '150ms', ' 1.5 S', '1,5s', '-1', '1m', '1.500s'].map(readMilliseconds).join()).toBe(
+    '150,150,1500,,,60000,1500',
+  );
   expect(['0.01', '.5', '7 %', '1e3'].map(readShare).join()).toBe('0.01,0.5,0.07,');
   expect(['256', '256kbps', '2 Mbit/s', '1g', '2MBps', '2 MB/s'].map(readKbps).join()).toBe('256,256,2000,1000000,,');
 });

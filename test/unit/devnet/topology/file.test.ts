@@ -66,6 +66,32 @@ describe('a topology file', () => {
     async (amount) => expect((await read(channel(`capacitySat: ${amount}`))).channels[0]?.capacitySat).toBe(1_000_000n),
   );
 
+  it('takes names, keys and values as people write them', async () => {
+    const written = `nodes:
+      - Hub
+      - { name: Tea-House, empty: yes, policy: { fee_ppm: 7, follow-interval-seconds: 2h }, jamming: { slotsPercent: 40% } }
+channels:
+      - { from: HUB, to: tea-house, capacity_sat: 2M, private: On, policies: { Hub: { fee_base_msat: 2 sat } } }`;
+    const shop = { name: 'tea-house', empty: true, policy: { feePpm: 7, followIntervalSeconds: 7_200 } };
+    const terms = { capacitySat: 2_000_000n, private: true, policies: { hub: { feeBaseMsat: 2_000n } } };
+    expect(await read(written)).toEqual(
+      topologyOf({
+        nodes: ['hub', { ...shop, jamming: { slotsPercent: 40 } }],
+        channels: [{ from: 'hub', to: 'tea-house', ...terms }],
+      }),
+    );
+  });
+
+  it.each(['-rf', 'a-', 'a/b', 'a.b', 'a b', 'a;b', '$(a)', 'a\nb', '\u212aim', 'a'.repeat(33), 'Bin', 'bob-cli'])(
+    'refuses the name %j, which could not be a folder and a command of its own',
+    (name) => expect(read(JSON.stringify({ nodes: [name] }))).rejects.toThrow(/expected (a node's|another) name/),
+  );
+
+  it('reports an unknown field, and not that its node is missing', async () => {
+    const text = 'nodes: [a, { name: b, size: 1 }]\nchannels: [[a, b]]';
+    await expect(read(text)).rejects.toThrow(/^[^\n]*a node has no field size[^\n]*$/);
+  });
+
   it('is not mistaken for a saved mesh', async () => {
     const path = join(folder, 'shop.mesh');
     writeFileSync(path, Buffer.concat([Buffer.from('runnel-mesh 1\n'), gzipSync('{}')]));
@@ -93,7 +119,7 @@ describe('a topology file', () => {
     [channel('capacitySat: 1 btc'), 'line 4: channels[0].capacitySat: a takes at most 16777215 sat'],
     [channel('capacitySat: 5000'), 'b takes at least 20000 sat'],
     [channel('pushMsat: 100%'), 'line 4: channels[0].pushMsat: expected less than the capacity'],
-    [channel('private: yes'), 'line 4: channels[0].private: expected true or false'],
+    [channel('private: maybe'), 'line 4: channels[0].private: expected true or false'],
     [
       channel('policies:\n      c: { feePpm: 1 }'),
       'line 5: channels[0].policies.c: expected a side of the channel: a or b',
@@ -111,6 +137,10 @@ describe('a topology file', () => {
     ['channels:\n\t- [a, b]', 'line 2: expected spaces at the beginning of the line, got a tab'],
     ['nodes: [a, b]\nchannels:\n  - [a, c]', 'line 3: channels[0].to: c is not among the nodes'],
     ['nodes:\n  - a\n  - a', 'line 3: nodes[1]: expected each name once'],
+    ['nodes: [ann, Ann]', 'expected each name once'],
+    [channel('capacity_sat: 5000'), 'line 4: channels[0].capacitySat: b takes at least'],
+    [channel('pushMsat: 1\n    push_msat: 2'), 'pushMsat is given twice'],
+    [channel('policies: { a: {}, A: {} }'), 'expected each side once'],
     ['nodes: [chain]', 'a cluster itself uses'],
     ['nodes: [../up]', "nodes[0]: expected a node's name"],
     ['nodes: [a]\n---\nnodes: [b]', 'line 2: expected one document'],
