@@ -71,6 +71,14 @@ describeInBrowser('the viewer of audit files', () => {
     await choose('Choose files', alice);
     await visitor.seesHeading(CORRECT);
     await visitor.sees(`The peer ended the channel with an error, saying: “${ERROR}”`);
+    const summary = visitor.find('region', 'What happened');
+    expect(await summary.textContent()).toMatch(
+      /paid the peer 250\s001\.501 sat in 2 payments.*In the end, this node got/,
+    );
+    for (const picture of [/^Where the money went\. This node: /, /^Balances over time.*force close/]) {
+      const { y, height } = (await visitor.find('img', picture).boundingBox())!;
+      expect(y + height).toBeLessThan(900);
+    }
     await visitor.sees(/^250\s001\.501 sat in 2 HTLCs$/);
 
     await visitor.fills('Payment hash, or its first digits', 'zz');
@@ -165,6 +173,7 @@ describeInBrowser('the viewer of audit files', () => {
       await choose(/^(Choose|Other) files/, saved(`copy ${index}`, content));
       await visitor.sees(new RegExp(`^copy ${index}\\b`));
       await visitor.sees(verdict);
+      if (index === 0) await visitor.seesHeading(/^The story breaks off at entry \d+$/);
       if (index === 0) await visitor.sees(/of 20\d\d-.* says “addHtlc .*250000\.002 sat.*changed after it was written/);
     }
     await choose('Other files', alice, alice);

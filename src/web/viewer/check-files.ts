@@ -6,11 +6,13 @@ import type { Verify } from '../../services/audit/compare.ts';
 import { judgeFiles, type Judgement } from '../../services/audit/judge-files.ts';
 import { linesOf } from '../../services/audit/lines.ts';
 import type { AuditReport } from '../../services/audit/report.ts';
+import { asJson, type AsJson, type BalancePlot } from '../../services/audit/story/types.ts';
 import { verifyLines } from '../../services/audit/verify.ts';
 import { PaymentList, type ListedPayment } from './payment-list.ts';
 
 export interface CheckedFile {
   readonly report: AuditReport;
+  readonly plot: AsJson<BalancePlot>;
   readonly payments: readonly ListedPayment[];
   /** The channel's transactions on chain, each with what it does to the channel. */
   readonly txids: ReadonlyMap<DisplayTxid, string>;
@@ -26,6 +28,7 @@ export function checkFiles(files: readonly Uint8Array[], onProgress: (done: numb
   const given = files.map((bytes, index): Verify => (options) => {
     const list = new PaymentList();
     const numOthersDone = checked.filter((_, place) => place !== index).length;
+    let plot: BalancePlot = { points: [], marks: [] };
     let data: ChannelData | undefined;
     const report = verifyLines(linesOf([bytes]), bytes.length, {
       ...options,
@@ -33,10 +36,23 @@ export function checkFiles(files: readonly Uint8Array[], onProgress: (done: numb
         list.take(entry, channel);
         data = channel.data;
       },
+      onPlot: (drawn) => (plot = drawn),
       onProgress: ({ bytesRead }) => onProgress((numOthersDone + bytesRead / bytes.length) / files.length),
     });
-    checked[index] = { report, payments: list.payments, txids: data === undefined ? new Map() : txidsOf(data) };
+    checked[index] = {
+      report,
+      plot: asJson(withFault(plot, report)),
+      payments: list.payments,
+      txids: data === undefined ? new Map() : txidsOf(data),
+    };
     return report;
   });
   return { ...judgeFiles(given), files: checked };
+}
+
+/** Marks the place at which the plot of a faulty file ends. */
+function withFault(plot: BalancePlot, { failure, entries }: AuditReport): BalancePlot {
+  if (failure?.sequence === undefined || entries === undefined) return plot;
+  const label = `fault at entry ${failure.sequence}`;
+  return { ...plot, marks: [...plot.marks, { sequence: entries.last, kind: 'failure', label }] };
 }

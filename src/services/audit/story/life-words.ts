@@ -62,14 +62,14 @@ export function splicesText(data: ChannelData): string | undefined {
   const deeds = (['node', 'peer'] as const).map((party) => {
     const amounts = (['in', 'out'] as const).flatMap((direction) => {
       const amountMsat = totalOf(moves.filter((move) => move.party === party && move.direction === direction));
-      return amountMsat > 0n ? `${sat(amountMsat)} ${direction}` : [];
+      return amountMsat > 0n ? `${direction === 'in' ? 'added' : 'took out'} ${sat(amountMsat)}` : [];
     });
     const feeSat = party === 'node' ? sumOf(formerFundings.map(({ localFeeSat }) => localFeeSat)) : 0n;
     const fee = feeSat > 0n ? ` for a fee of ${sat(toMsat(feeSat))}` : '';
-    return amounts.length > 0 && `${NAMES[party]} spliced ${amounts.join(' and ')}${fee}`;
+    return amounts.length > 0 && `${NAMES[party]} ${amounts.join(' and ')}${fee}`;
   });
-  const times = formerFundings.length > 1 ? `in ${formerFundings.length} splices, ` : '';
-  const done = listed(deeds) || 'the channel was spliced';
+  const times = formerFundings.length > 1 ? `in ${formerFundings.length} splices, ` : 'in a splice, ';
+  const done = listed(deeds) || 'the funding was replaced';
   const found = splices[formerFundings.length];
   const pending = fundingSpend === undefined ? data.splices?.at(-1) : undefined;
   const texts = [

@@ -33,6 +33,8 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
   const shares = sharesOf(payouts, fees.amountMsat);
   const [headline, close] = standingOf(facts, payouts, isFunded);
   const outputs = ending && outputsSentence(payouts);
+  const splices = flowSplicesOf(data);
+  const wasTakenOut = splices.some(({ moves }) => moves.some(({ direction }) => direction === 'out'));
   const isPaidOut = payouts.every(({ party, swept }) => party !== 'undecided' && (!swept || swept.spend));
   const [lead, verb] =
     ending === undefined
@@ -40,7 +42,7 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
         ? ['now ', 'has']
         : [`at entry ${last}, `, 'had']
       : isPaidOut
-        ? ['in the end, ', 'got']
+        ? [wasTakenOut ? 'from the close, ' : 'in the end, ', 'got']
         : ['as things stand, ', 'gets'];
   const hasShares = hasMoney && (ending !== undefined || !hasLostState(snapshot));
   // Where entries were passed over, a mark may stand later than its event.
@@ -64,7 +66,7 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
       flow: {
         opener: data.isOpener ? 'node' : 'peer',
         fundingMsat: firstCapacityOf(data),
-        splices: flowSplicesOf(data),
+        splices,
         end: ending ? END_NAMES[ending] : fault === undefined ? 'Balances now' : `Balances at entry ${last}`,
         shares,
       },
@@ -77,9 +79,9 @@ const faultHeadline = ({ sequence }: StoryFault): string =>
 
 function faultText({ sequence, code, reason }: StoryFault): string {
   const why = shortened(reason, MAX_REASON);
-  if (sequence === undefined) return `The file as a whole is wrong: ${why}. So nothing of this story is proven.`;
+  if (sequence === undefined) return `The file as a whole is wrong (${why}), so nothing of this story is proven.`;
   const what = code === 'audit_incomplete' ? `The file breaks off at entry ${sequence}` : `Entry ${sequence} is wrong`;
-  return `${what}: ${why}. The story ends there, so the file does not show who has the money now.`;
+  return `${what} (${why}). The story ends there, so the file does not show who has the money now.`;
 }
 
 function caveatOf({ snapshot }: ChannelFacts, ending: Ending | undefined, fees: SweepFees): string {

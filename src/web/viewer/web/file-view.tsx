@@ -11,6 +11,7 @@ import { History } from '../../dashboard/views/channel/history.tsx';
 import { Moments } from '../../dashboard/views/channel/moments.ts';
 import { shownThen } from '../../dashboard/views/channel/shown.ts';
 import { focusSlider } from '../../dashboard/views/channel/timeline.tsx';
+import { useLoaded } from '../../dashboard/views/channel/use-loaded.ts';
 import { Fundings } from './fundings.tsx';
 import type { Inspection, OpenFile } from './inspection.ts';
 import { Payments } from './payments.tsx';
@@ -41,10 +42,13 @@ export function FileView(props: {
   const { name, reader, first } = file;
   const moments = useMemo(() => new Moments(reader), [reader]);
   const chosen = useSignal(start);
-  useEffect(() => (start === undefined ? undefined : focusSlider()), []);
   const last = inspection.lastOf(file);
   const at = Math.min(chosen.value ?? last, last);
   useEffect(() => (at < first ? moments.leave() : moments.show(at)), [moments, at]);
+  const unproven = useLoaded(async () => (checked ? undefined : inspection.story(file))).data.value;
+  const told = checked ? { story: checked.report.story, plot: checked.plot } : unproven;
+  // The summary stands above the slider, and moves it when it arrives.
+  useEffect(() => (start === undefined ? undefined : focusSlider()), [told === undefined]);
   const moment = moments.shown.value;
   const shown = moment && shownThen(moment);
   const channel = checked?.report.channel;
@@ -82,6 +86,9 @@ export function FileView(props: {
         <History
           moments={moments}
           shown={shown}
+          story={told?.story}
+          source={`“This node” is the one that made ${harmless(name, 60)}.`}
+          plot={told?.plot}
           first={first}
           last={last}
           at={at}

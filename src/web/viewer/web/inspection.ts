@@ -56,6 +56,11 @@ export class Inspection {
     return this.#reader.do('trace', file.index, paymentHash, this.lastOf(file));
   }
 
+  /** Tells a file's story without a check, which takes long for a long file. The verdict brings the proven one. */
+  story(file: OpenFile): Promise<Output<'journalstory'>> {
+    return this.#reader.do('story', file.index);
+  }
+
   /** The worker reads a search's text, since it has the code for invoices. */
   readQuery(text: string): Promise<Query> {
     return this.#reader.do('readQuery', text);

@@ -2,8 +2,10 @@
 import * as wasm from 'tiny-secp256k1';
 import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { JournalStories } from '../../../api/journal/stories.ts';
 import type { Place } from '../../../api/journal/survey.ts';
 import { readQuery } from '../../../api/search/query.ts';
+import { asJson } from '../../../services/audit/story/types.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';
 import { FileJournal } from '../file-journal.ts';
@@ -11,22 +13,22 @@ import { FileJournal } from '../file-journal.ts';
 useBundledWasm(wasm);
 
 const apis: FileApi[] = [];
+const stories: JournalStories[] = [];
 
-function apiOf(file: number): FileApi {
-  const api = apis[file];
-  if (api === undefined) throw new RangeError(`there is no file ${file}`);
-  return api;
+function placeIn<Item>(items: readonly Item[], file: number): Item {
+  const item = items[file];
+  if (item === undefined) throw new RangeError(`there is no file ${file}`);
+  return item;
 }
 
-/** Writes amounts as decimal strings, as the API's JSON has them. */
-const asJson = (view: object): unknown =>
-  JSON.parse(JSON.stringify(view, (_key, value: unknown) => (typeof value === 'bigint' ? String(value) : value)));
+const apiOf = (file: number): FileApi => placeIn(apis, file);
 
 const jobs = {
   check: (files: readonly Uint8Array[]) => checkFiles(files, (done) => say({ done })),
   open(bytes: Uint8Array) {
     const journal = new FileJournal(bytes);
     const { channelId, localNodeId, remoteNodeId, withheld } = journal.header;
+    stories.push(new JournalStories(journal));
     return {
       index: apis.push(new FileApi(journal)) - 1,
       channelId: hexOf(channelId),
@@ -39,6 +41,7 @@ const jobs = {
   },
   journal: (file: number, from: number, limit: number) => asJson(apiOf(file).journal(from, limit)),
   moment: async (file: number, sequence: number) => asJson(await apiOf(file).moment(sequence)),
+  story: async (file: number) => asJson(await placeIn(stories, file).of(0)),
   transitions: (file: number, from: number, to: number) => apiOf(file).transitions(from, to),
   messages: (file: number, place: Place, last: number) => apiOf(file).messages(place, last),
   trace: (file: number, paymentHash: string, last: number) => apiOf(file).trace(paymentHash, last),

@@ -5,6 +5,7 @@ import { JournalStories } from '../../../../src/api/journal/stories.ts';
 import { renderReport } from '../../../../src/cli/render/audit.ts';
 import { ungrouped } from '../../../../src/common/short-amounts.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/node/api/node-api.ts';
 import { Thinned } from '../../../../src/services/audit/story/thinned.ts';
@@ -12,7 +13,16 @@ import { asJson } from '../../../../src/services/audit/story/types.ts';
 import { exportOf, IN, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { missingMsat, shareMsat, type Story } from '../../../harness/audit/story-faults.ts';
 import { walletSat } from '../../../harness/endings/books.ts';
-import { channelOf, isClosed, mine, mineUntil, quiet, settled, tell } from '../../../harness/endings/endings.ts';
+import {
+  channelOf,
+  isClosed,
+  mine,
+  mineUntil,
+  openBetween,
+  quiet,
+  settled,
+  tell,
+} from '../../../harness/endings/endings.ts';
 import { Htlc } from '../../../harness/endings/htlc.ts';
 import { copyCommitment } from '../../../harness/endings/revoked.ts';
 
@@ -45,7 +55,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
       'This node opened the channel with 1000000 sat, and gave 300000 sat of it to the peer.',
       'This node paid the peer 825000.001 sat in 2 payments, and the peer paid this node 11000 sat in 2 payments.',
       expect.stringMatching(
-        `^In 3 splices, this node spliced 500000 sat in and 50000 sat out for a fee of .* capacity ${fundingSatoshis} sat`,
+        `^In 3 splices, this node added 500000 sat and took out 50000 sat for a fee of .* capacity ${fundingSatoshis} sat`,
       ),
       expect.stringMatching(/^Now this node has/),
     ]);
@@ -81,7 +91,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     const report = verifyTexts(lines.with(at, lines[at]!.replace('800000000', '100000000')));
     expect(textsOf(report.story!).slice(-2)).toEqual([
       expect.stringMatching(`^At entry ${at - 2}, this node had 1178999.999 sat`),
-      expect.stringMatching(`^Entry ${at - 1} is wrong: the entry was changed.* The story ends there`),
+      expect.stringMatching(`^Entry ${at - 1} is wrong .the entry was changed.* The story ends there`),
     ]);
     expect(renderReport(report)).toMatch(/WHAT HAPPENED\n +The story breaks off at entry \d+\.\n +- This node opened/);
   });
@@ -166,6 +176,25 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     const { outs } = Transaction.fromBuffer(channelOf(bob, alice).data.fundingSpend!.transaction);
     expect(textsOf(story)[0]).toContain('restored the channel from a backup');
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([350_000_000n, outs.at(-1)!.value * 1_000n]);
+  });
+
+  it.each([
+    ['option_simple_close', false, 'peer'],
+    ['closing_signed', true, 'node'],
+  ] as const)('gives each side what its wallet got from a close by %s', async (_name, legacyClose, payer) => {
+    channel = new SplicedChannel(await Mesh.create({ seed: 'story', nodes: ['alice', 'bob'], legacyClose }));
+    const { mesh, alice, bob } = channel;
+    await openBetween(mesh, alice, bob, 1_000_000n, 500_000_000n);
+    const before = [walletSat(alice), walletSat(bob)];
+    await mesh.outcome(mesh.close(bob, 0));
+    await quiet(mesh);
+    await untilClosed(alice);
+    const story = await storyAt(alice);
+    expect(textsOf(story)[2]).toMatch(/^The peer asked to close the channel, and the close that both signed confirmed/);
+    expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual(
+      [alice, bob].map((node, at) => (walletSat(node) - before[at]!) * 1_000n),
+    );
+    expect(shareMsat(story, payer) + shareMsat(story, 'miners')).toBe(500_000_000n);
   });
 
   it('has no flow for a channel that was never funded', async () => {

@@ -18,7 +18,9 @@ import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
 import { FormerFundings, PendingSplice } from './splices.tsx';
 import { Terms } from './terms.tsx';
+import { scrollToSlider } from './timeline.tsx';
 import { useHeldBack } from './use-held-back.ts';
+import { useLoaded } from './use-loaded.ts';
 
 /** Shows one channel, either live or as it was after any entry of its journal. */
 export function ChannelPage() {
@@ -31,7 +33,11 @@ export function ChannelPage() {
       isViewed(node) && (event.type === 'block' || ('channelId' in event && event.channelId?.startsWith(id) !== false)),
     COVER_REFRESH_MS,
   );
-  return <Loaded from={loader}>{(detail) => <Channel client={client} detail={detail} />}</Loaded>;
+  return (
+    <Loaded from={loader}>
+      {(detail) => <Channel key={`${client.name} ${detail.channelId}`} client={client} detail={detail} />}
+    </Loaded>
+  );
 }
 
 const readerOf = (client: NodeClient, channel: string): JournalReader => ({
@@ -76,9 +82,16 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   };
   const isPast = at !== undefined && moment !== undefined;
   const part = moment?.sequence === told ? (route.value?.query?.part as ChannelPart | undefined) : undefined;
+  const summary = useLoaded((abort) => client.call('journalstory', { channel: channelId }, abort), `${last}`).data
+    .value;
+  // The summary stands above all else, so a place on the page moves when it arrives.
+  const hasSummary = summary !== undefined;
+  useEffect(() => (at === undefined ? undefined : scrollToSlider()), [hasSummary]);
   useEffect(() => {
-    if (part !== undefined) document.getElementById(partId(part))?.scrollIntoView();
-  }, [part, at]);
+    const element = part && document.getElementById(partId(part));
+    element?.querySelector('details')?.setAttribute('open', '');
+    element?.scrollIntoView();
+  }, [part, at, hasSummary]);
   // The chart waits for its sentence, so that both change together.
   const present = useHeldBack(detail, moment === undefined || moment.sequence === told);
   const shown = isPast ? shownThen(moment) : shownNow(present);
@@ -87,10 +100,11 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
       {!isPast && detail.doubt !== undefined && <Warnings texts={[DOUBT_WARNINGS[detail.doubt]]} />}
       <History
-        key={`${client.name} ${channelId}`}
         ends={endsOf(client, detail)}
         moments={moments}
         shown={shown}
+        story={summary?.story}
+        plot={summary?.plot}
         first={moment?.first ?? 0}
         last={last}
         at={at}

@@ -10,14 +10,17 @@ type Node = NonNullable<Detail['closingTree']>;
 
 /**
  * Shows the transactions of a channel's end, from the funding to the wallet: which are on chain, what the others wait
- * for, and until when.
+ * for, and until when. The summary's flow tells a finished close, so its list can be folded.
  */
-export function ClosingTree({ root }: { readonly root: Node }) {
+export function ClosingTree({ root, isFolded }: { readonly root: Node; readonly isFolded: boolean }) {
   return (
     <Panel title="On chain" id={partId('chain')}>
-      <ul class="tree">
-        <Branch node={root} />
-      </ul>
+      <details open={!isFolded}>
+        <summary>Each transaction and output</summary>
+        <ul class="tree">
+          <Branch node={root} />
+        </ul>
+      </details>
     </Panel>
   );
 }

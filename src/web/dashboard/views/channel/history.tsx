@@ -12,6 +12,7 @@ import { Htlcs } from './htlcs.tsx';
 import { Outputs } from './outputs.tsx';
 import type { Shown } from './shown.ts';
 import { Story } from './story.tsx';
+import { Summary, type Told } from './summary/summary.tsx';
 import { focusSlider, Timeline, type TimelineProps } from './timeline.tsx';
 import { Transitions } from './transitions.tsx';
 import { Why } from './why.tsx';
@@ -21,16 +22,18 @@ import './stage.css';
 const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', splice: 'Splice', ends: 'Both ends' };
 
 interface Props extends TimelineProps {
-  readonly shown: Shown | undefined;
+  readonly story: Told['story'];
+  /** Says who "this node" of the story is, where the page does not. */
+  readonly source?: string;
   /** The other end of the channel, or a sentence that says why its journal is not at hand. */
   readonly ends: Ends | string;
   /** These stand below the chart. */
   readonly children: ComponentChildren;
 }
 
-/** Shows a channel with the slider over its journal. The dashboard and the viewer of audit files share it. */
-export function History({ shown, ends, children, ...timeline }: Props) {
-  const { moments, at, last, onMove } = timeline;
+/** Shows a channel's summary, and the slider over its journal. The dashboard and the viewer of audit files share it. */
+export function History({ story, source, ends, children, ...timeline }: Props) {
+  const { moments, shown, at, last, onMove } = timeline;
   const view = useSignal<keyof typeof VIEWS>('channel');
   const isLive = at === undefined;
   const moment = moments.shown.value;
@@ -60,6 +63,7 @@ export function History({ shown, ends, children, ...timeline }: Props) {
   );
   return (
     <>
+      {story !== undefined && <Summary story={story} source={source} onEntry={showEntry} />}
       {/* All that comes and goes with the slider stands below the picture, so that neither of the two moves. */}
       <Timeline {...timeline} views={<Choice label="What to show" chosen={view} names={VIEWS} />} picture={picture}>
         {shown?.why === undefined ? (
@@ -67,7 +71,9 @@ export function History({ shown, ends, children, ...timeline }: Props) {
         ) : (
           <Why why={shown.why} onEntry={showEntry} />
         )}
-        {shown?.closingTree !== undefined && <ClosingTree root={shown.closingTree} />}
+        {shown?.closingTree !== undefined && (
+          <ClosingTree root={shown.closingTree} isFolded={shown.state === 'closed'} />
+        )}
         {shown !== undefined && <Htlcs htlcs={shown.htlcs} withChart={view.value !== 'htlcs'} />}
         {children}
         <Transitions reader={moments.reader} last={last} onEntry={showEntry} />

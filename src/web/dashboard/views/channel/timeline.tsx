@@ -5,6 +5,9 @@ import { localTime } from '../../../../common/local-time.ts';
 import { Panel } from '../../ui/panel.tsx';
 import { Around } from './around.tsx';
 import type { Moments } from './moments.ts';
+import type { Shown } from './shown.ts';
+import type { Plot } from './summary/plot-layout.ts';
+import { BalancePlot } from './summary/plot.tsx';
 
 /** A playing journal shows each entry for this long, which is enough to skim its sentence. */
 const PLAY_MS = 2_500;
@@ -14,11 +17,16 @@ const USES_ARROWS = 'input, select, textarea, dialog, svg, .table, .chart-scroll
 /** Brings the slider and the picture below it into view, for a reader who chose an entry further down. */
 export function focusSlider(): void {
   document.querySelector<HTMLElement>('.slider input')?.focus({ preventScroll: true });
-  document.querySelector('.timeline')?.scrollIntoView({ block: 'nearest' });
+  scrollToSlider();
 }
+
+export const scrollToSlider = (): void => document.querySelector('.timeline')?.scrollIntoView();
 
 export interface TimelineProps {
   readonly moments: Moments;
+  readonly shown: Shown | undefined;
+  /** The slider works without its plot, which may come later. */
+  readonly plot: Plot | undefined;
   /** The numbers of the first and the last entry. */
   readonly first: number;
   readonly last: number;
@@ -30,11 +38,11 @@ export interface TimelineProps {
 }
 
 /**
- * Shows the journal as a line. Its slider and the arrow keys go back to any entry, and a button returns to the end. The
+ * Shows the journal as a plot of the balances. Its slider and the arrow keys go back to any entry, and a button returns to the end. The
  * children stand between the picture and the list of entries.
  */
 export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'picture' | 'children', ComponentChildren>>) {
-  const { moments, first, last, at, endName, onMove, views, picture, children } = props;
+  const { moments, shown, plot, first, last, at, endName, onMove, views, picture, children } = props;
   const { sequence: shownAt, timeMs } = moments.shown.value ?? {};
   const isPlaying = useSignal(false);
   const place = Math.min(at ?? last, last);
@@ -75,7 +83,7 @@ export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'pictu
         <h2 class="hidden">Statechart</h2>
         <div class="timeline">
           {views}
-          <div class="slider">
+          <div class="journal-steps">
             <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
               {isPlaying.value ? '❚❚' : '▶'}
             </button>
@@ -88,16 +96,6 @@ export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'pictu
             >
               ‹
             </button>
-            <input
-              type="range"
-              min={first}
-              max={last}
-              step={1}
-              value={place}
-              aria-label="Entry of the journal"
-              aria-valuetext={told}
-              onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
-            />
             <button
               type="button"
               aria-label="One entry on"
@@ -124,6 +122,18 @@ export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'pictu
               ? `${last + 1} entries in the journal`
               : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
           </span>
+          <BalancePlot {...{ plot, first, last, shown }}>
+            <input
+              type="range"
+              min={first}
+              max={last}
+              step={1}
+              value={place}
+              aria-label="Entry of the journal"
+              aria-valuetext={told}
+              onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
+            />
+          </BalancePlot>
         </div>
         {picture}
       </section>

@@ -1,0 +1,79 @@
+/** Lays out a channel's balances over the entries of its journal, with marks above them. */
+import { maxOf, type Msat } from '../../../../../../protocols/units.ts';
+import { msatOf, share } from '../../../../../common/short-amounts.ts';
+import type { Output } from '../../../api/types.ts';
+
+export type Plot = Output<'journalstory'>['plot'];
+type Mark = Plot['marks'][number];
+
+export const ROW = 15;
+export const AREA = 64;
+/** The middle of the slider's thumb stays this far from each end. */
+const INSET = 8;
+/** No letter of a label is wider than this on average. */
+const LETTER = 6.8;
+
+export interface PlacedMark extends Mark {
+  readonly x: number;
+  readonly y: number;
+  /** A mark without room for its label has no side. */
+  readonly side: 'start' | 'end' | undefined;
+}
+
+export interface PlotLayout {
+  readonly mostMsat: Msat;
+  /** Each area reaches down to the axis, and covers the lower part of the one before. */
+  readonly areas: readonly { readonly party: string; readonly path: string }[];
+  readonly marks: readonly PlacedMark[];
+}
+
+export function plotLayoutOf(plot: Plot, first: number, last: number, width: number, numRows: number): PlotLayout {
+  const xOf = (sequence: number): number =>
+    INSET + (width - 2 * INSET) * Math.min(1, Math.max(0, (sequence - first) / Math.max(1, last - first)));
+  const stacks = plot.points.map(({ sequence, localMsat, inHtlcsMsat, remoteMsat }) => {
+    const node = msatOf(localMsat);
+    const undecided = node + msatOf(inHtlcsMsat);
+    return { x: xOf(sequence), node, undecided, peer: undecided + msatOf(remoteMsat) };
+  });
+  const mostMsat = stacks.reduce((most, { peer }) => maxOf(most, peer), 0n);
+  const axis = numRows * ROW + AREA;
+  const areas = (['peer', 'undecided', 'node'] as const).map((party) => {
+    const steps = stacks.map(
+      (stack) => `H${stack.x.toFixed(1)}V${(axis - AREA * share(stack[party], mostMsat)).toFixed(1)}`,
+    );
+    return { party, path: `M${INSET} ${axis}${steps.join('')}H${width}V${axis}Z` };
+  });
+  const shown = plot.marks.filter(({ sequence }) => sequence >= first && sequence <= last);
+  return { mostMsat, areas, marks: placed(shown, xOf, width, numRows) };
+}
+
+/** Gives each label the lowest free place beside its mark. Failures may be many, so they come last, and are named once. */
+function placed(
+  marks: readonly Mark[],
+  xOf: (sequence: number) => number,
+  width: number,
+  numRows: number,
+): PlacedMark[] {
+  const taken: { readonly row: number; readonly from: number; readonly to: number }[] = [];
+  const named = new Set<string>();
+  const rows = Array.from({ length: numRows }, (_, row) => numRows - 1 - row);
+  return marks
+    .toSorted((a, b) => Number(a.kind === 'failure') - Number(b.kind === 'failure'))
+    .map((mark) => {
+      const x = xOf(mark.sequence);
+      const length = mark.label.length * LETTER + 12;
+      const places = rows.flatMap((row) => [
+        { row, side: 'end' as const, from: x - length, to: x + 6 },
+        { row, side: 'start' as const, from: x - 6, to: x + length },
+      ]);
+      const free = places.find(
+        ({ row, from, to }) =>
+          from >= 0 && to <= width && taken.every((other) => other.row !== row || other.to < from || other.from > to),
+      );
+      if (free === undefined || (mark.kind === 'failure' && named.has(mark.label)))
+        return { ...mark, x, y: numRows * ROW + 3, side: undefined };
+      taken.push(free);
+      named.add(mark.label);
+      return { ...mark, x, y: free.row * ROW + 7, side: free.side };
+    });
+}
