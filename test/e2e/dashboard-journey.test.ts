@@ -216,6 +216,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       await visitor.page.getByRole('rowheader').getByRole('link', { name: 'bob' }).click();
       await visitor.seesHeading('Channel with bob');
       await visitor.seesHeading('Our commitment');
+      await visitor.seesHeading('The channel is open');
       const boxes = () =>
         Promise.all(
           ['.slider input', '.story', '.statechart .chart-scroll'].map((part) =>
