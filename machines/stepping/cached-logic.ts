@@ -16,11 +16,18 @@ type Action =
 
 const logics = new WeakMap<AnyStateMachine, AnyStateMachine>();
 
-let recorded: Transition[] | undefined;
+/** An actor took these transitions at once. They led it from the states `before` to the states `after`. */
+export interface TakenTogether {
+  readonly transitions: readonly Transition[];
+  readonly before: readonly AnyStateNode[];
+  readonly after: readonly AnyStateNode[];
+}
+
+let recorded: TakenTogether[] | undefined;
 
 /** Returns the result of synchronous work, and the transitions that actors with `cachedLogic` took during it. */
-export function transitionsDuring<Result>(work: () => Result): [Result, Transition[]] {
-  const taken: Transition[] = [];
+export function transitionsDuring<Result>(work: () => Result): [Result, TakenTogether[]] {
+  const taken: TakenTogether[] = [];
   recorded = taken;
   try {
     return [work(), taken];
@@ -133,8 +140,9 @@ class Macrostep {
 
   #takeAll(enabled: readonly Transition[]): void {
     if (enabled.length === 0) return;
-    recorded?.push(...enabled);
-    this.take(this.#configuration.microstep(enabled));
+    const microstep = this.#configuration.microstep(enabled);
+    recorded?.push({ transitions: enabled, before: this.#snapshot._nodes, after: microstep.to.snapshot._nodes });
+    this.take(microstep);
   }
 
   #select({ inner, own }: Candidates, enabled: Transition[]): void {

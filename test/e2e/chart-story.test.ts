@@ -16,7 +16,7 @@ const PLACES = `(() => {
   const frame = document.querySelector('.statechart .chart-scroll');
   const { x, y } = frame.getBoundingClientRect();
   return {
-    states: [...frame.querySelectorAll('.body')].map((body) => {
+    states: [...frame.querySelectorAll('.node .body')].map((body) => {
       const [box, { e, f }] = [body.getBBox(), body.getScreenCTM()];
       return [box.x + e - x, box.y + f - y, box.width, box.height].map(Math.round).join();
     }),
@@ -76,10 +76,17 @@ describeInBrowser('the chart as a story', () => {
     const { page } = visitor;
     await goTo(signing);
     await visitor.sees(/^We signed the peer's commitment 1 with the new HTLC; now the peer must revoke/);
+    await chart().waitFor();
+    expect(await texts('.heading')).toEqual(['Lifecycle']);
+    expect(await texts('.step text')).toEqual(['1', '2']);
+    expect(await texts('.edge.path text')).toEqual(['got', 'funding_signed', 'both ready']);
+    expect(await texts('.node.faded .name')).toContain('Closed');
+    expect(await chart().locator('.edge.spine').count()).toBe(0);
+    expect(await visitor.find('group', 'Regions of the statechart').locator('[aria-expanded]').count()).toBe(6);
+    await visitor.clicks('button', /^Peer's commitment Peer must revoke$/);
     await visitor.find('button', "Peer's commitment › Peer must revoke › We signed last, active").waitFor();
     expect(await texts('.edge.taken text')).toEqual(['we sign [online]', '/ send', 'commitment_signed']);
     expect(await texts('.edge.next text')).toContain('revoke_and_ack');
-    expect(await visitor.find('list', 'Active states').getByRole('listitem').count()).toBe(6);
     expect(await visitor.find('link', 'BOLT 2').getAttribute('href')).toMatch(
       /02-peer-protocol.md#message-retransmission$/,
     );
@@ -99,6 +106,7 @@ describeInBrowser('the chart as a story', () => {
     await visitor.press('Escape');
     await page.getByRole('tooltip').waitFor({ state: 'detached' });
 
+    await visitor.clicks('button', 'Whole chart');
     await visitor.clicks('button', 'Path: Force close');
     await expect.poll(() => texts('.node.route .name')).toEqual(['Force', 'closing', 'Closing on', 'chain', 'Closed']);
     await visitor.clicks('button', 'Path: Force close');
@@ -132,27 +140,40 @@ describeInBrowser('the chart as a story', () => {
     await seesEntry(moments.length - 1);
   });
 
-  it.each([
-    [1_280, 800],
-    [390, 844],
-  ])(
-    'keeps each state in its place at %i × %i, in letters of 12 pixels',
-    { timeout: 120_000 },
-    async (width, height) => {
-      await open({ width, height });
-      await chart().waitFor();
-      const places = await visitor.page.evaluate(PLACES);
-      expect(places).toMatchObject({ scrolls: width < 1_280, widensPage: false });
-      expect(await visitor.page.evaluate(SMALLEST)).toBeCloseTo(12, 1);
-      for (const { sequence, transitions } of moments) {
-        if (Object.keys(transitions).length === 0) continue;
-        await goTo(sequence);
-        await chart().locator('.taken').first().waitFor({ state: 'attached' });
-        expect([await visitor.page.evaluate(PLACES), await visitor.textsBelow(11)], `entry ${sequence}`).toEqual([
-          places,
-          [],
-        ]);
-      }
-    },
-  );
+  it('keeps each state in its place at 1280 × 800, in letters of 12 pixels', { timeout: 120_000 }, async () => {
+    await open({ width: 1_280, height: 800 });
+    await chart().waitFor();
+    const places = await visitor.page.evaluate(PLACES);
+    expect(places).toMatchObject({ scrolls: false, widensPage: false });
+    expect(await visitor.page.evaluate(SMALLEST)).toBeCloseTo(12, 1);
+    for (const { sequence, transitions } of moments) {
+      if (Object.keys(transitions).length === 0) continue;
+      await goTo(sequence);
+      await visitor.page.locator('.channel-chart :is(.taken, .has-moved)').first().waitFor({ state: 'attached' });
+      expect([await visitor.page.evaluate(PLACES), await visitor.textsBelow(11)], `entry ${sequence}`).toEqual([
+        places,
+        [],
+      ]);
+    }
+  });
+
+  it('lists the steps on a phone, and draws the chart on request', { timeout: 120_000 }, async () => {
+    await open({ width: 390, height: 844 });
+    const steps = visitor.find('list', 'Steps of the channel');
+    await steps.waitFor();
+    expect(await steps.locator('strong').allTextContents()).toEqual([
+      'Opening',
+      'Confirming',
+      'Open for payments',
+      'Shutting down',
+      'Signing the close',
+      'Closing on chain: Cooperative close',
+      'Closed',
+    ]);
+    expect([await chart().count(), await visitor.textsBelow(11)]).toEqual([0, []]);
+    await visitor.clicks('button', 'Whole chart');
+    await chart().waitFor();
+    expect(await visitor.page.evaluate(PLACES)).toMatchObject({ scrolls: true, widensPage: false });
+    expect(await visitor.page.evaluate(SMALLEST)).toBeCloseTo(12, 1);
+  });
 });

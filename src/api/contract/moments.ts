@@ -25,6 +25,16 @@ import { CHANNEL, HASH, SCID } from './examples.ts';
 import { outputChart, outputKind, outputState, pendingChannel } from './pending-types.ts';
 import { spliceProgress } from './splice-types.ts';
 
+const hop = z
+  .object({
+    id: z.string().meta({ description: 'Id of the transition, as in `runnel statechart channel --json`' }),
+    from: z.string().meta({ description: 'Id of the state that it left' }),
+    to: z.string().meta({ description: 'Id of the state that it entered' }),
+    sequence: count.meta({ description: 'Entry in which it was taken' }),
+    cause: z.string().meta({ description: "Name of that entry's event or message" }),
+  })
+  .meta({ id: 'TakenTransition' });
+
 const moment = z
   .object({
     channelId,
@@ -52,6 +62,18 @@ const moment = z
     state: channelState,
     stateValue,
     stateValueBefore: stateValue.meta({ description: 'State of the channel statechart before the entry' }),
+    taken: z.array(hop).meta({ description: 'Transitions to another state that the entry took, in their order' }),
+    path: z
+      .array(hop)
+      .optional()
+      .meta({
+        description:
+          'Transitions of the lifecycle up to this entry, and then those of the latest splice, as far as the journal ' +
+          'holds them; absent if earlier entries are damaged',
+      }),
+    ruledOut: z.array(z.string()).meta({
+      description: "Ids of transitions out of the active states that the channel's data forbid for the next event",
+    }),
     capacitySat: sat,
     localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),
     remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
@@ -136,6 +158,16 @@ export const momentsMethods = {
           localCommitment: 'current',
           announcement: 'announced',
         },
+        taken: [
+          {
+            id: 'channel.remoteCommitment.signed:always:0',
+            from: 'channel.remoteCommitment.signed',
+            to: 'channel.remoteCommitment.readyToSign',
+            sequence: 12,
+            cause: 'update_fee',
+          },
+        ],
+        ruledOut: ['channel.lifecycle:fundingTimedOut:0'],
         capacitySat: '100000',
         localMsat: '98745500',
         remoteMsat: '1004500',

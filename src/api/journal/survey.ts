@@ -2,6 +2,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { transitionsDuring } from '../../../machines/stepping/cached-logic.ts';
 import type { Transition } from '../../../machines/stepping/configuration.ts';
+import { transitionId } from '../../../machines/stepping/transition-ids.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
@@ -45,7 +46,7 @@ export class JournalSurvey {
     const counts = new Map<Transition, Counted['taken'][number]>();
     for (const { entry, taken } of steps) {
       for (const transition of taken) {
-        const counted = counts.get(transition) ?? { id: idOf(transition), count: 0, entries: [] };
+        const counted = counts.get(transition) ?? { id: transitionId(transition), count: 0, entries: [] };
         counted.count += 1;
         if (counted.entries.at(-1) !== entry.sequence) counted.entries.push(entry.sequence);
         counts.set(transition, counted);
@@ -102,7 +103,8 @@ export class JournalSurvey {
       const entries = this.#journals.journal(channelIndex, next, Math.min(ENTRIES_AT_ONCE, to - next + 1));
       if (entries[0]?.entry.sequence !== next) break;
       for (const chained of entries) {
-        const [step, taken] = transitionsDuring(() => replay.step(chained));
+        const [step, microsteps] = transitionsDuring(() => replay.step(chained));
+        const taken = microsteps.flatMap(({ transitions }) => transitions);
         const numCommitments = replay.data.localCommitmentNumber + replay.data.remoteCommitmentNumber;
         if (chained.entry.sequence >= from) steps.push({ taken, numCommitments, ...step });
       }
@@ -122,11 +124,3 @@ const named = (message: Message, isSent: boolean) => ({
   id: hexOf(sha256(encodeMessage(message)).subarray(0, 16)),
   isSent,
 });
-
-/** Returns the id that a transition has in the charts' pictures and exports. */
-function idOf(transition: Transition): string {
-  const { source, eventType } = transition;
-  const candidates = eventType === '' ? source.always : source.transitions.get(eventType);
-  const event = eventType.startsWith('xstate.done.') ? 'onDone' : eventType || 'always';
-  return `${[source.machine.id, ...source.path].join('.')}:${event}:${candidates?.indexOf(transition)}`;
-}

@@ -1,6 +1,8 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { transitionsDuring } from '../../../machines/stepping/cached-logic.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
+import { hopsOf, type Hop } from './hops.ts';
 import type { JournalEvent, Journals } from './journal.ts';
 import { ChannelReplay, type ReplayStep } from './replay.ts';
 import type { Waypoints } from './waypoints.ts';
@@ -15,6 +17,8 @@ export interface Moment extends ReplayStep {
   readonly blockHeight: number;
   /** The channel before the entry. Undefined for the first entry, and for a checkpoint, which changes nothing. */
   readonly previous: ChannelSnapshot | undefined;
+  /** The entry took these arrows of the channel's chart. */
+  readonly hops: readonly Hop[];
   /** The channel at that moment, with its HTLCs and points. */
   readonly channel: ChannelReplay;
 }
@@ -45,7 +49,7 @@ export async function replayTo(
     if (entries[0]?.entry.sequence !== from) return undefined;
     for (const chained of entries) {
       const previous = chained.entry.sequence === sequence && sequence > start ? replay.snapshot : undefined;
-      const step = replay.step(chained);
+      const [step, microsteps] = transitionsDuring(() => replay.step(chained));
       blockHeight = heightIn(chained.entry.event) ?? blockHeight;
       if (chained.entry.sequence !== sequence) continue;
       return {
@@ -53,6 +57,7 @@ export async function replayTo(
         hash: chained.hash,
         blockHeight: blockHeight ?? heightBefore(store, channelIndex, start) ?? heightOf(replay.data),
         previous,
+        hops: hopsOf(chained.entry, microsteps),
         channel: replay,
       };
     }

@@ -12,6 +12,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { ruledOut } from '../../../machines/channel/ruled-out.ts';
 import type { HtlcRow, HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
@@ -169,6 +170,11 @@ export class ChannelReplay {
 
   get htlcs(): HtlcTable {
     return this.#started.getSnapshot().context.htlcs;
+  }
+
+  /** Returns the ids of the transitions that the channel's data forbid for its next event. */
+  ruledOut(): string[] {
+    return ruledOut(this.#started.getSnapshot());
   }
 
   /** Returns the point of our own commitment, if the journal has named it. */

@@ -9,15 +9,19 @@ const arrow = (mark: string): Drawn => el('g', { class: `edge ${mark}` }, ...wir
 
 export const liveLegend: readonly LegendEntry[] = [
   [el('g', { class: 'node active' }, rect('body', SAMPLE, 5)), 'active'],
-  [arrow('taken'), 'just taken'],
-  [el('g', { class: 'node taken' }, rect('body', SAMPLE, 5)), 'just left'],
-  [el('g', { class: 'node active taken' }, rect('body', SAMPLE, 5)), 'just entered'],
-  [arrow('next'), 'can come next, if its [condition] holds'],
+  [arrow('next'), 'can come next'],
 ];
 
-export function legendOf(views: readonly View[]): LegendEntry[] {
+/** A machine with a journal has these besides. */
+export const pathLegend: readonly LegendEntry[] = [
+  [arrow('path'), "this channel's path, numbered in order"],
+  [arrow('taken'), 'just taken'],
+];
+
+export function legendOf(views: readonly View[], hasMainPath = true): LegendEntry[] {
   const entries: LegendEntry[] = [[initial({ x: 10, y: 15 }), 'entered first']];
-  if (views.some(({ links }) => links.some(({ isMain }) => isMain))) entries.push([arrow('spine'), 'main path']);
+  if (hasMainPath && views.some(({ links }) => links.some(({ isMain }) => isMain)))
+    entries.push([arrow('spine'), 'main path']);
   if (views.length > 1) entries.push([el('path', { class: 'divider', d: 'M0 9h30' }), 'between parallel regions']);
   if (views.some(({ shapes }) => shapes.some(({ kind }) => kind === 'group')))
     entries.push([rect('group', SAMPLE, 5), 'its arrows leave each state inside']);

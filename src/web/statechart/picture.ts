@@ -1,7 +1,7 @@
 /** Draws a chart as a tree of SVG elements. A page hands the tree to Preact, and a file gets it as text. */
 import { hintsOf } from './hints.ts';
 import { labelLines, sizeOfLines } from './labels.ts';
-import type { Box, LaidOutChart, LaidOutLink, Point, Reason, Shape, TitledState, View } from './laid-out.ts';
+import type { Box, LaidOutChart, LaidOutLink, Point, Shape, TitledState, View } from './laid-out.ts';
 import type { Arranged } from './regions.ts';
 import { isBelow } from './sheets.ts';
 import { LINE, widest, wrap } from './text.ts';
@@ -18,11 +18,25 @@ export const el = (tag: string, attributes: object, ...children: (Drawn | string
   children: children.filter((child) => child !== false),
 });
 
-/** An arrow with several of these marks shows the first. */
-const MARKS = ['route', 'taken', 'next'] as const;
+const STATE_MARKS = ['route', 'taken', 'active', 'visited', 'faded'] as const;
 
-/** Holds what a page adds to the picture. The sets have ids of states and of transitions. */
-export interface Marks extends Partial<Record<(typeof MARKS)[number] | 'active', ReadonlySet<string>>> {
+/** A page lights an arrow so. */
+export interface Lit {
+  readonly mark: 'route' | 'taken' | 'path' | 'next';
+  readonly lines: readonly string[];
+  /** The arrow is these steps of the machine's path. */
+  readonly numbers?: readonly number[];
+  /** The machine takes an arrow from "any state" out of this shape. */
+  readonly origin?: string | undefined;
+}
+
+/** Holds what a page adds to the picture. The sets have ids of states. */
+export interface Marks extends Partial<Record<(typeof STATE_MARKS)[number], ReadonlySet<string>>> {
+  readonly arrows?: ReadonlyMap<LaidOutLink, Lit>;
+  /** Arrows that are not lit are faded, and show their labels only when pointed at. */
+  readonly isQuiet?: boolean;
+  /** A folded state names this substate of its own, also after the machine has left it. */
+  readonly outcome?: string | undefined;
   /** Returns further attributes for a state, or for the title of a frame or region. */
   readonly control?: (state: TitledState) => object;
   /** Returns the labels of the tokens in a state. */
@@ -34,6 +48,10 @@ export function picture(chart: LaidOutChart, { width, height, cells }: Arranged,
     const region = chart.nodes.find(({ id }) => id === view.region);
     const left = x + Math.floor((cell.width - view.width) / 2);
     const top = y + Math.floor((cell.height + heading - view.height) / 2);
+    // Lit arrows lie above the others, and those that were taken above all.
+    const layer = (link: LaidOutLink): number =>
+      [undefined, 'next', 'route', 'path', 'taken'].indexOf(marks.arrows?.get(link)?.mark);
+    const links = view.links.toSorted((a, b) => layer(a) - layer(b));
     const frames = view.shapes.filter(({ kind }) => kind === 'frame' || kind === 'group');
     return el(
       'g',
@@ -50,8 +68,9 @@ export function picture(chart: LaidOutChart, { width, height, cells }: Arranged,
             rect(`${frame.kind}${isRegion(chart, frame) ? ' region' : ''} ${marksOf(frame.id, marks)}`, frame, 10),
           ),
         ),
-        ...view.links.map((link) => arrow(chart, view, link, marks)),
+        ...links.map((link) => arrow(chart, view, link, marks)),
         ...view.shapes.filter(({ kind }) => kind !== 'group').map((shape) => box(chart, view, shape, marks)),
+        ...links.flatMap((link) => stepNumbers(view, link, marks)),
       ),
     );
   });
@@ -66,8 +85,7 @@ export function picture(chart: LaidOutChart, { width, height, cells }: Arranged,
 const isRegion = ({ nodes }: LaidOutChart, { parent }: Shape): boolean =>
   nodes.some(({ id, type }) => id === parent && type === 'parallel');
 
-const marksOf = (id: string, marks: Marks): string =>
-  [...MARKS, 'active' as const].filter((mark) => marks[mark]?.has(id)).join(' ');
+const marksOf = (id: string, marks: Marks): string => STATE_MARKS.filter((mark) => marks[mark]?.has(id)).join(' ');
 
 export const rect = (name: string, { x, y, width, height }: Box, rx: number): Drawn =>
   el('rect', { class: name.trim(), x, y, width, height, rx });
@@ -99,20 +117,7 @@ export function tabOf({ links }: View, { x, y, lines, ...frame }: Shape & Box): 
 function box(chart: LaidOutChart, view: View, shape: Shape & Box, marks: Marks): Drawn {
   const { id, kind, lines, x, y, width, height } = shape;
   const state = chart.nodes.find((node) => node.id === id);
-  if (state === undefined)
-    return el(
-      'g',
-      {
-        class: view.links.some(
-          ({ from, reasons }) =>
-            from === id && reasons.some(({ transitions }) => transitions.some((each) => marks.route?.has(each))),
-        )
-          ? 'any route'
-          : 'any',
-      },
-      rect('body', shape, 10),
-      ...text('words', lines, shape),
-    );
+  if (state === undefined) return anyState(chart, view, shape, marks);
   const title = kind === 'frame' && !isRegion(chart, shape) ? [`− ${state.title}`] : lines;
   const body = kind === 'frame' ? tabOf(view, shape) : shape;
   const tokens = kind === 'frame' ? [] : (marks.tokens?.(id) ?? []);
@@ -130,9 +135,37 @@ function box(chart: LaidOutChart, view: View, shape: Shape & Box, marks: Marks):
       rect('final', { x: x + 3, y: y + 3, width: width - 6, height: height - 6 }, 5),
     state.isInitial && initial(shape),
     ...text('name', title, kind === 'folded' ? { ...shape, height: lines.length * LINE + 12 } : body),
-    ...(kind === 'folded' ? hidden(chart, shape, marks) : []),
+    ...(kind === 'folded' && !marks.faded?.has(id) ? hidden(chart, shape, marks) : []),
     tokens.length > 0 && token(tokens, shape),
   );
+}
+
+/** Draws the start of an arrow that applies everywhere. If it is lit, it names the state that the machine leaves by it. */
+function anyState({ nodes }: LaidOutChart, view: View, shape: Shape & Box, { arrows, isQuiet }: Marks): Drawn {
+  const lit = view.links.filter(({ from }) => from === shape.id).flatMap((link) => arrows?.get(link) ?? [])[0];
+  if (isQuiet && (lit === undefined || leadIn(view, shape.id, lit).length > 0)) return el('g', {});
+  const origin = lit?.mark === 'next' ? undefined : nodes.find(({ id }) => id === lit?.origin);
+  const lines = origin === undefined ? shape.lines : wrap(`from ${origin.title}`, 'label', shape.x + shape.width - 14);
+  const width = Math.max(shape.width, widest(lines, 'label') + 12);
+  const grown = (lines.length - 1) * LINE;
+  const place = { x: shape.x + shape.width - width, y: shape.y - grown / 2, width, height: shape.height + grown };
+  return el('g', { class: `any ${lit?.mark ?? ''}`.trim() }, rect('body', place, 10), ...text('words', lines, place));
+}
+
+/** Returns the way from an arrow's origin to its "any state", by one corner. It is empty if a state is in the way. */
+function leadIn({ shapes, links }: View, start: string, { origin }: Lit): Point[] {
+  const from = shapes.find(({ id }) => id === origin);
+  const [first, second] = links.find((link) => link.from === start)?.points ?? [];
+  if (!from || !first || first.y !== second?.y || second.x < first.x) return [];
+  const [x, { y }] = [from.x + from.width / 2, first];
+  if (x >= first.x || (y > from.y - 12 && y < from.y + from.height + 12)) return [];
+  const edge = y < from.y ? from.y : from.y + from.height;
+  const meets = (other: Box, left: number, right: number, top: number, bottom: number): boolean =>
+    other.x - 4 < right && other.x + other.width + 4 > left && other.y - 4 < bottom && other.y + other.height + 4 > top;
+  const isBlocked = shapes
+    .filter((other) => other !== from && (other.kind === 'state' || other.kind === 'folded'))
+    .some((other) => meets(other, x, x, Math.min(edge, y), Math.max(edge, y)) || meets(other, x, first.x, y, y));
+  return isBlocked ? [] : [edge, y].map((each) => ({ x, y: each }));
 }
 
 export const initial = ({ x, y }: Point): Drawn =>
@@ -145,13 +178,15 @@ export const initial = ({ x, y }: Point): Drawn =>
   );
 
 /** A folded state names its active substates, or else counts all of them. */
-function hidden({ nodes }: LaidOutChart, { id, lines, x, y, width, height }: Shape & Box, { active }: Marks): Drawn[] {
+function hidden({ nodes }: LaidOutChart, { id, lines, x, y, width, height }: Shape & Box, marks: Marks): Drawn[] {
+  const { active, outcome } = marks;
   const leaves = nodes.filter((node) => isBelow(node.id, id) && (node.type === 'atomic' || node.type === 'final'));
-  const titles = leaves.filter((node) => active?.has(node.id)).flatMap(({ title }) => wrap(title, 'label', width - 10));
+  const named = leaves.filter((node) => active?.has(node.id) || node.id === outcome);
+  const titles = named.flatMap(({ title }) => wrap(title, 'label', width - 10));
   const top = lines.length * LINE + 12;
   const place = { x: x + 4, y: y + top, width: width - 8, height: height - top - 4 };
   // Where there is room, each substate has a miniature, in rows of five.
-  const rows = place.height >= 3 * LINE + 8 ? Math.ceil(leaves.length / 5) : 0;
+  const rows = !marks.isQuiet && place.height >= 3 * LINE + 8 ? Math.ceil(leaves.length / 5) : 0;
   const left = x + (width - Math.min(5, leaves.length) * 12 + 3) / 2;
   const miniatures = leaves.slice(0, rows * 5).map((leaf, at) => {
     const spot = { x: left + (at % 5) * 12, y: place.y + 7 + Math.floor(at / 5) * 10, width: 9, height: 5 };
@@ -174,36 +209,45 @@ function token(labels: readonly string[], state: Box): Drawn {
   return el('g', { class: 'marker' }, rect('', place, 8.5), ...text('name', lines, place));
 }
 
-function arrow(
-  chart: LaidOutChart,
-  view: View,
-  { from, to, isRepeated, isMain, points, label, reasons }: LaidOutLink,
-  marks: Marks,
-): Drawn {
-  const isEverywhere = from.startsWith('any ');
-  // A state's own variant of what applies everywhere has a guard that the label lacks, so it is not promised as next.
-  const isVariant = (id: string): boolean => isEverywhere && !isBelow(to, id.slice(0, id.indexOf(':')));
-  // A transition that is drawn twice was taken once: along the arrow of the state that it left.
-  const isTakenElsewhere = (id: string): boolean =>
-    isEverywhere &&
-    view.links.some(
-      (link) =>
-        link.isRepeated &&
-        marks.taken?.has(link.from) &&
-        link.reasons.some(({ transitions }) => transitions.includes(id)),
-    );
-  const has = (mark: (typeof MARKS)[number] | undefined, { transitions }: Reason): boolean =>
-    mark !== undefined &&
-    (!isRepeated || marks[mark]?.has(from) === true) &&
-    transitions.some(
-      (id) =>
-        marks[mark]?.has(id) && !(mark === 'next' && isVariant(id)) && !(mark === 'taken' && isTakenElsewhere(id)),
-    );
-  const mark = MARKS.find((each) => reasons.some((reason) => has(each, reason)));
-  const marked = reasons.filter((reason) => has(mark, reason));
-  const lines = labelLines(mark === undefined ? reasons : marked.slice(0, mark === 'taken' ? 1 : undefined), label);
+interface ArrowDrawing {
+  readonly lines: readonly string[];
+  readonly place: Box;
+  readonly points: readonly Point[];
+}
+
+/** Returns an arrow's line, and the place of its label. A label that has grown takes the room of a hidden "any state". */
+function drawingOf(view: View, link: LaidOutLink, { arrows, isQuiet }: Marks): ArrowDrawing {
+  const { from, label, reasons } = link;
+  const lit = arrows?.get(link);
+  const lines = lit?.lines ?? labelLines(reasons, label);
+  const lead = isQuiet && lit && from.startsWith('any ') ? leadIn(view, from, lit) : [];
   const { width, height } = sizeOfLines(lines);
-  const place = { x: label.x + (label.width - width) / 2, y: label.y + (label.height - height) / 2, width, height };
+  const spare = label.width - width;
+  const x = label.x + (lead.length > 0 && spare < 0 ? spare : spare / 2);
+  const place: Box = { x, y: label.y + (label.height - height) / 2, width, height };
+  return { lines, place, points: [...lead, ...link.points] };
+}
+
+/** An arrow's numbers stand on the upper edge of its label. Of many, only the first and the last are written. */
+function stepNumbers(view: View, link: LaidOutLink, marks: Marks): Drawn[] {
+  const { numbers = [], mark } = marks.arrows?.get(link) ?? {};
+  if (numbers.length === 0) return [];
+  const label = drawingOf(view, link, marks).place;
+  const words = [numbers.length > 3 ? `${numbers[0]} … ${numbers.at(-1)}` : numbers.join(', ')];
+  const width = Math.max(18, widest(words, 'title') + 10);
+  const place = { x: label.x + (label.width - width) / 2, y: label.y - 17, width, height: 18 };
+  return [el('g', { class: `step ${mark}` }, rect('', place, 9), ...text('name', words, place))];
+}
+
+function arrow(chart: LaidOutChart, view: View, link: LaidOutLink, marks: Marks): Drawn {
+  const { arrows, isQuiet, visited } = marks;
+  const { from, isMain, reasons } = link;
+  // The usual path must not be mistaken for the machine's own.
+  const isPath = visited !== undefined;
+  const isEverywhere = from.startsWith('any ');
+  const lit = arrows?.get(link);
+  const { lines, place, points } = drawingOf(view, link, marks);
+  const look = lit?.mark ?? (isQuiet ? 'faded' : isMain && !isPath ? 'spine' : '');
   const code = chart.transitions
     .filter(({ id }) => reasons.some(({ transitions }) => transitions.includes(id)))
     .map(({ event, guard, actions }) =>
@@ -213,7 +257,7 @@ function arrow(
     );
   return el(
     'g',
-    { class: `edge ${isEverywhere ? 'everywhere ' : ''}${mark ?? (isMain ? 'spine' : '')}`.trim() },
+    { class: `edge ${isEverywhere ? 'everywhere ' : ''}${look}`.trim() },
     el('title', {}, [...new Set(code)].join('\n')),
     ...wire(points),
     rect('plate', place, 6),

@@ -5,6 +5,7 @@ import { JournalSurvey, type Counted, type Exchange, type Place } from '../../ap
 import { traceJournal } from '../../api/sequence/trace-journal.ts';
 import type { Trace } from '../../api/sequence/trace.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
+import { PathSearch } from '../../lightning/channels/path-search.ts';
 import { Waypoints } from '../../lightning/channels/waypoints.ts';
 import { momentView } from '../../node/api/channels/moment-view.ts';
 import { entryView } from '../../node/api/channels/part-views.ts';
@@ -31,10 +32,12 @@ export class FileApi {
   readonly #survey: JournalSurvey;
   readonly #endings = new EndingSearch();
   readonly #waypoints = new Waypoints();
+  readonly #paths: PathSearch;
 
   constructor(file: FileJournal) {
     this.#file = file;
     this.#survey = new JournalSurvey(file);
+    this.#paths = new PathSearch(file, this.#waypoints);
   }
 
   transitions(from: number, to: number): Promise<Counted> {
@@ -61,7 +64,8 @@ export class FileApi {
     };
     const ended = isEnding(channel.snapshot.value.lifecycle) ? await this.#endings.of(this.#file, INDEX) : undefined;
     const wallet = { ...NO_WALLET, depths: channel.policy };
-    const view = momentView(moment, { localPoint, wallet, alias: undefined, ended });
+    const path = await this.#paths.of(INDEX, moment);
+    const view = momentView(moment, { localPoint, wallet, alias: undefined, ended, path });
     return { ...this.#extent, ...view };
   }
 

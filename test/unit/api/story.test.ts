@@ -1,12 +1,6 @@
 /** The sentence and the lit transitions of each entry, over the whole journals of channels that end in different ways. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { StateValue } from '../../../src/api/fields.ts';
-import { activeStates } from '../../../src/web/dashboard/ui/chart/active.ts';
-import { nextTransitions } from '../../../src/web/dashboard/ui/chart/next.ts';
-import { takenHops } from '../../../src/web/dashboard/ui/chart/taken.ts';
-import { isLeaf } from '../../../src/web/dashboard/ui/chart/tree.ts';
-import { stepOf } from '../../../src/web/dashboard/views/channel/step.ts';
-import { treeOf } from '../../harness/channel/chart-tree.ts';
+import { chartChecks } from '../../harness/channel/chart-checks.ts';
 import {
   ending,
   eventful,
@@ -137,9 +131,11 @@ const numberIn = (pattern: RegExp, moment: Moment | undefined): string | undefin
   pattern.exec(moment?.story ?? '')?.[1];
 
 describe.each(lives)('the story of %s', (_name, play, told) => {
+  let life: Life;
   let journals: (readonly Moment[])[];
   beforeAll(async () => {
-    journals = (await play()).map(({ moments }) => moments);
+    life = await play();
+    journals = life.map(({ moments }) => moments);
   });
 
   it('has one whole sentence for each entry', () => {
@@ -169,30 +165,7 @@ describe.each(lives)('the story of %s', (_name, play, told) => {
     }
   });
 
-  it('had lit as next the transition by which each region then left its state', async () => {
-    const tree = await treeOf('channel');
-    const unlit = journals.flat().flatMap((moment) => {
-      const step = stepOf(moment);
-      const active = activeStates(tree.nodes, step.before);
-      const next = nextTransitions(
-        tree,
-        tree.nodes.filter((node) => isLeaf(node) && active.has(node.id)),
-      );
-      const hops = takenHops(tree, step, moment.stateValue as StateValue);
-      return Object.keys(moment.transitions)
-        .map((region) => hops.find(({ to }) => to.split('.')[1] === region)!.transition.id)
-        .filter((id) => !next.has(id))
-        .map((id) => `${id} by ${step.event} in ${JSON.stringify(step.before)}`);
-    });
-    expect(unlit).toEqual([]);
-  });
-
-  it('lights a way through each region that changed', async () => {
-    const tree = await treeOf('channel');
-    for (const moment of journals.flat()) {
-      const hops = takenHops(tree, stepOf(moment), moment.stateValue as StateValue);
-      const regions = hops.map(({ to }) => to.split('.')[1]);
-      expect(regions, moment.story).toEqual(expect.arrayContaining(Object.keys(moment.transitions)));
-    }
+  it.each(Object.entries(chartChecks))('%s', (_title, faultsOf) => {
+    for (const end of life) expect(faultsOf(end)).toEqual([]);
   });
 });

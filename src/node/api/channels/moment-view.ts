@@ -12,6 +12,7 @@ import type { Output } from '../../../api/contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { decodedMessage, decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
+import type { Hop } from '../../../lightning/channels/hops.ts';
 import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { Moment } from '../../../lightning/channels/moment.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
@@ -35,19 +36,21 @@ export interface MomentSurroundings {
   readonly alias: string | undefined;
   /** Given if the channel is ending at that moment. */
   readonly ended: EndingEntries | undefined;
+  readonly path: Hop[] | undefined;
 }
 
 export function momentView(
   moment: Moment,
   around: MomentSurroundings,
 ): Omit<MomentView, 'channelId' | 'first' | 'total'> {
-  const { localPoint, wallet, alias, ended } = around;
+  const { localPoint, wallet, alias, ended, path } = around;
   const end = endView(moment, subjectThen(moment, around), { ...wallet, ...hereThen(moment) }, ended);
-  return { ...stateView(moment, localPoint), story: storyOf(moment, end.pending?.outputs ?? [], alias), ...end };
+  const story = storyOf(moment, end.pending?.outputs ?? [], alias);
+  return { ...stateView(moment, localPoint), story, ...(path && { path }), ...end };
 }
 
 function stateView(
-  { entry, hash, sent, channel, previous, blockHeight }: Moment,
+  { entry, hash, sent, channel, previous, blockHeight, hops }: Moment,
   localPoint: PerCommitmentPoint,
 ): Omit<MomentView, 'channelId' | 'first' | 'total' | 'story'> {
   const { data, htlcs, snapshot } = channel;
@@ -71,6 +74,8 @@ function stateView(
     state: lifecycleOf(value),
     stateValue: wholeValue(value),
     stateValueBefore: wholeValue(previous?.value ?? value),
+    taken: [...hops],
+    ruledOut: channel.ruledOut(),
     capacitySat: data.fundingSatoshis,
     localMsat,
     remoteMsat,

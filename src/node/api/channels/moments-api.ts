@@ -5,6 +5,7 @@ import type { NodeApi } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
 import { replayTo } from '../../../lightning/channels/moment.ts';
+import { PathSearch } from '../../../lightning/channels/path-search.ts';
 import { Waypoints } from '../../../lightning/channels/waypoints.ts';
 import type { NodeOptions } from '../../node-options.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
@@ -26,6 +27,7 @@ export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
   const { channelStore: store, options } = node;
   const endings = new EndingSearch();
   const waypoints = new Waypoints();
+  const paths = new PathSearch(store, waypoints);
   return {
     moment: async ({ channel: ref, sequence }) => {
       const { data } = findChannel(node, ref).snapshot;
@@ -43,6 +45,7 @@ export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
       const localPoint: PerCommitmentPoint = (number) =>
         moment.channel.localPoint(number) ?? keys.perCommitmentPoint(number);
       const ended = isEnding(moment.channel.snapshot.value.lifecycle) ? await endings.of(store, index) : undefined;
+      const path = await paths.of(index, moment);
       return {
         // The view has the final channel id, since nobody knows the channel by its temporary one.
         channelId: hexOf(channelIdOf(data)),
@@ -53,6 +56,7 @@ export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
           wallet: hereOf(node),
           alias: aliasOf(node, hexOf(data.remoteNodeId)),
           ended,
+          path,
         }),
       };
     },

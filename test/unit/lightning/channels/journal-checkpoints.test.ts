@@ -8,6 +8,7 @@ import { ChannelEnd, openChannel } from '../../../../scripts/bench/audit/channel
 import { batch } from '../../../../scripts/bench/audit/traffic.ts';
 import { rowText } from '../../../../src/lightning/channels/journal.ts';
 import { replayTo, type Moment } from '../../../../src/lightning/channels/moment.ts';
+import { PathSearch } from '../../../../src/lightning/channels/path-search.ts';
 import { ChannelReplay, replayChannel } from '../../../../src/lightning/channels/replay.ts';
 import { Waypoints } from '../../../../src/lightning/channels/waypoints.ts';
 import { rechained } from '../../../harness/audit/journal-forger.ts';
@@ -168,6 +169,25 @@ describe('a moment', () => {
       expect(moment?.channel.localPoint(number)).toEqual(replay.localPoint(number));
     }
     expect(await replayTo(store, index, replay.next)).toBeUndefined();
+  });
+
+  it('has the path of the lifecycle, for which the entries between equal checkpoints are not read', async () => {
+    const { bench, index } = busyBench({ checkpointEntries: 5, keepEntries: 0 });
+    const { store } = bench;
+    const traffic = store.journalHead(index)!.length;
+    bench.dispatcher.submit({ to: 'channel', channelIndex: index, event: { type: 'forceClose' } });
+    bench.turn();
+    const moment = await replayTo(store, index, store.journalHead(index)!.length - 1);
+    const reads = vi.spyOn(store, 'journal');
+    const path = await new PathSearch(store, new Waypoints()).of(index, moment!);
+    expect(path?.[0]?.from).toBe('channel.lifecycle.opening.idle');
+    expect(path?.slice(-2)).toMatchObject([
+      { to: 'channel.lifecycle.normal' },
+      { from: 'channel.lifecycle.normal', to: 'channel.lifecycle.failed', cause: 'forceClose' },
+    ]);
+    const inTraffic = reads.mock.calls.filter(([, from]) => from > 20 && from < traffic - 10);
+    expect(inTraffic.length).toBeGreaterThan(0);
+    expect(inTraffic.filter(([, , limit]) => limit > 1)).toEqual([]);
   });
 
   it('is the same from a waypoint, for which few entries are read', async () => {

@@ -3,10 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { contract } from '../../../../src/api/contract.ts';
 import type { StateValue } from '../../../../src/api/fields.ts';
 import { activeStates, activeWords } from '../../../../src/web/dashboard/ui/chart/active.ts';
-import { nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';
+import { litAsNext, nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';
 import { channelRoutes, idsOn } from '../../../../src/web/dashboard/ui/chart/routes.ts';
-import { takenHops } from '../../../../src/web/dashboard/ui/chart/taken.ts';
-import { stepOf } from '../../../../src/web/dashboard/views/channel/step.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
 import { treeOf } from '../../../harness/channel/chart-tree.ts';
 
@@ -99,29 +97,10 @@ it.each([
   expect(withPeer.map(({ event, guard }) => event || guard)).toEqual(expected);
 });
 
-it.each([
-  [
-    'revoke_and_ack',
-    { remoteCommitment: { awaitingRevocation: 'signedLast' } },
-    { remoteCommitment: 'readyToSign' },
-    ['revoke_and_ack signed', 'always readyToSign'],
-  ],
-  [
-    'shutdown',
-    { lifecycle: 'normal' },
-    { lifecycle: { signingClose: 'ready' } },
-    ['shutdown replying', 'always draining', 'always signingClose'],
-  ],
-  [
-    'forceClose',
-    { connection: 'online', lifecycle: 'normal' },
-    { connection: 'refusing', lifecycle: 'failed' },
-    ['fail refusing', 'fail failed'],
-  ],
-  ['answerOverdue', { connection: 'online' }, { connection: 'offline' }, ['dropConnection offline']],
-  ['update_add_htlc', { lifecycle: 'normal' }, { lifecycle: 'normal' }, []],
-])('the way that %s took is found, with the states that it passed', async (name, before, after, way) => {
-  const step = stepOf({ event: { name }, state: 'normal', stateValueBefore: before });
-  const hops = takenHops(await treeOf('channel'), step, after as StateValue);
-  expect(hops.map(({ transition, to }) => `${transition.event || 'always'} ${to.split('.').at(-1)}`)).toEqual(way);
+it('a transition with a condition is not lit as next where the data of the machine are not known', async () => {
+  const tree = await treeOf('channel');
+  const next = nextTransitions(tree, [{ id: 'channel.announcement.shallow' }]);
+  const zeroConf = 'channel.announcement.shallow:always:0';
+  const litWith = (ruledOut?: string[]): boolean => litAsNext(tree, next, ruledOut).has(zeroConf);
+  expect([litWith(), litWith([]), litWith([zeroConf])]).toEqual([false, true, false]);
 });

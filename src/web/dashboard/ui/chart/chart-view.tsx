@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals';
-import { h, type ComponentChild } from 'preact';
+import { h, type ComponentChild, type ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { StateValue } from '../../../../api/fields.ts';
 import type { TitledState } from '../../../statechart/laid-out.ts';
-import { legendOf, liveLegend } from '../../../statechart/legend.ts';
+import { legendOf, liveLegend, pathLegend } from '../../../statechart/legend.ts';
 import type { ChartName } from '../../../statechart/names.ts';
 import { picture, type Drawn, type Marks } from '../../../statechart/picture.ts';
 import { arrange, firstViews, fullViews, toggled } from '../../../statechart/regions.ts';
@@ -12,11 +12,11 @@ import { Loader } from '../../api/loader.ts';
 import { Loaded } from '../states.tsx';
 import { activeStates } from './active.ts';
 import { Explained } from './explained.tsx';
+import { boxIn, litArrows, visitedStates, type Course } from './lit.ts';
 import { loadChart, type ChartData } from './load-chart.ts';
-import { nextTransitions } from './next.ts';
+import { litAsNext, nextTransitions } from './next.ts';
 import { channelRoutes, idsOn, type Route } from './routes.ts';
 import { StateText, titlePath } from './state-text.tsx';
-import { takenHops, type Step } from './taken.ts';
 import { isLeaf, isWithin } from './tree.ts';
 import { reveal, Viewport, zoomed } from './viewport.tsx';
 import './chart.css';
@@ -24,8 +24,10 @@ import './chart.css';
 interface Props {
   /** The state that the machine is in. Undefined for a chart without a machine. */
   readonly value?: StateValue | undefined;
-  /** The machine came to `value` by this step, whose transitions are lit. */
-  readonly step?: Step | undefined;
+  /** A replay has told this of the machine. Without it, no arrow is lit as taken. */
+  readonly course?: Course | undefined;
+  /** Shows only the machine's path and what is near its active states, and no buttons. */
+  readonly isQuiet?: boolean | undefined;
   readonly label: string;
   /** Several machines of this chart, each drawn as a token on its state. */
   readonly tokens?: readonly { readonly key: string; readonly label: string; readonly value: StateValue }[] | undefined;
@@ -48,12 +50,21 @@ const rendered = (drawn: Drawn | string): ComponentChild =>
 
 /** Shows a statechart with the active states of its machine. Only the reader changes the layout, never the machine. */
 export function ChartView({ name, ...props }: Props & { readonly name: ChartName }) {
-  const loader = useMemo(() => new Loader(() => loadChart(name)), [name]);
-  useEffect(() => () => loader.end(), [loader]);
-  return <Loaded from={loader}>{(chart) => <Drawing key={chart.name} chart={chart} {...props} />}</Loaded>;
+  return <WithChart name={name}>{(chart) => <Drawing key={chart.name} chart={chart} {...props} />}</WithChart>;
 }
 
-function Drawing({ chart, value, step, label, tokens = [], compact, regions }: Props & { readonly chart: ChartData }) {
+export function WithChart(props: {
+  readonly name: ChartName;
+  readonly children: (chart: ChartData) => ComponentChildren;
+}) {
+  const { name, children } = props;
+  const loader = useMemo(() => new Loader(() => loadChart(name)), [name]);
+  useEffect(() => () => loader.end(), [loader]);
+  return <Loaded from={loader}>{children}</Loaded>;
+}
+
+export function Drawing(props: Props & { readonly chart: ChartData }) {
+  const { chart, value, course, isQuiet = false, label, tokens = [], compact, regions } = props;
   const { nodes } = chart;
   const frame = useRef<HTMLDivElement>(null);
   const views = useSignal(firstViews(chart));
@@ -90,12 +101,12 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   const leaves = shown.flatMap(({ region }) =>
     nodes.filter((node) => isLeaf(node) && active.has(node.id) && isWithin(node.id, region)),
   );
-  const hops = useMemo(() => (step && value ? takenHops(chart, step, value) : []), [chart, step, value]);
+  const hops = course?.taken ?? [];
   const entered = leaves.filter(({ id }) => hops.some(({ to }) => isWithin(id, to)));
   const leading = regions && leaves.find(({ id }) => isWithin(id, `${chart.name}.${regions[0]}`));
   const explained = chosen.value ?? entered[0] ?? leading ?? leaves[0] ?? nodes[0];
   const boxes = shown.flatMap(({ shapes }) => shapes).filter(({ kind }) => kind !== 'any' && kind !== 'group');
-  const boxOf = (state: string): string | undefined => boxes.findLast(({ id }) => isWithin(state, id))?.id;
+  const boxOf = (state: string): string | undefined => boxIn(boxes, state);
   const tabStop = boxOf(explained?.id ?? '') ?? boxes[0]?.id;
 
   function control(state: TitledState): object {
@@ -126,26 +137,34 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
   const origins =
     active.size === 0 && chosen.value ? [chosen.value] : nodes.filter((node) => isLeaf(node) && active.has(node.id));
   const next = nextTransitions(chart, origins);
-  const hasRoutes = !compact && shown.some(({ region }) => region === 'channel.lifecycle');
-  const lit: Marks =
-    route.value && hasRoutes
-      ? { route: idsOn(chart, route.value) }
-      : {
-          taken: new Set([
-            ...hops.flatMap(({ transition, from }) => [transition.id, boxOf(from) ?? from]),
-            ...entered.flatMap(({ id }) => boxOf(id) ?? []),
-          ]),
-          next: new Set([...next, ...origins.map(({ id }) => id)]),
-        };
+  const hasTools = !compact && !isQuiet;
+  const hasRoutes = hasTools && shown.some(({ region }) => region === 'channel.lifecycle');
+  const possible = new Set([...next].filter((id) => !course?.ruledOut?.includes(id)));
+  const routeIds = route.value && hasRoutes ? idsOn(chart, route.value) : undefined;
+  const coming = { ids: active.size === 0 ? next : litAsNext(chart, next, course?.ruledOut), origins };
+  const arrows = litArrows(chart, shown, { course, coming, route: routeIds });
+  const lit: Marks = routeIds
+    ? { route: routeIds, arrows }
+    : {
+        arrows,
+        isQuiet,
+        taken: new Set(entered.flatMap(({ id }) => boxOf(id) ?? [])),
+        ...(course && visitedStates(chart, course, active, isQuiet)),
+      };
   function fit(): void {
     scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width / tightness);
     requestAnimationFrame(revealLit);
   }
   const full = fullViews(chart);
+  const legend = [
+    ...(course ? pathLegend : []),
+    ...(active.size > 0 ? liveLegend : []),
+    ...(isQuiet ? [] : legendOf(shown, course === undefined)),
+  ];
   const isFull = full.every((view) => views.value.includes(view));
   return (
-    <div class="chart">
-      {!compact && (
+    <div class={isQuiet ? 'chart is-quiet' : 'chart'}>
+      {hasTools && (
         <div class="chart-tools">
           {hasRoutes && (
             <div class="chart-routes" role="group" aria-label="Light a path">
@@ -196,7 +215,7 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
       {!compact && (
         <>
           <ul class="chart-legend" aria-label="Legend">
-            {[...(active.size > 0 ? liveLegend : []), ...legendOf(shown)].map(([sample, meaning]) => (
+            {legend.map(([sample, meaning]) => (
               <li key={meaning}>
                 <svg class="sc" width="30" height="18" aria-hidden="true">
                   {rendered(sample)}
@@ -204,11 +223,11 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
                 {meaning}
               </li>
             ))}
-            {shown.some(({ links }) => links.some(({ reasons }) => reasons.length > 1)) && (
+            {!isQuiet && shown.some(({ links }) => links.some(({ reasons }) => reasons.length > 1)) && (
               <li>“or 2 more”: two other events take the same arrow. Point at it to see them.</li>
             )}
           </ul>
-          {leaves.length > 0 && (
+          {leaves.length > 0 && course === undefined && (
             <ul class="active-states" aria-label="Active states">
               {leaves.map((leaf) => (
                 <li key={leaf.id}>{titlePath(nodes, leaf)}</li>
@@ -222,7 +241,7 @@ function Drawing({ chart, value, step, label, tokens = [], compact, regions }: P
                 chart={chart}
                 state={explained}
                 hops={hops}
-                next={active.has(explained.id) ? next : nextTransitions(chart, [explained])}
+                next={active.has(explained.id) ? possible : nextTransitions(chart, [explained])}
               />
             )}
           </div>

@@ -94,6 +94,16 @@ export function nextTransitions({ transitions }: Tree, states: readonly { readon
   return new Set([...byEvent, ...atOnce].map(({ id }) => id));
 }
 
+/**
+ * Returns those of the next transitions that a picture lights. `ruledOut` has what the machine's data forbid. Where
+ * they are not known, no transition that depends on them is lit.
+ */
+export function litAsNext({ transitions }: Tree, next: ReadonlySet<string>, ruledOut?: readonly string[]): Set<string> {
+  const isOpen = ({ id, guard, isElse }: ChartTransition): boolean =>
+    ruledOut === undefined ? guard === undefined && !isElse : !ruledOut.includes(id);
+  return new Set(transitions.filter((each) => next.has(each.id) && isOpen(each)).map(({ id }) => id));
+}
+
 /** Returns the ways out of a state. One that takes an event without a guard keeps it from the states around it. */
 function unhidden(transitions: readonly ChartTransition[], state: string): ChartTransition[] {
   const reachable = transitions.filter(({ source }) => isWithin(state, source));

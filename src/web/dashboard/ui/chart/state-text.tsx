@@ -2,9 +2,9 @@ import { splitCitation } from '../../../statechart/bolt-links.ts';
 import type { LaidOutChart, TitledState } from '../../../statechart/laid-out.ts';
 import { codeOf } from '../../../statechart/transitions.ts';
 import { Explained } from './explained.tsx';
-import type { Hop } from './taken.ts';
+import { toldHop, type Hop } from './told.ts';
 import { isWithin } from './tree.ts';
-import { told, waysFrom } from './ways.ts';
+import { waysFrom } from './ways.ts';
 
 /** Returns a state's title after those of the states around it: `Lifecycle › Opening › Peer must accept`. */
 export const titlePath = (nodes: readonly TitledState[], state: TitledState): string =>
@@ -42,7 +42,7 @@ export function StateText(props: {
         {came && (
           <>
             <span class="muted">Just now:</span>{' '}
-            {`${titleOf(came.from)} → ${titleOf(came.to)} (${told(came.transition)}). `}
+            {`${titleOf(came.from)} → ${titleOf(came.to)} (${toldHop(chart, came)}). `}
           </>
         )}
         {ways.length > 0 && (

@@ -1,15 +1,10 @@
 /** Tells the ways out of a state in words, the usual one first. */
 import type { LaidOutChart, LaidOutLink } from '../../../statechart/laid-out.ts';
 import type { ChartTransition } from '../../../statechart/model.ts';
-import { phraseOf } from '../../../statechart/titles.ts';
 import { groupBy } from '../../../statechart/transitions.ts';
+import { told } from './told.ts';
 import { isBelow, isWithin } from './tree.ts';
 import { isUnusual } from './unusual.ts';
-
-export const told = (transition: ChartTransition): string =>
-  Object.values(phraseOf({ ...transition, isElse: false }))
-    .filter(Boolean)
-    .join(' ');
 
 /** `next` has the ids of the transitions that can come next, in any region. */
 export function waysFrom(chart: LaidOutChart, state: string, next: ReadonlySet<string>): string[] {
@@ -38,5 +33,5 @@ export function waysFrom(chart: LaidOutChart, state: string, next: ReadonlySet<s
     const reasons = groupBy(alike, ({ event, id }) => event || id).map(([first]) => told(first));
     return `${[...new Set(reasons)].join(' or ')} → ${goalOf(alike[0])}`;
   });
-  return all.length > own.length ? [...ways, 'a lit arrow from “any state”'] : ways;
+  return all.length > own.length ? [...ways, 'an arrow that leaves any state'] : ways;
 }

@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import type { StateValue } from '../../../../api/fields.ts';
 import { joinEnds, type Arrow, type Joined } from '../../../../api/journal/both-ends.ts';
 import { harmless } from '../../lib/text.ts';
@@ -8,7 +8,6 @@ import { loadChart, type ChartData } from '../../ui/chart/load-chart.ts';
 import { Loaded, Warnings } from '../../ui/states.tsx';
 import type { JournalReader } from './moments.ts';
 import type { Moment } from './shown.ts';
-import { stepOf } from './step.ts';
 import { Sentence } from './story.tsx';
 import { useLoaded } from './use-loaded.ts';
 
@@ -88,7 +87,6 @@ function End({
   readonly name: string;
   readonly moment: Moment | undefined;
 }) {
-  const step = useMemo(() => moment && stepOf(moment), [moment]);
   const value = moment?.stateValue as StateValue | undefined;
   const active = activeStates(chart.nodes, value);
   const stateIn = (region: string): string =>
@@ -108,7 +106,7 @@ function End({
         compact
         regions={REGIONS}
         value={value}
-        step={step}
+        course={moment}
         label={`Statechart of ${harmless(name, 40)}`}
       />
     </div>

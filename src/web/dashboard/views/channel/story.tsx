@@ -1,20 +1,14 @@
-import { useMemo } from 'preact/hooks';
 import { harmless } from '../../lib/text.ts';
+import { ChannelChart } from '../../ui/chart/channel-chart.tsx';
 import { ChartView } from '../../ui/chart/chart-view.tsx';
 import { Explained } from '../../ui/chart/explained.tsx';
 import { HtlcChart } from './htlcs.tsx';
 import type { Moment, Shown } from './shown.ts';
-import { stepOf } from './step.ts';
 
 /** A longer sentence gets smaller letters, since its box does not grow. */
 const LONG = 250;
-/** A laptop's screen has no room for all regions at once. */
-const REGIONS = {
-  channel: ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence', 'connection', 'announcement'],
-  // These decide what HTLCs may do, and leave room for their chart.
-  htlcs: ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'],
-  splice: ['funding', 'quiescence', 'announcement'],
-};
+/** These regions decide what HTLCs may do, and leave room for their chart. */
+const BESIDE_HTLCS = ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'];
 
 export function Sentence({ text, isAnnounced }: { readonly text: string; readonly isAnnounced?: boolean }) {
   return (
@@ -30,12 +24,14 @@ export function Story(props: {
   /** For a live channel this is its latest entry, which is loaded a little after `shown`. */
   readonly moment: Moment | undefined;
   readonly isLive: boolean;
-  readonly view: keyof typeof REGIONS;
+  readonly view: 'channel' | 'htlcs' | 'splice';
 }) {
   const { shown, moment, isLive, view } = props;
   const withHtlcs = view === 'htlcs';
-  const step = useMemo(() => moment && stepOf(moment), [moment]);
   const isCurrent = JSON.stringify(moment?.stateValue) === JSON.stringify(shown.stateValue);
+  // A live channel may be ahead of its latest known entry. How it got there is not known then.
+  const course = isCurrent && moment ? moment : { taken: [], path: moment?.path };
+  const picture = { value: shown.stateValue, course, label: 'Statechart of the channel' };
   const when = isLive
     ? `live${moment ? `, after entry ${moment.sequence}` : ''}`
     : `as it was after entry ${moment?.sequence}`;
@@ -45,14 +41,11 @@ export function Story(props: {
         <Sentence text={moment?.story ?? ''} isAnnounced={!isLive} />
         <header class="muted">{when}</header>
       </div>
-      <ChartView
-        name="channel"
-        value={shown.stateValue}
-        step={isCurrent ? step : undefined}
-        label="Statechart of the channel"
-        regions={REGIONS[view]}
-        compact={withHtlcs}
-      />
+      {withHtlcs ? (
+        <ChartView name="channel" compact regions={BESIDE_HTLCS} {...picture} />
+      ) : (
+        <ChannelChart {...picture} />
+      )}
       {withHtlcs && <h3>HTLCs in flight: {shown.htlcs.length}</h3>}
       {withHtlcs && <HtlcChart htlcs={shown.htlcs} />}
     </>

@@ -1,0 +1,96 @@
+/** Finds the transitions that a channel's data forbid for its next event, by asking the chart's own guards. */
+import { and, not, or, type AnyMachineSnapshot } from 'xstate';
+import { evaluateGuard } from 'xstate/guards';
+import type { Transition } from '../stepping/configuration.ts';
+import { transitionId } from '../stepping/transition-ids.ts';
+import type { ChannelData } from './data.ts';
+
+/** XState's combinators are functions with their operands. Each kind has a `check` of its own. */
+interface Combined {
+  readonly check?: unknown;
+  readonly guards?: readonly unknown[];
+}
+
+const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard as Combined).check);
+
+/** A transition without an event waits until an event has changed the data. No event changes these guards on its way. */
+const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
+
+const hasSplice = ({ splices = [] }: ChannelData): boolean => splices.length > 0;
+const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlockedSplice !== undefined;
+
+/** These events only come, and these guards only hold, with such data, whatever the event's fields are. */
+const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
+  open: ({ isOpener }) => isOpener,
+  open_channel: ({ isOpener }) => !isOpener,
+  fundingChanged: (data) => hasSplice(data) || hasUnlockedSplice(data),
+  spendsSplice: hasSplice,
+  spendsFormerFunding: ({ confirmation, formerFundings }) => confirmation === undefined && formerFundings !== undefined,
+  replacesMutualClose: ({ fundingSpend }) => fundingSpend === undefined,
+  isUnlockedSpliceRemoved: hasUnlockedSplice,
+};
+
+/** Returns the ids of the transitions out of the active states that the next event cannot take. */
+export function ruledOut(snapshot: AnyMachineSnapshot): string[] {
+  return snapshot._nodes
+    .flatMap(({ transitions, always = [] }): Transition[][] => [...transitions.values(), always])
+    .flatMap((candidates) =>
+      candidates.filter((each, at) => each.target !== undefined && isRuledOut(snapshot, each, candidates.slice(0, at))),
+    )
+    .map(transitionId);
+}
+
+function isRuledOut(snapshot: AnyMachineSnapshot, { eventType, guard }: Transition, earlier: Transition[]): boolean {
+  const own = conditionsOf(guard);
+  const answer = (condition: unknown): boolean | undefined => holds(snapshot, eventType, condition);
+  const winsAlways = (rival: Transition): boolean =>
+    conditionsOf(rival.guard).every((condition) => own.includes(condition) || answer(condition) === true);
+  return (
+    NEEDS[eventType]?.(snapshot.context.data) === false || own.map(answer).includes(false) || earlier.some(winsAlways)
+  );
+}
+
+/** Returns the conditions that must all hold for a guard. */
+function conditionsOf(guard: unknown): readonly unknown[] {
+  if (guard === undefined) return [];
+  const { check, guards = [] } = guard as Combined;
+  return check === AND ? guards : [guard];
+}
+
+/** Returns undefined if the answer depends on the event's fields, or on what an event has to change first. */
+function holds(snapshot: AnyMachineSnapshot, eventType: string, guard: unknown): boolean | undefined {
+  if (typeof guard === 'string') return holdsByName(snapshot, eventType, guard);
+  const { check, guards = [] } = guard as Combined;
+  const answers = guards.map((operand) => holds(snapshot, eventType, operand));
+  if (check === NOT) return answers[0] === undefined ? undefined : !answers[0];
+  // What remains besides `and` and `or` asks for a state.
+  if (check !== AND && check !== OR) return eventType === '' ? undefined : ask(snapshot, eventType, guard);
+  const decisive = check === OR;
+  if (answers.includes(decisive)) return decisive;
+  return answers.includes(undefined) ? undefined : !decisive;
+}
+
+function holdsByName(snapshot: AnyMachineSnapshot, eventType: string, name: string): boolean | undefined {
+  const { context, machine } = snapshot;
+  const guard = machine.implementations.guards[name];
+  if ((guard as Combined | undefined)?.check !== undefined) return holds(snapshot, eventType, guard);
+  if (NEEDS[name]?.(context.data) === false) return false;
+  return eventType === '' && !LASTING.has(name) ? undefined : ask(snapshot, eventType, name);
+}
+
+/** Asks a guard about an event of which only the type is known. Returns undefined if the guard needs more. */
+function ask(snapshot: AnyMachineSnapshot, type: string, guard: unknown): boolean | undefined {
+  const event = new Proxy(
+    { type },
+    { get: (_, field) => (field === 'type' ? type : unknownField()), has: unknownField },
+  );
+  try {
+    return evaluateGuard(guard as string, snapshot.context, event, snapshot);
+  } catch {
+    return undefined;
+  }
+}
+
+function unknownField(): never {
+  throw new RangeError('the event has not come yet');
+}

@@ -1,0 +1,157 @@
+/** Finds the way that a channel took through its chart, without a replay of the payments on that way. */
+import { wholeValue, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { encodeJson } from '../../../protocols/json.ts';
+import { letOthersWork } from '../../common/runtime/other-work.ts';
+import type { Hop } from './hops.ts';
+import type { Journals } from './journal.ts';
+import { replayTo, type Moment } from './moment.ts';
+import type { Waypoints } from './waypoints.ts';
+
+type Region = 'lifecycle' | 'funding';
+
+/** This many entries are read before other tasks of the process get their turn. */
+const PAGE = 100;
+/** A path has at most this many entries of each region, the latest ones. */
+const MOST_ENTRIES = 100;
+/** The findings of this many channels are kept. */
+const MOST_CHANNELS = 20;
+
+/** Searches the journals of channels, and keeps what it has found, since an entry never changes. */
+export class PathSearch {
+  readonly #journals: Journals;
+  readonly #waypoints: Waypoints;
+  readonly #searches = new Map<string, Search>();
+
+  constructor(journals: Journals, waypoints: Waypoints) {
+    this.#journals = journals;
+    this.#waypoints = waypoints;
+  }
+
+  /**
+   * Returns the hops of the lifecycle up to a moment, and then those of the latest splice. Returns undefined if earlier
+   * entries are damaged: that must not hide the moment itself.
+   */
+  async of(channelIndex: number, moment: Moment): Promise<Hop[] | undefined> {
+    // The index of a channel that was forgotten may be used again.
+    const key = `${channelIndex} ${hexOf(moment.channel.data.temporaryChannelId)}`;
+    const search = this.#searches.get(key) ?? new Search(this.#journals, channelIndex, this.#waypoints);
+    this.#searches.delete(key);
+    this.#searches.set(key, search);
+    const [oldest = key] = this.#searches.keys();
+    if (this.#searches.size > MOST_CHANNELS) this.#searches.delete(oldest);
+    try {
+      return [...(await search.hops('lifecycle', moment)), ...(await search.hops('funding', moment))];
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** If two snapshots have the same text, no step of the path lies between them. Undefined promises nothing. */
+type Rest = Readonly<Record<Region, string | undefined>>;
+
+function restOf({ value, data }: ChannelSnapshot): Rest {
+  const { lifecycle, funding } = wholeValue(value);
+  return {
+    // No transition leads back to `normal`.
+    lifecycle: lifecycle === 'normal' ? lifecycle : undefined,
+    // An attempt that left the funding as it was is passed over.
+    funding: funding === 'single' ? encodeJson([data.funding ?? null]) : undefined,
+  };
+}
+
+/** This entry changed these regions, and has their new states. */
+interface Change {
+  readonly sequence: number;
+  readonly states: Partial<Record<Region, unknown>>;
+}
+
+class Search {
+  readonly #journals: Journals;
+  readonly #index: number;
+  readonly #waypoints: Waypoints;
+  /** These are kept by the first entry of each stretch between two checkpoints. */
+  readonly #rests = new Map<number, Rest | undefined>();
+  readonly #read = new Map<number, { next: number; readonly changes: Change[] }>();
+  readonly #hops = new Map<number, readonly Hop[]>();
+
+  constructor(journals: Journals, index: number, waypoints: Waypoints) {
+    this.#journals = journals;
+    this.#index = index;
+    this.#waypoints = waypoints;
+  }
+
+  async hops(region: Region, { entry: { sequence }, hops, channel }: Moment): Promise<Hop[]> {
+    const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
+    const starts = this.#startsUpTo(sequence);
+    const own = hops.filter(isOwn);
+    // The entry itself may end a change that is no longer seen in its state.
+    const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
+    const entries: number[] = [];
+    for await (const change of this.#changes(region, starts, sequence, rest)) {
+      const isEarlierSplice = change.states.funding === 'single' && (entries.length > 0 || own.length > 0);
+      if (entries.length === MOST_ENTRIES || (region === 'funding' && isEarlierSplice)) break;
+      entries.unshift(change.sequence);
+    }
+    const earlier: Hop[] = [];
+    for (const each of entries) earlier.push(...(await this.#hopsAt(each)).filter(isOwn));
+    return [...earlier, ...own];
+  }
+
+  #startsUpTo(sequence: number): number[] {
+    const first = this.#journals.journalStart(this.#index) ?? 0;
+    const starts: number[] = [];
+    for (let at = sequence; at >= first; at = (starts[0] ?? first) - 1)
+      starts.unshift(Math.max(first, this.#journals.lastCheckpoint(this.#index, at) ?? first));
+    return starts;
+  }
+
+  /** Yields a region's changes before the entry `end`, the latest first. It bisects the stretches between checkpoints. */
+  async *#changes(region: Region, starts: number[], end: number, restAtEnd?: string): AsyncGenerator<Change> {
+    const [start] = starts;
+    if (start === undefined || (restAtEnd !== undefined && this.#restAt(start)?.[region] === restAtEnd)) return;
+    if (starts.length === 1) {
+      const changes = await this.#changesFrom(start, end);
+      yield* changes.filter(({ sequence, states }) => sequence < end && states[region] !== undefined).toReversed();
+      return;
+    }
+    const half = Math.floor(starts.length / 2);
+    const middle = starts[half] ?? start;
+    yield* this.#changes(region, starts.slice(half), end, restAtEnd);
+    yield* this.#changes(region, starts.slice(0, half), middle, this.#restAt(middle)?.[region]);
+  }
+
+  #restAt(start: number): Rest | undefined {
+    if (!this.#rests.has(start)) {
+      const event = this.#journals.journal(this.#index, start, 1)[0]?.entry.event;
+      this.#rests.set(start, event?.type === 'checkpoint' ? restOf(event.snapshot) : undefined);
+    }
+    return this.#rests.get(start);
+  }
+
+  async #changesFrom(start: number, end: number): Promise<readonly Change[]> {
+    const read = this.#read.get(start) ?? { next: start, changes: [] };
+    this.#read.set(start, read);
+    while (read.next < end) {
+      const page = this.#journals.journal(this.#index, read.next, Math.min(PAGE, end - read.next));
+      if (page[0]?.entry.sequence !== read.next) throw new RangeError(`the journal lacks entry ${read.next}`);
+      for (const { entry } of page) {
+        const { lifecycle, funding } = entry.transitions;
+        if ((lifecycle ?? funding) !== undefined)
+          read.changes.push({ sequence: entry.sequence, states: { lifecycle, funding } });
+      }
+      read.next += page.length;
+      await letOthersWork();
+    }
+    return read.changes;
+  }
+
+  async #hopsAt(sequence: number): Promise<readonly Hop[]> {
+    const hops =
+      this.#hops.get(sequence) ?? (await replayTo(this.#journals, this.#index, sequence, this.#waypoints))?.hops;
+    if (hops === undefined) throw new RangeError(`the journal lacks entry ${sequence}`);
+    this.#hops.set(sequence, hops);
+    return hops;
+  }
+}
