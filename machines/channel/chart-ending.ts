@@ -6,8 +6,8 @@ import { channelSetup } from './implementations.ts';
 /** This node broadcasts its commitment. Later failures change nothing. */
 export const failed = channelSetup.createStateConfig({
   description:
-    'The channel failed. This node broadcasts its latest commitment, if it has one, and raises the fee until a block ' +
-    'holds it. ' +
+    'After a failure, or on command, this node broadcasts its latest commitment, if it has one, and raises the fee ' +
+    'until a block holds it. ' +
     '(BOLT 5, "Failing a Channel")',
   on: {
     fail: {},

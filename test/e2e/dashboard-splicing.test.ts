@@ -35,7 +35,6 @@ describeInBrowser('splicing from the dashboard', () => {
     expect((await channel()).splice).toBeUndefined();
     await visitor.clicks('button', /^Take 100.363 sat out/);
     await visitor.seesHeading('Pending splice');
-    await visitor.clicks('button', /^Splice$/);
     await visitor.find('button', /Splice pending, active/).waitFor();
 
     await submits(visitor, 'Raise the fee …', { 'Feerate in sat/vB': '2.5' });

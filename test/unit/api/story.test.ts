@@ -66,7 +66,7 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
       'bob sent tx_abort, saying “expected a fee of at least',
       'alice answered our tx_abort',
       'The time for quiescence ran out; the attempt to splice ended; we hung up',
-      'the channel failed; the splice became the funding, of 133',
+      'the force close began; the splice became the funding, of 133',
     ],
   ],
   [
@@ -108,7 +108,7 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     () => ending({ closing: 'latest', by: 'opener', fate: 'timed out', offeredBy: 'opener', reorg: true }),
     [
       // The peer is away, so the error that the channel makes never leaves.
-      'This node was told to close the channel without the peer; the channel failed; we broadcast our commitment 1;',
+      'This node was told to close the channel without the peer; the force close began; we broadcast our commitment 1;',
       'our HTLC 0 (after block 130, unless the peer shows the preimage first)',
       'A reorg removed block 115, and the spend of our balance lost its block',
     ],

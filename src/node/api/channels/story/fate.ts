@@ -15,7 +15,7 @@ export function fateOf({ before, after }: Scene): string | undefined {
     case 'normal':
       return 'the channel is open';
     case 'failed':
-      return `the channel failed${why}`;
+      return failure?.code === 'force_close' ? 'the force close began' : `the channel failed${why}`;
     case 'fallenBehind':
       return 'this node has lost state';
     case 'closed':
