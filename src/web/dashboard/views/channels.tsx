@@ -18,6 +18,8 @@ const HEAD = [
   { number: 'Ours, sat' },
   'Balance',
   { number: 'Theirs, sat' },
+  { number: 'Can send, sat' },
+  { number: 'Can receive, sat' },
   { number: 'HTLCs' },
   'Status',
 ];
@@ -91,6 +93,12 @@ export function Channels() {
                       </td>
                       <td class="number">
                         <Sat msat={theirs} unit={false} />
+                      </td>
+                      <td class="number">
+                        <Sat msat={msatOf(channel.spendableMsat)} whole unit={false} />
+                      </td>
+                      <td class="number">
+                        <Sat msat={msatOf(channel.receivableMsat)} whole unit={false} />
                       </td>
                       <td class="number">{channel.numHtlcs}</td>
                       <td class="long" title={harmless(status, 400)}>
