@@ -122,6 +122,7 @@ function cardOf(placed: PlacedChannel, format: Format): Line[] {
     { text: `${source.node.name}: ${format(balance.aMsat)}`, colour: source.colour },
     { text: `${target.node.name}: ${format(balance.bMsat)}`, colour: target.colour },
   ];
+  if (source.x > target.x) sides?.reverse();
   return [...(sides ?? []), ...capacityLines(placed, format)];
 }
 
