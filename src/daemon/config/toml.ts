@@ -57,6 +57,8 @@ const isTable = (value: unknown): value is Table =>
 
 /** The usual slips in a line, of which the parser says only that the value is invalid. */
 const SLIPS: readonly (readonly [line: RegExp, cause: string])[] = [
+  [/\r/, 'expected lines that end in LF or CRLF, got CR alone: save the file again'],
+  [/^```/, 'expected no code fence: remove the lines that begin with ```'],
   [
     /^[^=]*=\s*[0-9]+(?:[,'’\s][0-9]+|(?:\.[0-9]{3}){2})[0-9,.'’\s]*(?:#.*)?$/,
     'expected a number in digits alone, without commas, points or spaces',

@@ -40,6 +40,8 @@ it.each([
   ['alias = "a"\nalias = "b"', /line 2.*alias is given twice/],
   ['[cold]\ndescriptor = tr([00000000/86h]key/0/*)', /line 2.*put it in quotes$/],
   ['alias =\u00a0"shop"', /line 1.*no-break space/],
+  ['alias = "a"\rapi_port = 1', /got CR alone/],
+  ['```toml\nalias = "a"\n```', /line 1.*no code fence/],
   ['color = #ff0000', /line 1.*colour in quotes/],
   ['alias = “shop”', /line 1.*straight quotes/],
 ])('%j is refused with its cause', (text, cause) => {
