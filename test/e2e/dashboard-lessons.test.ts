@@ -22,7 +22,7 @@ const layout = isThorough
   : topologyOf({ channels: [{ from: 'alice', to: 'bob', capacitySat: 1_000_000n, pushMsat: 400_000_000n }] });
 const SLOW = { timeout: 240_000 };
 
-const SMALLEST_TEXT_PX = `Math.min(...[...document.querySelectorAll('.lesson-bar *, main *')]
+const SMALLEST_TEXT_PX = `Math.min(...[...document.querySelectorAll('main *')]
   .map((element) => parseFloat(getComputedStyle(element).fontSize)))`;
 
 describeInBrowser('the lessons of a cluster', () => {
@@ -33,7 +33,7 @@ describeInBrowser('the lessons of a cluster', () => {
   const play = async (title: string): Promise<void> => {
     await visitor.goTo('#/lessons');
     await visitor.page.getByRole('region', { name: title, exact: true }).getByRole('button').click();
-    await bar().getByRole('link', { name: title }).waitFor();
+    await bar().getByRole('heading', { name: title }).waitFor();
   };
   const verb = async (...args: string[]): Promise<string> => {
     const all = [programPath('runnel'), 'cluster', 'lesson', ...args, '--cluster', host.dashboard.link];
@@ -80,16 +80,19 @@ describeInBrowser('the lessons of a cluster', () => {
     await bar().getByText('alice broadcasts the old commitment').waitFor();
     const tree = visitor.page.getByRole('heading', { name: 'On chain', exact: true });
     await expect.poll(async () => (await tree.boundingBox())?.y).toBeLessThan(450);
+
+    await visitor.clicks('link', 'Show the figure');
+    await stepTo(4);
+    const figure = bar().getByRole('figure', { name: 'Figure of step 4' });
+    expect(await figure.innerText()).toMatch(/block \d+.*revoked.*taken by the penalty.*Penalty, signed by/s);
+    expect(await visitor.page.getByText('has signed a penalty').count()).toBe(1);
     if (pictures !== undefined) {
       mkdirSync(pictures, { recursive: true });
-      await visitor.page.getByText('The lesson begins').waitFor({ state: 'hidden' });
       await visitor.page.screenshot({ path: join(pictures, 'lesson.png') });
     }
-
-    await visitor.goTo('#/lessons');
-    await visitor.seesHeading(/^The steps so far/);
     await visitor.page.setViewportSize({ width: 390, height: 844 });
     expect(await visitor.accessibilityProblems()).toEqual([]);
+    expect((await figure.boundingBox())?.y).toBeLessThan(844 / 2);
     expect(await visitor.page.evaluate(SMALLEST_TEXT_PX)).toBeGreaterThanOrEqual(11);
     expect(await visitor.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
     await visitor.page.setViewportSize({ width: 1_440, height: 900 });

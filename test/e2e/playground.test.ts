@@ -8,10 +8,12 @@ import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { catalog } from '../../src/devnet/cluster/lessons/catalog.ts';
+import { payment } from '../../src/devnet/cluster/lessons/stories/payment.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { pack } from '../../src/web/playground/situation.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
+import { unfold } from '../harness/mesh-page.ts';
 
 /** `./scripts/screenshots` names a folder. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
@@ -86,7 +88,11 @@ describeInBrowser('the playground', () => {
       await bar().getByText(`step ${step} of`).waitFor();
     }
   };
-  const meshRows = () => visitor.page.getByRole('listbox').getByRole('option').allInnerTexts();
+  const meshRows = async (): Promise<string[]> => {
+    await unfold(visitor.page, 'Find');
+    return visitor.page.getByRole('listbox').getByRole('option').allInnerTexts();
+  };
+  const seesFourNodes = () => visitor.find('img', 'The mesh: 4 nodes, 3 channels').waitFor();
 
   beforeAll(async () => {
     compilePrograms();
@@ -104,25 +110,29 @@ describeInBrowser('the playground', () => {
 
   it('welcomes a visitor, who pays and sees the route', SLOW, async () => {
     await visitor.sees('real nodes with play money');
-    await visitor.sees('4 nodes, 3 channels');
+    await seesFourNodes();
+    const controls = visitor.page.locator('a:not(.skip), button, input, select, summary').filter({ visible: true });
+    expect(await controls.allInnerTexts()).toEqual(['Lessons', 'More', 'Pay …']);
     expect(await visitor.page.getByText(/^(Sign out|Apps)$/).count()).toBe(0);
     expect(await visitor.accessibilityProblems()).toEqual([]);
+    if (pictures !== undefined) await visitor.page.screenshot({ path: join(pictures, 'playground.png') });
+    await visitor.page.setViewportSize({ width: 390, height: 844 });
+    const { y = NaN, height = NaN } = (await visitor.find('img', 'The mesh').boundingBox()) ?? {};
+    expect(y + height).toBeLessThan(844);
+    await visitor.page.setViewportSize({ width: 1_440, height: 900 });
     await pay('500');
     await seesPaid('500');
     expect(visitor.place).toMatch(/^#v1\.[\w-]+\/mesh\?payment=/);
   });
 
   it('delivers a payment message by message', SLOW, async () => {
+    await press('More');
     await press('Pause messages');
     await pay('50 000');
     await deliverUpTo('alice → bob update_add_htlc');
     await deliverUpTo('alice → bob commitment_signed');
     await deliverUpTo('bob → alice revoke_and_ack');
     await visitor.sees('in flight');
-    if (pictures !== undefined) {
-      await expect.poll(() => visitor.page.locator('.toast').count(), PATIENT).toBe(0);
-      await visitor.page.screenshot({ path: join(pictures, 'playground.png') });
-    }
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await press('Resume');
     await seesPaid('50.000');
@@ -130,6 +140,7 @@ describeInBrowser('the playground', () => {
 
   it('adds a node and a channel, cuts a link, and kills a node', SLOW, async () => {
     await visitor.clicks('link', 'Mesh');
+    await unfold(visitor.page, 'Find');
     await visitor.find('button', 'Cut the link').dblclick({ delay: 100 });
     await visitor.find('option', /(alice – bob|bob – alice).*cut/).waitFor();
     await refusesCheat(/link between alice and bob is cut/);
@@ -139,6 +150,7 @@ describeInBrowser('the playground', () => {
     await refusesCheat(/\bstart bob first/i);
     await press('Start');
     await visitor.find('option', 'bob up').waitFor();
+    await unfold(visitor.page, 'Change');
     await press('Add node …');
     await visitor.fills('Name', 'erin');
     await submit('Add');
@@ -154,8 +166,10 @@ describeInBrowser('the playground', () => {
     await press('Cheat …');
     await visitor.sees('This plays as a lesson');
     await submit('Cheat');
-    await visitor.page.getByRole('button', { name: 'Kill', disabled: true }).waitFor();
+    await bar().getByRole('figure', { name: 'Figure of step 1' }).waitFor();
     await pauseLesson();
+    await visitor.clicks('link', 'Mesh');
+    await visitor.page.getByRole('button', { name: 'Kill', disabled: true }).waitFor();
     await stepTo(4);
     await visitor.sees('bob punishes');
     await look();
@@ -188,6 +202,7 @@ describeInBrowser('the playground', () => {
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await openLink(`file:///C:/Downloads/runnel.html${hash}`);
     await visitor.sees('bob punishes');
+    await press('More');
     await expect.poll(meshRows, PATIENT).toEqual(rows);
     expect(await visitor.page.getByRole('alert').allInnerTexts()).toEqual([]);
     expect(await visitor.accessibilityProblems()).toEqual([]);
@@ -195,9 +210,11 @@ describeInBrowser('the playground', () => {
 
   it('starts again, and returns from a link in the address bar to its own steps and view', SLOW, async () => {
     await press('Start again');
-    await visitor.sees('4 nodes, 3 channels');
+    await visitor.sees('real nodes with play money');
+    await seesFourNodes();
     await pay('321');
     await seesPaid('321');
+    await press('More');
     await visitor.clicks('link', 'Payments');
     await visitor.find('row', /321/).waitFor();
     await visitor.goTo(`#${pack({ seed: 'other', steps: [{ '<img src=x>': 1 }] })}/mesh`);
@@ -210,14 +227,43 @@ describeInBrowser('the playground', () => {
       .waitFor();
   });
 
-  it.each(catalog)('plays the lesson $name to its end', SLOW, async ({ title, numSteps }) => {
+  it('lets the reader drag a payment forward and back, lock by lock', SLOW, async () => {
     await visitor.clicks('link', 'Lessons');
-    await visitor.page.getByRole('region', { name: title, exact: true }).getByRole('button').click();
-    await pauseLesson();
-    await stepTo(numSteps);
+    await visitor.page.getByRole('region', { name: payment.title, exact: true }).getByRole('button').click();
+    const drag = async (key: string, step: number, numLocks: number): Promise<void> => {
+      await bar().getByRole('slider').press(key);
+      const figure = bar().getByRole('figure', { name: `Figure of step ${step}` });
+      await figure.waitFor();
+      await expect.poll(() => figure.getByText('locked for').count(), PATIENT).toBe(numLocks);
+    };
+    await bar().getByRole('figure').waitFor();
+    await drag('ArrowRight', 2, 0);
+    await drag('ArrowRight', 3, 3);
+    const deadlines = (await bar().getByRole('figure').innerText()).match(/\d+(?= blocks left)/g)?.map(Number) ?? [];
+    expect(deadlines.map((blocks, hop) => blocks > (deadlines[hop + 1] ?? 0))).toEqual([true, true, true]);
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+    await drag('ArrowLeft', 3, 2);
+    await drag('Home', 1, 0);
+    await drag('End', 4, 0);
+    await drag('ArrowLeft', 4, 1);
+    await drag('End', 5, 0);
     await bar().getByText('done', { exact: true }).waitFor();
     await bar().getByRole('button', { name: 'Close' }).click();
+    await press('More');
   });
+
+  it.each(catalog.filter((lesson) => lesson !== payment))(
+    'plays the lesson $name to its end',
+    SLOW,
+    async ({ title, numSteps }) => {
+      await visitor.clicks('link', 'Lessons');
+      await visitor.page.getByRole('region', { name: title, exact: true }).getByRole('button').click();
+      await pauseLesson();
+      await stepTo(numSteps);
+      await bar().getByText('done', { exact: true }).waitFor();
+      await bar().getByRole('button', { name: 'Close' }).click();
+    },
+  );
 
   it('says so if the worker fails, or the browser lacks something', SLOW, async () => {
     // The page may end the worker before that has answered.

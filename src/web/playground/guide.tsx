@@ -1,5 +1,4 @@
-/** Welcomes a visitor with things to try. Its buttons are those of the mesh, applied to one channel as an example. */
-import { signal } from '@preact/signals';
+/** Lists things to try. Its buttons are those of the mesh, applied to one channel as an example. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatRoute } from '../../devnet/cluster/dashboard-route.ts';
@@ -7,9 +6,6 @@ import { NodeControls, StartCheat } from '../dashboard/actions/cluster-actions.t
 import { LinkControl } from '../dashboard/actions/link-actions.tsx';
 import { clusterMesh, nameOfNode } from '../dashboard/api/server.ts';
 import { createMeshSource } from '../dashboard/views/mesh/source.ts';
-import { Pay } from './pay.tsx';
-
-export const isGuideWanted = signal(true);
 
 export function Guide() {
   const source = useMemo(createMeshSource, []);
@@ -20,20 +16,13 @@ export function Guide() {
     .toSorted((one, other) => one.ends.join().localeCompare(other.ends.join()));
   return (
     <aside class="guide panel screen-only" aria-label="Guide">
-      <h2>Lightning in your browser</h2>
-      <p>
-        These are real nodes with play money. Nothing leaves this tab, so try anything, or play a{' '}
-        <a href={formatRoute({ view: 'lessons' })}>lesson</a>.
-      </p>
+      <h2>Things to try</h2>
       <ul>
-        <Idea title="Pay" text="and see the route and its fees.">
-          <Pay />
-        </Idea>
         <Idea title="Go slowly:" text="press “Pause messages”, pay, and deliver them one by one." />
         {example !== undefined && <Examples {...example} />}
         <Idea
           title="Build your own"
-          text="with “Add node” and “Add channel”. Click on a node or channel for more actions."
+          text="under “Change”, above the mesh. Click on a node or channel for more actions."
         />
       </ul>
     </aside>

@@ -1,18 +1,35 @@
-/** Shows the dashboard with the playground's bar and guide, or why it is not there. */
+/** Shows the dashboard with the playground's welcome, or its bar and guide, or why it is not there. */
+import { signal } from '@preact/signals';
 import { go, route } from '../dashboard/api/location.ts';
-import { isPlayground } from '../dashboard/api/server.ts';
+import { isPlayground, clusterMesh } from '../dashboard/api/server.ts';
 import { App } from '../dashboard/app.tsx';
 import { harmless } from '../dashboard/lib/text.ts';
 import { ExportAudit } from './export-audit.tsx';
-import { Guide, isGuideWanted } from './guide.tsx';
+import { Guide } from './guide.tsx';
 import { CopyLink, OpenLink, StartAgain } from './link-actions.tsx';
 import { Pay } from './pay.tsx';
 import { Stepper } from './stepper.tsx';
+import { Welcome } from './welcome.tsx';
 import { failure, progress, warning } from './worker-client.ts';
+
+const isMoreWanted = signal(false);
+const isGuideWanted = signal(true);
 
 export function Page() {
   if (failure.value !== undefined) return <Failed reason={failure.value} />;
   if (!isPlayground.value) return <Starting />;
+  const view = route.value?.view;
+  // Only the bar can deliver paused messages, and a link may open in a pause.
+  const isPaused = clusterMesh.value?.messages?.isPaused === true;
+  if (!isMoreWanted.value && !isPaused && (view === 'mesh' || view === 'lessons')) {
+    return (
+      <App>
+        <Welcome onMore={() => (isMoreWanted.value = true)}>
+          <Warning />
+        </Welcome>
+      </App>
+    );
+  }
   const hasGuide = isGuideWanted.value && route.value?.view === 'mesh';
   const toggleGuide = (): void => {
     isGuideWanted.value = !hasGuide;
@@ -22,7 +39,7 @@ export function Page() {
     <App>
       <section class="playground-bar screen-only" aria-label="Playground">
         <Stepper />
-        {!hasGuide && <Pay />}
+        <Pay />
         <div class="buttons">
           <button type="button" aria-expanded={hasGuide} onClick={toggleGuide}>
             Guide
@@ -32,17 +49,22 @@ export function Page() {
           <OpenLink />
           <StartAgain />
         </div>
-        {warning.value !== undefined && (
-          <p class="notice" role="alert">
-            {harmless(warning.value, 500)}{' '}
-            <button type="button" class="quiet" onClick={() => (warning.value = undefined)}>
-              Dismiss
-            </button>
-          </p>
-        )}
+        <Warning />
       </section>
       {hasGuide && <Guide />}
     </App>
+  );
+}
+
+function Warning() {
+  if (warning.value === undefined) return null;
+  return (
+    <p class="notice" role="alert">
+      {harmless(warning.value, 500)}{' '}
+      <button type="button" class="quiet" onClick={() => (warning.value = undefined)}>
+        Dismiss
+      </button>
+    </p>
   );
 }
 

@@ -6,6 +6,7 @@ import { heightOf, transactionsAt } from '../chain/blocks.ts';
 import { SMALL_SAT } from '../chain/until-swept.ts';
 import { check, type Classroom, type End } from './classroom.ts';
 import type { Step } from './contract.ts';
+import { CLOSED, exactSat, pair } from './figure-parts.ts';
 import { lookAt, sat } from './words.ts';
 
 /** The coins of all wallets, by outpoint. */
@@ -56,12 +57,18 @@ export async function closeBooks(
   const names = [...new Set(due.map(([name]) => name))];
   const gains = listed(names.map((name) => `${name} ${sat(gainsSat.get(name) ?? 0n)}`));
   const [richest = ''] = names.toSorted((a, b) => Number((gainsSat.get(b) ?? 0n) - (gainsSat.get(a) ?? 0n)));
+  const held = `The ${channels.length === 1 ? 'channel' : 'channels'} held ${sat(sumOf([...fundings.values()]))}`;
+  const shares = [
+    ...names.map((owner) => ({ owner, amount: exactSat(gainsSat.get(owner) ?? 0n) })),
+    { owner: 'miners', amount: exactSat(feesSat) },
+    { owner: 'nobody', amount: exactSat(sumOf(leftSat)), note: 'too small to fetch' },
+  ];
   return {
     title: 'Where the money went',
     text:
-      `The ${channels.length === 1 ? 'channel' : 'channels'} held ${sat(sumOf([...fundings.values()]))}. ` +
-      `The wallets gained: ${gains}. Miners got ${sat(feesSat)}, and ${sat(sumOf(leftSat))} stay in outputs too ` +
+      `${held}. The wallets gained: ${gains}. Miners got ${sat(feesSat)}, and ${sat(sumOf(leftSat))} stay in outputs too ` +
       'small to fetch, such as anchors. That adds up to the satoshi.',
+    figure: [{ lines: channels.map((end) => pair(end, CLOSED)), wallets: { title: `${held}. Who got it:`, shares } }],
     look: lookAt({ view: 'overview', node: richest }, `${richest}'s wallet`),
   };
 }

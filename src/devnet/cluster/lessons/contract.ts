@@ -1,6 +1,7 @@
 /** Describes lessons and their runs, as the control server tells of them. */
 import { z } from 'zod';
 import { count } from '../../../api/fields.ts';
+import { frameSchema } from './figure.ts';
 
 /** A step stays this long before the next begins: enough to read some fifty words. */
 export const STEP_SECONDS = 12;
@@ -10,6 +11,8 @@ const step = z.object({
   title: z.string(),
   /** Says what has happened, with the figures of this run. */
   text: z.string(),
+  /** Shows the same as `text`, in one or more moments. A cluster of an earlier version sends none. */
+  figure: z.array(frameSchema).optional(),
   /** Says what to look at. `href` is a page of the dashboard, from its `#` on. */
   look: z.object({ text: z.string(), href: z.string() }),
 });

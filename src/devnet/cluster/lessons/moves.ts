@@ -6,7 +6,8 @@ import type { Output } from '../../../sdk/client/client.ts';
 import { isUsable } from '../../topology/site.ts';
 import { mempoolOf } from '../chain/blocks.ts';
 import { mineUntilSwept } from '../chain/until-swept.ts';
-import { clientOf, endsIn, found, refusal, type Classroom, type End } from './classroom.ts';
+import { check, clientOf, endsIn, found, refusal, type Classroom, type End } from './classroom.ts';
+import type { Commitment } from './figure-parts.ts';
 import { sat } from './words.ts';
 
 type Channel = Output<'channel'>;
@@ -35,6 +36,16 @@ export async function channelToSend(room: Classroom, leastSat: Sat, suits?: (end
 
 export const channelAt = (room: Classroom, name: string, channelId: string): Promise<Channel> =>
   clientOf(room, name).channel({ channel: channelId });
+
+/** Returns the commitment that a node would broadcast now. */
+export async function commitmentAt(
+  room: Classroom,
+  { name, channelId }: Pick<End, 'name' | 'channelId'>,
+): Promise<Commitment> {
+  const commitment = (await channelAt(room, name, channelId)).commitments?.local;
+  check(commitment !== undefined, `${name} has a commitment`);
+  return commitment;
+}
 
 /** Waits until `read` finds something in a node's channel. */
 export function foundInChannel<Result>(

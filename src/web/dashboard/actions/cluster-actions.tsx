@@ -2,6 +2,7 @@ import { grouped } from '../../../common/short-amounts.ts';
 /** Offers the actions that only the server of a cluster has: on its processes and chain. */
 import { MAX_BLOCKS } from '../../../devnet/cluster/choices.ts';
 import { ApiFailure } from '../api/failure.ts';
+import { go } from '../api/location.ts';
 import { send } from '../api/request.ts';
 import { clusterMesh, isPlayground } from '../api/server.ts';
 import type { ClusterDaemon, ClusterMesh } from '../api/types.ts';
@@ -97,6 +98,7 @@ export function StartCheat({ channelId, ends }: { readonly channelId: string; re
       isDangerous
       act={async ({ cheater = '' }) => {
         await control('/cluster/cheat', { cheater, channel: channelId });
+        if (isPlayground.value) go({ view: 'lessons' });
         return `${cheater} begins to cheat`;
       }}
     >

@@ -60,7 +60,7 @@ export function useAction(): Action {
 
 /** Shows a button that does one thing. It ignores the second click of a double click, which might undo the first. */
 export function ActionButton(props: {
-  readonly act: () => Promise<string>;
+  readonly act: () => Promise<string | undefined>;
   readonly class?: string;
   readonly busyText?: string;
   /** Disables the button, and says why. */

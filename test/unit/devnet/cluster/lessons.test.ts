@@ -6,6 +6,7 @@ import { clientOf, endsIn, type Classroom, type Script } from '../../../../src/d
 import { Lessons } from '../../../../src/devnet/cluster/lessons/lessons.ts';
 import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
 import { DEFAULT_LAYOUT, runWhen, startClassroom, type TestClassroom } from '../../../harness/cluster/classroom.ts';
+import { comparingFigures } from '../../../harness/cluster/figures.ts';
 import { isThorough } from '../../../harness/effort.ts';
 
 const SLOW = { timeout: 240_000 };
@@ -33,7 +34,7 @@ describe('on the default cluster', () => {
 
   const order = isThorough ? [...catalog, ...catalog.toReversed()] : catalog;
   it.each(order)('$name plays to its end, accounts for all money, and leaves the mesh usable', SLOW, async (lesson) => {
-    await lessons.play(classroom.room, lesson, 0);
+    await lessons.play(classroom.room, comparingFigures(lesson), 0);
     const { state, failure, steps } = await runWhen(lessons, (run) => run.state === 'done');
     expect({ state, failure }).toEqual({ state: 'done', failure: undefined });
     expect(steps).toHaveLength(lesson.numSteps);

@@ -1,12 +1,13 @@
+/** Tells of a node that broadcasts a revoked commitment, and loses the whole channel for it. */
 import { toMsat, toSatFloor } from '../../../../../protocols/units.ts';
 import { memberOf } from '../../../topology/site.ts';
 import { LEAST_SAT, payToRevoke } from '../../cheat/revoke.ts';
-/** Tells of a node that broadcasts a revoked commitment, and loses the whole channel for it. */
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { closeBooks, openBooks } from '../books.ts';
 import { check, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
-import { channelAt, channelToSend, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
-import { lookAtChannel, msat, sat } from '../words.ts';
+import { balances, CLOSED, commitmentOf, pair, payouts, round } from '../figure-parts.ts';
+import { channelAt, channelToSend, commitmentAt, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
+import { lookAtChannel, sat } from '../words.ts';
 
 export const cheat: Lesson = {
   name: 'cheat',
@@ -37,26 +38,50 @@ async function* play(room: Classroom, end: End): Script {
   const books = await openBooks(room);
 
   const kept = await room.keepCommitment(cheater, channelId);
+  const old = await commitmentAt(room, end);
+  const [loot, rest] = payouts(end, old);
+  const copyWith = (own = loot) => commitmentOf(`${cheater}'s copy of commitment ${kept.number}`, old, [own, rest]);
   yield {
     title: `${cheater} keeps a commitment`,
     text:
-      `In the channel, ${cheater} has ${msat(end.localMsat)} and ${victim} ${msat(end.remoteMsat)}. Commitment ` +
-      `${kept.number} says so, and has both signatures. ${cheater} puts a copy aside, which an honest node never does.`,
+      `In the channel, ${cheater} has ${round(end.localMsat).text} and ${victim} ${round(end.remoteMsat).text}. ` +
+      `Commitment ${kept.number} is a transaction with both signatures that would pay this out, less a fee. ${cheater} puts a ` +
+      'copy aside, which an honest node never does.',
+    figure: [
+      { lines: [pair(end, balances(end))], transactions: [{ ...copyWith(), note: 'signed by both, and put aside' }] },
+    ],
     look: await look(cheater, `Commitment ${kept.number} at ${cheater}`, 'commitments'),
   };
 
   const amountMsat = toMsat(toSatFloor(end.spendableMsat) / 2n);
   const parties = { cheater: memberOf(room, cheater), victim: memberOf(room, victim) };
   await payToRevoke({ ...parties, channelId, amountMsat }, room.until);
-  const { localMsat, commitments } = await channelAt(room, cheater, channelId);
-  const latest = commitments?.local.commitmentNumber ?? 0;
-  check(latest > kept.number, `the payment replaces commitment ${kept.number}`);
+  const now = await channelAt(room, cheater, channelId);
+  const latest = now.commitments?.local;
+  check(
+    latest !== undefined && latest.commitmentNumber > kept.number,
+    `the payment replaces commitment ${kept.number}`,
+  );
+  const [paid, left] = [round(amountMsat), round(now.localMsat)];
+  const knowing = { secret: 'secret of the copy' };
   yield {
     title: 'A payment revokes it',
     text:
-      `${cheater} pays ${victim} ${msat(amountMsat)}, and has ${msat(localMsat)} left in commitment ${latest}. To get ` +
-      `there, ${cheater} had to give ${victim} the secret of commitment ${kept.number}. The copy is still a valid ` +
+      `${cheater} pays ${victim} ${paid.text}, and has ${left.text} left. To get commitment ${latest.commitmentNumber}, ` +
+      `${cheater} had to give ${victim} the secret of commitment ${kept.number}. The copy is still a valid ` +
       'transaction, but a revoked one.',
+    figure: [
+      {
+        lines: [pair(end, { ...balances(now), arrow: `pays ${paid.text}` }, {}, knowing)],
+        transactions: [
+          { ...copyWith(), isRevoked: true, note: 'from before the payment' },
+          {
+            ...commitmentOf(`Commitment ${latest.commitmentNumber}`, latest, payouts(end, latest)),
+            note: 'the latest, after the payment',
+          },
+        ],
+      },
+    ],
     look: await look(victim, `The revocations in ${victim}'s journal`),
   };
 
@@ -66,12 +91,20 @@ async function* play(room: Classroom, end: End): Script {
   const stolen = await foundInChannel(room, otherEnd(end), `${victim} sees the cheat`, ({ pending }) =>
     pending?.outputs.find(({ kind }) => kind === 'revoked_to_local'),
   );
+  check(`${toMsat(stolen.amountSat)}` === loot.amount.amountMsat, `${victim} sees the output that ${cheater} kept`);
+  const mined = { block: `block ${cheatedAt}`, isRevoked: true };
   yield {
     title: `${cheater} broadcasts the old commitment`,
     text:
       `${cheater} turns its node off and broadcasts the copy. Miners know nothing of revocations, so block ` +
-      `${cheatedAt} holds it. It would pay ${cheater} ${sat(stolen.amountSat)}, but only from block ` +
+      `${cheatedAt} holds it. It would pay ${cheater} ${loot.amount.text}, but only from block ` +
       `${stolen.deadline} on. ${victim} can spend that output at once, with the secret and a key of its own.`,
+    figure: [
+      {
+        lines: [pair(end, CLOSED, { isDown: true, note: `cheats with the copy, to get back ${paid.text}` }, knowing)],
+        transactions: [{ ...copyWith({ ...loot, note: `must wait until block ${stolen.deadline}` }), ...mined }],
+      },
+    ],
     look: await look(victim, `The revoked commitment, as ${victim} sees it`, 'chain'),
   };
 
@@ -83,9 +116,32 @@ async function* play(room: Classroom, end: End): Script {
   yield {
     title: `${punisher} punishes`,
     text:
-      `With secret and key, ${punisher} has signed a penalty transaction that takes all of ${cheater}'s ` +
-      `${sat(taken.amountSat)}. By block ${punishedAt}, ${victim}'s wallet has that and its own balance, less fees. ` +
-      `${cheater} tried to win ${msat(amountMsat)}, and has lost the ${msat(localMsat)} that were rightly its own.`,
+      `With the secret, ${punisher} has signed a penalty that takes ${cheater}'s whole output, ${loot.amount.text}. ` +
+      `By block ${punishedAt}, ${victim}'s wallet has that and its own balance, less fees. ${cheater} tried to win ` +
+      `${paid.text}, and has lost what was rightly its own: ${left.text}.`,
+    figure: [
+      {
+        lines: [
+          pair(
+            end,
+            CLOSED,
+            { isDown: true, note: `tried to win ${paid.text}, and loses its own ${left.text}` },
+            { ...knowing, note: 'gets both outputs' },
+          ),
+        ],
+        transactions: [
+          { ...copyWith({ ...loot, isGone: true, note: 'taken by the penalty' }), ...mined },
+          {
+            title: `Penalty, signed by ${punisher}`,
+            block: `by block ${punishedAt}`,
+            isChild: true,
+            outputs: [
+              { owner: victim, amount: round(toMsat(taken.amountSat)), note: `${cheater}'s whole output, less a fee` },
+            ],
+          },
+        ],
+      },
+    ],
     look: await look(victim, 'The penalty among the closing transactions', 'chain'),
   };
 

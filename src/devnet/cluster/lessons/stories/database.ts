@@ -1,11 +1,13 @@
 /** Tells of a node that loses its database, and gets its money back with its seed and its channel backup. */
-import { sumOf } from '../../../../../protocols/units.ts';
+import { sumOf, toMsat } from '../../../../../protocols/units.ts';
 import { listed } from '../../../../common/listed.ts';
 import { isUsable } from '../../../topology/site.ts';
 import { balancesOf, closeBooks, coinsIn, openBooks } from '../books.ts';
 import { check, clientOf, endsIn, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
-import { channelAt, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
-import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
+import { balances, CLOSED, commitmentOf, pair, payouts, round } from '../figure-parts.ts';
+import type { FigureTransaction } from '../figure.ts';
+import { channelAt, commitmentAt, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
+import { lookAt, lookAtChannel } from '../words.ts';
 
 export const database: Lesson = {
   name: 'database',
@@ -37,14 +39,33 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
   const channels = ends.length === 1 ? 'its channel' : `its ${ends.length} channels`;
   const books = await openBooks(room);
   const coins = [...books.coins].filter(([, { owner }]) => owner === loser);
+  const inChannels = {
+    owner: loser,
+    amount: round(sumOf(ends.map(({ localMsat }) => localMsat))),
+    note: `in ${channels}`,
+  };
+  const inWallet = {
+    owner: loser,
+    amount: round(toMsat(sumOf(coins.map(([, coin]) => coin.amountSat)))),
+    note: 'in its wallet',
+  };
+  const held = await Promise.all(
+    ends.map(async (end) => ({ end, commitment: await commitmentAt(room, otherEnd(end)) })),
+  );
 
   const { backup } = await clientOf(room, loser).exportbackup();
   yield {
     title: `What ${loser} has`,
     text:
-      `${loser} has ${msat(sumOf(ends.map(({ localMsat }) => localMsat)))} in ${channels} with ${peers}. Its database ` +
+      `${loser} has ${inChannels.amount.text} in ${channels} with ${peers}. Its database ` +
       `holds the commitments, and changes with each payment. Its static channel backup of ${backup.length} bytes only says ` +
       'which channels there are, and with whom.',
+    figure: [
+      {
+        lines: ends.map((end) => pair(end, balances(end), { secret: 'seed', note: 'has its database and a backup' })),
+        wallets: { title: `What ${loser} has:`, shares: [inChannels, inWallet] },
+      },
+    ],
     look: lookAt({ view: 'channels', node: loser }, `${loser}'s channels, while it still knows them`),
   };
 
@@ -56,6 +77,17 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
     text:
       `${loser} is killed, and its database is taken away. Only its seed and the backup are left. An older copy of the ` +
       'database would be worse than none: its commitments are revoked, and to broadcast one is to cheat.',
+    figure: [
+      {
+        lines: ends.map((end) =>
+          pair(
+            end,
+            { ...balances(end), note: `only ${end.peer} knows these balances` },
+            { isDown: true, secret: 'seed', note: 'has lost its database' },
+          ),
+        ),
+      },
+    ],
     look: lookAt({ view: 'mesh' }, `The mesh without ${loser}`),
   };
 
@@ -74,19 +106,38 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
   yield {
     title: `${loser} restores, and asks for a close`,
     text:
-      `With the seed, ${loser} finds its wallet's ${sat(sumOf(coins.map(([, coin]) => coin.amountSat)))} on the ` +
+      `With the seed, ${loser} finds its wallet's coins, ${inWallet.amount.text}, on the ` +
       `chain. With the backup it finds ${channels}, but no commitment that it could broadcast. So it asks ${peers} ` +
       'to close, and must trust that the latest commitment is used.',
+    figure: [
+      {
+        lines: ends.map((end) =>
+          pair(end, { ...balances(end), arrow: 'asks for a close' }, { secret: 'seed', note: 'has no commitment' }),
+        ),
+        wallets: { title: 'Found with the seed:', shares: [inWallet] },
+      },
+    ],
     look: await lookAtChannel(room, loser, first.channelId, `${loser}'s channel: fallen behind`),
   };
 
   const closedAt = await confirm(room, txids);
   const sweptAt = await sweep(room, ends);
+  const lines = ends.map((end) => pair(end, CLOSED, { secret: 'seed' }));
+  const closings = (note: string): FigureTransaction[] =>
+    held.map(({ end: { peer }, commitment }) => {
+      const [theirs, own] = payouts({ name: peer, peer: loser }, commitment);
+      const shares = [
+        { ...own, note: `in its wallet by block ${sweptAt}` },
+        { ...theirs, note },
+      ];
+      return { ...commitmentOf(`${peer}'s latest commitment`, commitment, shares), block: `block ${closedAt}` };
+    });
   yield {
     title: `${loser} takes its balance`,
     text:
       `Block ${closedAt} holds what ${peers} broadcast. A commitment pays the other side to a key that never changes, ` +
       `so the seed is enough to spend that output. By block ${sweptAt}, ${loser} has its balance in its wallet.`,
+    figure: [{ lines, transactions: closings('must wait for a delay') }],
     look: await lookAtChannel(room, loser, first.channelId, `The output that ${loser} has taken`, 'chain'),
   };
 
@@ -97,6 +148,7 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
       `A node that broadcasts its commitment gets its own balance only after a delay, even if it was asked to. So for ` +
       `${peers} it takes until block ${endedAt}. ${loser} has its money, but has lost ${channels} and all records of ` +
       'its payments.',
+    figure: [{ lines, transactions: closings(`in its wallet by block ${endedAt}`) }],
     look: await lookAtChannel(room, first.peer, first.channelId, `Why ${first.peer} closed the channel`),
   };
 

@@ -5,7 +5,8 @@ import { memberOf } from '../../../topology/site.ts';
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
 import { check, clientOf, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
-import { channelAt, channelToSend, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
+import { balances, CLOSED, commitmentOf, exactSat, pair, payouts, type Commitment } from '../figure-parts.ts';
+import { channelAt, channelToSend, commitmentAt, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
 import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
 
 const FACTOR = 10;
@@ -33,14 +34,18 @@ async function* play(room: Classroom, end: End): Script {
   const look = (text: string, part?: ChannelPart) => lookAtChannel(room, name, channelId, text, part);
   const books = await openBooks(room);
 
-  const usual = (await channelAt(room, name, channelId)).commitments?.local;
-  check(usual !== undefined, `${name} has a commitment`);
+  const usual = await commitmentAt(room, end);
+  const drawn = (commitment: Commitment) => ({
+    ...commitmentOf(`Commitment ${commitment.commitmentNumber}`, commitment, payouts(end, commitment)),
+    note: `pays ${perVbyte(commitment.feeratePerKw)}`,
+  });
   yield {
     title: 'A commitment has its fee built in',
     text:
       `The commitment of ${name} and ${peer} is signed now, for a block that may be months away. At today's ` +
       `${perVbyte(usual.feeratePerKw)} it pays miners ${sat(usual.feeSat)}, out of the balance of ${opener}, who ` +
       'opened the channel. Each side that has money in it also gets a small output, its anchor.',
+    figure: [{ lines: [pair(end, balances(end))], transactions: [drawn(usual)] }],
     look: await look("The commitment's fee and anchors", 'commitments'),
   };
 
@@ -57,21 +62,39 @@ async function* play(room: Classroom, end: End): Script {
         `A place in a block now costs ${perVbyte(spike)}. ${opener} sends update_fee, and both sign commitments that pay ` +
         `${sat(raised.feeSat)}. That is only ${perVbyte(raised.feeratePerKw)}, on purpose: it is enough for the ` +
         'mempool, and more would lock up money that is seldom needed.',
+      figure: [
+        {
+          lines: [pair(end, { ...balances(end), note: `a place in a block now costs ${perVbyte(spike)}` })],
+          transactions: [{ ...drawn(usual), isRevoked: true }, drawn(raised)],
+        },
+      ],
       look: await look('update_fee in the journal'),
     };
 
     const paid = await clientOf(room, name).keysend({ nodeId: end.nodeId, amountMsat: AMOUNT_MSAT });
     check(paid.status === 'succeeded', `${name} can pay ${peer}`);
-    const balances = await foundInChannel(room, end, 'the payment is settled', (own) => own.numHtlcs === 0 && own);
+    const settled = await foundInChannel(room, end, 'the payment is settled', (own) => own.numHtlcs === 0 && own);
     await foundInChannel(room, otherEnd(end), 'the payment is settled', ({ numHtlcs }) => numHtlcs === 0);
     yield {
       title: 'Payments do not notice',
       text:
         `${name} pays ${peer} ${msat(paid.amountMsat)}, for a fee of ${msat(paid.feeMsat)}. A payment only replaces ` +
         "commitments and needs no block, so miners' prices do not touch it. They count when a channel opens or closes.",
+      figure: [
+        {
+          lines: [
+            pair(end, {
+              ...balances(settled),
+              arrow: `pays ${msat(paid.amountMsat)}`,
+              note: `for a fee of ${msat(paid.feeMsat)}`,
+            }),
+          ],
+        },
+      ],
       look: lookAt({ view: 'payment', node: name, id: paid.paymentHash }, 'The payment and its fee'),
     };
 
+    const last = await commitmentAt(room, end);
     // A peer that hears of the close broadcasts its own commitment, and chance would decide which one confirms.
     await clientOf(room, name).disconnect({ nodeId: end.nodeId, stay: true });
     const { closingTxid = '' } = await clientOf(room, name).close({
@@ -93,6 +116,20 @@ async function* play(room: Classroom, end: End): Script {
         `${name} loses touch with ${peer}, and force closes. No miner would take the commitment alone, and its fee ` +
         `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child (CPFP) that pays ` +
         `${sat(child.feeSat)}. Miners get that only with the parent: block ${closedAt} holds both.`,
+      figure: [
+        {
+          lines: [pair(end, CLOSED)],
+          transactions: [
+            { ...drawn(last), block: `block ${closedAt}` },
+            {
+              title: `Child, which spends ${name}'s anchor`,
+              block: `block ${closedAt}`,
+              isChild: true,
+              outputs: [{ owner: 'miners', amount: exactSat(child.feeSat), note: `from ${name}'s wallet` }],
+            },
+          ],
+        },
+      ],
       look: await look('The commitment in its block', 'chain'),
     };
 
@@ -105,10 +142,22 @@ async function* play(room: Classroom, end: End): Script {
         `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ${name} ` +
         `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and force closes ` +
         'only when it must.',
+      figure: [
+        {
+          lines: [pair(end, CLOSED)],
+          wallets: {
+            title: `Swept by block ${sweptAt}, before fees:`,
+            shares: [
+              ...payouts(end, last),
+              { owner: 'miners', amount: exactSat(pending.totals.feesSat), note: `what the close cost ${name}` },
+            ],
+          },
+        },
+      ],
       look: await look('The fee of each closing transaction', 'chain'),
     };
 
-    return await closeBooks(room, books, [end], balancesOf([{ ...end, ...balances }]));
+    return await closeBooks(room, books, [end], balancesOf([{ ...end, ...settled }]));
   } finally {
     await room.fees({});
     await room.mine(1);

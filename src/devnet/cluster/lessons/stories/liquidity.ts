@@ -5,6 +5,8 @@ import { isUsable } from '../../../topology/site.ts';
 import { depthFor } from '../../../topology/topology.ts';
 import { PROVIDER, SHOP, trunkOf } from '../../layout.ts';
 import { check, clientOf, endsIn, found, refusal, type Classroom, type Lesson, type Script } from '../classroom.ts';
+import { exact, exactSat, pair, round } from '../figure-parts.ts';
+import type { FigureNode, Line, Link } from '../figure.ts';
 import { heightIn } from '../moves.ts';
 import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
 
@@ -50,6 +52,18 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
       `${shop} is a new node without coins, channels or peers. It asks for ${msat(AMOUNT_MSAT)}, and ${payer} finds no ` +
       "route. To receive, a node needs a channel with money on the peer's side: inbound liquidity. A channel that " +
       `${shop} funded itself would have none.`,
+    figure: [
+      {
+        lines: [
+          pair(
+            { name: payer, peer: shop },
+            { isBroken: true, note: 'no route' },
+            {},
+            { note: `asks for ${msat(AMOUNT_MSAT)}` },
+          ),
+        ],
+      },
+    ],
     look: lookAt({ view: 'payment', node: payer, id: attempt.paymentHash }, `${payer}'s failed payment`),
   };
 
@@ -57,12 +71,31 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
   const { invoice, paymentHash, jit, inboundWarning } = await bill();
   check(jit !== undefined, `${shop} finds a provider, but it says: ${inboundWarning}`);
   const provider = room.members().find(({ id }) => id === jit.provider)?.name ?? jit.provider;
+  const lineOf = (way: Link, channel: Link, own: Omit<FigureNode, 'name'> = {}): Line => ({
+    nodes: [
+      { name: payer },
+      { name: provider, note: `sells a channel for ${msat(jit.priceMsat)}` },
+      { name: shop, ...own },
+    ],
+    links: [{ note: 'through the mesh', ...way }, channel],
+  });
   yield {
     title: `${shop} finds a provider`,
     text:
       `${shop} connects to ${payer}, and learns from gossip that ${provider} sells channels. The price is ` +
       `${msat(jit.priceMsat)}, within the limit of ${sat(SHOP.liquidity.maxPriceSat)} that the shop's owner has set. ` +
       `So the next invoice has a route hint for a channel from ${provider} that does not exist yet.`,
+    figure: [
+      {
+        lines: [
+          lineOf(
+            {},
+            { isBroken: true, note: 'a channel that does not exist yet' },
+            { note: `pays at most ${sat(SHOP.liquidity.maxPriceSat)}` },
+          ),
+        ],
+      },
+    ],
     look: atShop('The purchase, which waits for the payment'),
   };
 
@@ -80,6 +113,12 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
       ({ name, localMsat, numHtlcs }) => name === shop && localMsat === keptMsat && numHtlcs === 0,
     ),
   );
+  const bought: Link = { balances: [round(toMsat(capacitySat) - keptMsat), exact(keptMsat)] };
+  const funding = {
+    title: `Funding, with ${provider}'s coins`,
+    outputs: [{ owner: 'channel', amount: exactSat(capacitySat) }],
+  };
+  const waiting = [{ ...funding, note: 'waits in the mempool' }];
   try {
     yield {
       title: 'The first payment buys the channel',
@@ -87,6 +126,12 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
         `${payer} pays as usual. ${provider} holds the payment, opens a channel of ${sat(capacitySat)} with its own ` +
         `coins, and forwards ${msat(keptMsat)}: the amount less the price. ${shop} checks the deduction, sees the ` +
         'funding transaction in its mempool, and reveals the preimage.',
+      figure: [
+        {
+          lines: [lineOf({ arrow: `pays ${msat(AMOUNT_MSAT)}` }, { ...bought, arrow: `forwards ${msat(keptMsat)}` })],
+          transactions: waiting,
+        },
+      ],
       look: await lookAtChannel(room, shop, channelId, `${shop}'s new channel`),
     };
 
@@ -98,6 +143,18 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
         `No block holds the funding transaction yet. If ${provider} double-spent it, ${shop} would lose its ` +
         `${msat(keptMsat)}. So ${shop} trusts only this one channel, and receives at most ` +
         `${sat(limits.maxTrustedSat)} over all channels that it has bought and that are not confirmed.`,
+      figure: [
+        {
+          lines: [
+            lineOf(
+              {},
+              { ...bought, note: 'not confirmed' },
+              { note: `takes ${msat(keptMsat)} on trust, of at most ${sat(limits.maxTrustedSat)}` },
+            ),
+          ],
+          transactions: waiting,
+        },
+      ],
       look: atShop('The amount that is taken on trust'),
     };
   } finally {
@@ -107,12 +164,25 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
   const { leaseEndHeight, feePaidMsat } = await purchaseIn('leased');
   check((await purchases()).limits?.trustedMsat === 0n, `${shop} trusts nobody any more`);
   const { receivableMsat } = await clientOf(room, shop).overview();
+  const [receivable, height] = [round(receivableMsat), await heightIn(room)];
   yield {
     title: 'The channel is confirmed and leased',
     text:
-      `At block ${await heightIn(room)} the balance is as safe as in any channel. ${shop} can receive another ` +
-      `${msat(receivableMsat)} without buying anything. ${provider} has promised to keep the channel open until block ` +
+      `At block ${height} the balance is as safe as in any channel. ${shop} can receive ` +
+      `${receivable.text} more without buying anything. ${provider} has promised to keep the channel open until block ` +
       `${leaseEndHeight}. Nothing enforces this lease, but ${shop} would remember a broken one.`,
+    figure: [
+      {
+        lines: [
+          lineOf(
+            {},
+            { ...bought, note: `leased until block ${leaseEndHeight}` },
+            { note: `can receive ${receivable.text} more` },
+          ),
+        ],
+        transactions: [{ ...funding, block: `by block ${height}` }],
+      },
+    ],
     look: lookAt({ view: 'liquidity', node: provider }, `${provider}'s capital, income and yield`),
   };
 
@@ -125,6 +195,20 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
       `${payer} paid ${msat(AMOUNT_MSAT + paid.feeMsat)}. Routing fees took ${msat(paid.feeMsat)}, and ${shop} has ` +
       `${msat(keptMsat)}. The other ${msat(jit.priceMsat)} are ${shop}'s cost and ${provider}'s income, ` +
       'out of which it pays the miners. The books of both balance to the millisatoshi.',
+    figure: [
+      {
+        lines: [lineOf({}, bought)],
+        wallets: {
+          title: 'Who paid, and who got it:',
+          shares: [
+            { owner: payer, amount: exact(AMOUNT_MSAT + paid.feeMsat), note: 'paid' },
+            { owner: shop, amount: exact(keptMsat), note: 'received' },
+            { owner: provider, amount: exact(jit.priceMsat), note: 'earned for the channel' },
+            { owner: 'routers', amount: exact(paid.feeMsat), note: 'earned as fees' },
+          ],
+        },
+      },
+    ],
     look: lookAt({ view: 'income', node: shop }, `${shop}'s income and fees`),
   };
 }

@@ -7,7 +7,9 @@ import { isUsable, memberOf } from '../../../topology/site.ts';
 import { distancesFrom } from '../../../topology/ways.ts';
 import { check, clientOf, endsIn, found, refusal, type Classroom, type End } from '../classroom.ts';
 import type { Lesson, Script } from '../classroom.ts';
-import { giveBack, payAndHold } from '../moves.ts';
+import { balances, exact } from '../figure-parts.ts';
+import type { FigureNode, Frame, Link } from '../figure.ts';
+import { giveBack, heightIn, payAndHold } from '../moves.ts';
 import { lookAt, lookAtChannel, msat } from '../words.ts';
 
 const HOPS = 3;
@@ -70,6 +72,37 @@ async function bestRoute(room: Classroom, payer: string, payee: string, amountMs
 const senderOf = (hop: Route['hops'][number], ends: readonly End[]): End | undefined =>
   ends.find(({ shortChannelId, nodeId }) => shortChannelId === hop.shortChannelId && nodeId === hop.nodeId);
 
+type Sender = End & { readonly hop: Route['hops'][number] };
+
+const sendersOf = ({ hops }: Pick<Route, 'hops'>, ends: readonly End[]): Sender[] =>
+  hops.flatMap((hop) => {
+    const end = senderOf(hop, ends);
+    return end === undefined ? [] : [{ ...end, hop }];
+  });
+
+/** Draws the route's nodes in a line, from the payer at place 0. */
+function frameOf(
+  senders: readonly Sender[],
+  linkOf: (sender: Sender, place: number) => Link,
+  nodeAt?: (place: number) => Omit<FigureNode, 'name'>,
+): Frame {
+  const names = senders.flatMap(({ name, peer }, place) => (place === 0 ? [name, peer] : [peer]));
+  return { lines: [{ nodes: names.map((name, place) => ({ name, ...nodeAt?.(place) })), links: senders.map(linkOf) }] };
+}
+
+/** Draws the moment when so many HTLCs have been added from the payer on, and so many fulfilled from the payee back. */
+function underWay(senders: readonly Sender[], height: number, numLocked: number, numOpened: number): Frame {
+  const linkOf = ({ localMsat, remoteMsat, hop: { amountMsat, cltvExpiry } }: Sender, place: number): Link => {
+    if (place >= numLocked) return balances({ localMsat, remoteMsat });
+    const isOpened = place >= HOPS - numOpened;
+    return {
+      ...balances({ localMsat: localMsat - amountMsat, remoteMsat: remoteMsat + (isOpened ? amountMsat : 0n) }),
+      lock: { amount: exact(amountMsat), expiry: cltvExpiry, blocksLeft: cltvExpiry - height, isOpened },
+    };
+  };
+  return frameOf(senders, linkOf, (place) => (place >= HOPS - numOpened ? { secret: 'preimage' } : {}));
+}
+
 const canCarry = ({ hops }: Route, ends: readonly End[]): boolean =>
   hops.every((hop) => (senderOf(hop, ends)?.spendableMsat ?? 0n) >= hop.amountMsat);
 
@@ -77,6 +110,7 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
   const { amountMsat } = planned;
   const before = await endsIn(room);
   const nameOf = (nodeId: string): string => room.members().find(({ id }) => id === nodeId)?.name ?? nodeId;
+  const resting = sendersOf(planned, before);
   const invoice = await clientOf(room, payee).holdinvoice({
     amountMsat,
     description: 'Lesson: three hops',
@@ -88,8 +122,13 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
     yield {
       title: `${payee} writes an invoice`,
       text:
-        `${payee} asks for ${msat(amountMsat)}. It draws a secret, the preimage, and puts only its hash into the ` +
-        `invoice: ${paymentHash.slice(0, 8)}…. Whoever pays will get the preimage as a receipt.`,
+        `${payee} asks for ${msat(amountMsat)}, but has no channel with ${payer}. It draws a secret, the preimage, and puts ` +
+        'only its hash into the invoice. Each bar is a channel, and its colours say whose the money in it is.',
+      figure: [
+        frameOf(resting, balances, (place) =>
+          place === HOPS ? { secret: 'preimage', note: `asks for ${msat(amountMsat)}` } : {},
+        ),
+      ],
       look: lookAt({ view: 'invoices', node: payee }, `The open invoice at ${payee}`),
     };
 
@@ -100,6 +139,17 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
         `From gossip, ${payer} knows all public channels and their fees, but not their balances. The best route for ` +
         `this amount is ${[payer, ...planned.hops.map(({ nodeId }) => nameOf(nodeId))].join(' → ')}. For forwarding, ` +
         `${listed(forwarders.map(({ nodeId, feeMsat }) => `${nameOf(nodeId)} asks ${msat(feeMsat)}`))}.`,
+      figure: [
+        frameOf(
+          resting,
+          (end) => ({ ...balances(end), arrow: 'route' }),
+          (place) => {
+            const feeMsat = forwarders[place - 1]?.feeMsat;
+            if (feeMsat !== undefined) return { note: `asks a fee of ${msat(feeMsat)}` };
+            return place === HOPS ? { secret: 'preimage', note: `asks for ${msat(amountMsat)}` } : {};
+          },
+        ),
+      ],
       look: lookAt(
         { view: 'mesh', query: { channel: planned.hops[0]?.shortChannelId ?? '' } },
         'The first of these channels in the mesh',
@@ -109,14 +159,18 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
     await payAndHold(room, { payer, payee, maxFeeMsat: 2n * planned.feeMsat }, invoice);
     const { attempts } = await clientOf(room, payer).payment({ paymentHash });
     const { hops = [], feeMsat = 0n } = attempts.at(-1)?.route ?? {};
-    const [first, second] = hops.map((hop) => senderOf(hop, before));
-    check(hops.length === HOPS && first !== undefined && second !== undefined, 'the payment takes three hops');
-    const locks = hops.map((hop) => `${msat(hop.amountMsat)} for ${nameOf(hop.nodeId)} until block ${hop.cltvExpiry}`);
+    const senders = sendersOf({ hops }, before);
+    const [first, second] = senders;
+    check(senders.length === HOPS && first !== undefined && second !== undefined, 'the payment takes three hops');
+    const height = await heightIn(room);
+    const blocksLeft = hops.map(({ cltvExpiry }) => cltvExpiry - height);
     yield {
       title: 'Three HTLCs lock the money',
       text:
-        `Each channel now has an HTLC, which pays only against the preimage: ${listed(locks)}. Each expires before ` +
-        'the one that feeds it, so a node that has paid out still has time to collect.',
+        `${payer} puts ${msat(amountMsat + feeMsat)} under a lock, an HTLC, which only the preimage opens. Each node locks ` +
+        `the same for the next, less its fee. The deadlines shrink from ${blocksLeft[0]} to ${blocksLeft.at(-1)} blocks, so a node that ` +
+        'has paid out still has time to collect.',
+      figure: hops.map((_, place) => underWay(senders, height, place + 1, 0)),
       look: await lookAtChannel(
         room,
         second.name,
@@ -127,7 +181,7 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
     };
 
     await clientOf(room, payee).settleinvoice({ paymentHash });
-    const preimage = await found(
+    await found(
       room,
       `${payer} has the preimage`,
       async () => (await clientOf(room, payer).payment({ paymentHash })).preimage,
@@ -135,8 +189,9 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
     yield {
       title: 'The preimage travels back',
       text:
-        `${payee} reveals the preimage ${preimage.slice(0, 8)}… to take its HTLC. Each node before it shows the same ` +
-        `preimage to take its own, until ${payer} holds it as proof of payment. Nobody had to trust anybody.`,
+        `${payee} opens the last lock with the preimage, and takes ${msat(amountMsat)}. So the node before it learns the ` +
+        `preimage and opens its own lock, until ${payer} holds it as proof of payment. Nobody had to trust anybody.`,
+      figure: hops.map((_, place) => underWay(senders, height, HOPS, place + 1)),
       look: lookAt({ view: 'sequence', id: paymentHash }, 'Each message of the payment, there and back'),
     };
 
@@ -155,6 +210,19 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
         `${payer} has ${msat(-gainOf(payer))} less. ${payee} has ${msat(gainOf(payee))} more, ` +
         `${listed(earners.map(({ name }) => `${name} ${msat(gainOf(name))}`))}. That adds up to the millisatoshi, ` +
         'and no transaction went to the chain.',
+      figure: [
+        {
+          ...frameOf(sendersOf({ hops }, after), balances),
+          wallets: {
+            title: 'Who paid, and who got it:',
+            shares: [
+              { owner: payer, amount: exact(-gainOf(payer)), note: 'paid' },
+              { owner: payee, amount: exact(gainOf(payee)), note: 'received' },
+              ...earners.map(({ name }) => ({ owner: name, amount: exact(gainOf(name)), note: 'earned as a fee' })),
+            ],
+          },
+        },
+      ],
       look: await lookAtChannel(
         room,
         payer,

@@ -4,6 +4,7 @@ import { toMsat } from '../../../../../protocols/units.ts';
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
 import { check, clientOf, found, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
+import { balances, CLOSED, commitmentOf, exact, pair, payouts } from '../figure-parts.ts';
 import { channelAt, channelToSend, confirm, foundInChannel, giveBack, heightIn } from '../moves.ts';
 import { otherEnd, payAndHold, sweep } from '../moves.ts';
 import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
@@ -29,24 +30,35 @@ async function* play(room: Classroom, end: End): Script {
   const { paymentHash } = invoice;
   try {
     await payAndHold(room, { payer, payee: peer, maxFeeMsat: 0n }, invoice);
-    const { htlcs, limits } = await channelAt(room, payer, channelId);
+    const channel = await channelAt(room, payer, channelId);
+    const { htlcs, limits, commitments } = channel;
     const htlc = htlcs.find((each) => each.paymentHash === paymentHash);
-    check(htlc !== undefined, `${payer}'s channel has the HTLC`);
+    check(htlc !== undefined && commitments !== undefined, `${payer}'s channel has the HTLC`);
+    const amount = exact(htlc.amountMsat);
+    const locked = {
+      ...balances(channel),
+      lock: { amount, expiry: htlc.cltvExpiry, blocksLeft: htlc.cltvExpiry - books.height },
+    };
     yield {
       title: `${payer} offers an HTLC`,
       text:
-        `${payer} pays ${peer} ${msat(htlc.amountMsat)}. Both have signed commitments with the HTLC: it is ${peer}'s ` +
+        `${payer} pays ${peer} ${msat(htlc.amountMsat)}. The money is under a lock, an HTLC: it is ${peer}'s ` +
         `against the preimage, and after block ${htlc.cltvExpiry} ${payer} may take it back. ${peer} has not answered yet.`,
+      figure: [{ lines: [pair(end, locked)] }],
       look: await look('The HTLC in both commitments', 'htlcs'),
     };
 
     await room.kill(peer);
     await foundInChannel(room, end, `${payer} misses ${peer}`, ({ connection }) => connection === 'offline');
+    const killedAt = await heightIn(room);
     yield {
       title: `${peer} vanishes`,
       text:
-        `${peer}'s node is killed at block ${await heightIn(room)}. ${payer} cannot take the HTLC back, since ` +
+        `${peer}'s node is killed at block ${killedAt}. ${payer} cannot take the HTLC back, since ` +
         `${peer} may still return with the preimage. The payment is neither paid nor failed: ${payer} can only wait.`,
+      figure: [
+        { lines: [pair(end, locked, { note: 'can only wait' }, { isDown: true, note: `since block ${killedAt}` })] },
+      ],
       look: await look(`${payer}'s channel: offline, with the HTLC`),
     };
 
@@ -54,12 +66,23 @@ async function* play(room: Classroom, end: End): Script {
     await room.mine(deadline - (await heightIn(room)));
     const txid = await foundInChannel(room, end, `${payer} closes the channel`, ({ closing }) => closing?.txid);
     const closedAt = await confirm(room, [txid]);
+    const [own, theirs] = payouts(end, commitments.local);
+    const lines = [pair(end, { ...CLOSED, note: `closed at block ${deadline}` }, {}, { isDown: true })];
+    const closingWith = (isGone: boolean) => ({
+      ...commitmentOf(`${payer}'s latest commitment`, commitments.local, [
+        own,
+        theirs,
+        { owner: 'HTLC', amount, isGone, note: isGone ? 'timed out' : 'expired' },
+      ]),
+      block: `block ${closedAt}`,
+    });
     yield {
       title: `The HTLC expires, and ${payer} closes`,
       text:
         `Block ${deadline} comes, ${GRACE_BLOCKS} after the expiry, and ${peer} is still away. So ${payer} ` +
         `broadcasts its latest commitment, which ${peer} signed earlier. Block ${closedAt} holds it, with an output ` +
         'of its own for the HTLC.',
+      figure: [{ lines, transactions: [closingWith(false)] }],
       look: await look('Why the channel ended, and its outputs'),
     };
 
@@ -76,6 +99,21 @@ async function* play(room: Classroom, end: End): Script {
         `Block ${timedOutAt} holds ${payer}'s HTLC-timeout transaction, for a fee of ${sat(timeout.feeSat)}. The ` +
         `preimage is now worth nothing. But ${payer} must wait ${limits.remote?.toSelfDelay} blocks for its money: ` +
         `the time in which ${peer} could punish an old commitment.`,
+      figure: [
+        {
+          lines,
+          transactions: [
+            closingWith(true),
+            {
+              title: 'HTLC-timeout',
+              block: `block ${timedOutAt}`,
+              isChild: true,
+              note: `for a fee of ${sat(timeout.feeSat)}`,
+              outputs: [{ owner: payer, amount, note: `must wait ${limits.remote?.toSelfDelay} blocks` }],
+            },
+          ],
+        },
+      ],
       look: await look('The outputs that wait for their delay', 'chain'),
     };
 
@@ -84,12 +122,17 @@ async function* play(room: Classroom, end: End): Script {
       const { status } = await clientOf(room, payer).payment({ paymentHash });
       return status === 'failed';
     });
+    const swept = [
+      { ...own, note: 'its balance' },
+      { owner: payer, amount, note: 'the HTLC, taken back' },
+    ];
     yield {
       title: 'The delay passes',
       text:
         `By block ${sweptAt}, ${payer} has swept its balance and the HTLC into its wallet. The payment has failed for ` +
         `good. ${payer} needed no help from ${peer}, but lost the channel, the fees, and ${sweptAt - books.height} ` +
         'blocks of time.',
+      figure: [{ lines, wallets: { title: `In the wallets by block ${sweptAt}, before fees:`, shares: swept } }],
       look: lookAt({ view: 'payment', node: payer, id: paymentHash }, `The failed payment at ${payer}`),
     };
 
@@ -99,7 +142,16 @@ async function* play(room: Classroom, end: End): Script {
       title: `${peer} returns`,
       text:
         `${peer} starts again, reads the blocks that it missed, and finds the channel closed. Its own balance of ` +
-        `${msat(end.remoteMsat)} has waited for it on the chain, and by block ${returnedAt} it has taken what is there.`,
+        `${theirs.amount.text} has waited for it on the chain, and by block ${returnedAt} it has taken what is there.`,
+      figure: [
+        {
+          lines: [pair(end, CLOSED, {}, { note: 'is back' })],
+          wallets: {
+            title: `In the wallets by block ${returnedAt}, before fees:`,
+            shares: [...swept, { ...theirs, note: 'its balance' }],
+          },
+        },
+      ],
       look: await lookAtChannel(room, peer, channelId, `The same channel, as ${peer} sees it`),
     };
 

@@ -1,11 +1,13 @@
-/** Shows the present step of a cluster's lesson above every page, so that its words stay while the student looks around. */
+/** Shows the present step of a cluster's lesson above the other pages, so that its words stay while the student looks around. */
 import { signal } from '@preact/signals';
 import type { LessonCommand, LessonRun, Step } from '../../../../devnet/cluster/lessons/contract.ts';
+import { route } from '../../api/location.ts';
 import { send } from '../../api/request.ts';
 import { clusterMesh } from '../../api/server.ts';
 import { harmless } from '../../lib/text.ts';
 import { Badge, type Tone } from '../../ui/badge.tsx';
 import { toast } from '../../ui/toasts.tsx';
+import { Marked } from './marks.tsx';
 import './lessons.css';
 
 const states: Readonly<Record<LessonRun['state'], { readonly tone: Tone; readonly text: string }>> = {
@@ -17,41 +19,76 @@ const states: Readonly<Record<LessonRun['state'], { readonly tone: Tone; readonl
   failed: { tone: 'bad', text: 'failed' },
 };
 
-/** The number of the run whose bar the student has closed. */
+/** The number of the run that the student has closed. */
 const closedRun = signal<number | undefined>(undefined);
 
 export const isOver = ({ state }: LessonRun): boolean => ['done', 'stopped', 'failed'].includes(state);
 
+export const isUnderWay = ({ state }: LessonRun): boolean => state === 'playing' || state === 'paused';
+
+/** Returns the lesson that is being played, or the last one until the student closes it. */
+export function shownLesson(): LessonRun | undefined {
+  const lesson = clusterMesh.value?.lesson;
+  return lesson?.run === closedRun.value ? undefined : lesson;
+}
+
 /** The stream of events brings the result, so the answer is not needed. */
-function command(name: LessonCommand): void {
+export function command(name: LessonCommand): void {
   send('POST', `/cluster/lesson/${name}`, {}).catch((error: Error) => toast(error.message, 'bad'));
 }
 
+/** Keeps the next step from replacing what the reader looks at. */
+export function pause(): void {
+  if (clusterMesh.value?.lesson?.state === 'playing') command('pause');
+}
+
 export function LessonBar() {
-  const lesson = clusterMesh.value?.lesson;
-  if (lesson === undefined || lesson.run === closedRun.value) return null;
-  const { title, numSteps, state, isActing, steps, ending, failure } = lesson;
-  const step = steps.at(-1);
+  const lesson = shownLesson();
+  if (lesson === undefined || route.value?.view === 'lessons') return null;
+  const step = lesson.steps.at(-1);
   return (
     <section class="lesson-bar" aria-label="Lesson">
       <p class="lesson-place">
-        <a href="#/lessons">{title}</a>
-        <span class="muted">
-          step {Math.max(1, steps.length)} of {numSteps}
-        </span>
-        <Badge tone={states[state].tone}>{isActing ? 'the nodes are at work' : states[state].text}</Badge>
+        <strong>{lesson.title}</strong>
+        <Progress lesson={lesson} number={Math.max(1, lesson.steps.length)} />
+        <a href="#/lessons">Show the figure</a>
       </p>
       <div class="lesson-words" aria-live="polite">
         {step !== undefined && <StepWords step={step} />}
-        {failure !== undefined && <p class="problem">The lesson failed: {harmless(failure, 500)}</p>}
-        {ending !== undefined && <p class="muted">{ending}</p>}
+        <Outcome lesson={lesson} />
       </div>
-      <Controls lesson={lesson} />
+      <Controls lesson={lesson} onNext={() => command('next')} />
     </section>
   );
 }
 
-function Controls({ lesson }: { readonly lesson: LessonRun }) {
+export function Progress({
+  lesson: { numSteps, state, isActing },
+  number,
+}: {
+  readonly lesson: LessonRun;
+  readonly number: number;
+}) {
+  return (
+    <>
+      <span class="muted">
+        step {number} of {numSteps}
+      </span>
+      <Badge tone={states[state].tone}>{isActing ? 'the nodes are at work' : states[state].text}</Badge>
+    </>
+  );
+}
+
+export function Outcome({ lesson: { failure, ending } }: { readonly lesson: LessonRun }) {
+  return (
+    <>
+      {failure !== undefined && <p class="problem">The lesson failed: {harmless(failure, 500)}</p>}
+      {ending !== undefined && <p class="lesson-aside muted">{ending}</p>}
+    </>
+  );
+}
+
+export function Controls({ lesson, onNext }: { readonly lesson: LessonRun; readonly onNext: () => void }) {
   const { run, state, isActing } = lesson;
   if (state === 'tidying') return null;
   if (isOver(lesson)) {
@@ -65,29 +102,28 @@ function Controls({ lesson }: { readonly lesson: LessonRun }) {
   }
   return (
     <div class="buttons in-row">
-      <button type="button" onClick={() => command(state === 'paused' ? 'resume' : 'pause')}>
+      <button type="button" class="quiet" onClick={() => command(state === 'paused' ? 'resume' : 'pause')}>
         {state === 'paused' ? 'Go on' : 'Pause'}
       </button>
-      <button type="button" class="primary" aria-disabled={isActing} onClick={() => command('next')}>
+      <button type="button" class="primary" aria-disabled={isActing} onClick={onNext}>
         Next step
       </button>
-      <button type="button" onClick={() => command('stop')}>
+      <button type="button" class="quiet" onClick={() => command('stop')}>
         Stop
       </button>
     </div>
   );
 }
 
-/** Shows a step. Its link pauses the lesson, so that the next step does not replace the words under the reader. */
-export function StepWords({ step: { title, text, look } }: { readonly step: Step }) {
+export function StepWords({ step: { title, text, figure, look } }: { readonly step: Step }) {
   return (
     <>
       <p>
-        <strong>{title}.</strong> {text}
+        <strong>{title}.</strong> <Marked text={text} frame={figure?.at(-1)} />
       </p>
-      <p>
+      <p class="lesson-aside">
         Look at:{' '}
-        <a href={look.href} onClick={() => clusterMesh.value?.lesson?.state === 'playing' && command('pause')}>
+        <a href={look.href} onClick={pause}>
           {look.text}
         </a>
       </p>

@@ -1,16 +1,25 @@
-import type { LessonInfo, LessonRun } from '../../../../devnet/cluster/lessons/contract.ts';
+import type { LessonInfo } from '../../../../devnet/cluster/lessons/contract.ts';
 import { control, isPreparing } from '../../actions/cluster-actions.tsx';
 import { send } from '../../api/request.ts';
-import { clusterMesh, isCluster } from '../../api/server.ts';
+import { isCluster } from '../../api/server.ts';
 import { ActionButton } from '../../ui/action.tsx';
 import { Panel } from '../../ui/panel.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
-import { StepWords, isOver } from './lesson-bar.tsx';
+import { isOver, shownLesson } from './lesson-bar.tsx';
+import { Stage } from './stage.tsx';
 
-/** Offers a cluster's lessons, and lists the steps of the last one. */
+/** Shows the lesson that is being played, or offers a cluster's lessons. */
 export function LessonsPage() {
-  const run = clusterMesh.value?.lesson;
+  const run = shownLesson();
+  if (run !== undefined) {
+    return (
+      <div class="lesson-page stack">
+        <Stage key={run.run} lesson={run} />
+        {isOver(run) && <Choice isFree />}
+      </div>
+    );
+  }
   return (
     <>
       <div class="page-head">
@@ -21,12 +30,7 @@ export function LessonsPage() {
             : 'Lessons need a cluster: start one with `runnel cluster`.'}
         </p>
       </div>
-      {isCluster.value && (
-        <div class="stack">
-          <Choice isFree={!isPreparing() && (run === undefined || isOver(run))} />
-          {run !== undefined && run.steps.length > 0 && <Steps run={run} />}
-        </div>
-      )}
+      {isCluster.value && <Choice isFree={!isPreparing()} />}
     </>
   );
 }
@@ -50,7 +54,8 @@ function Choice({ isFree }: { readonly isFree: boolean }) {
                   busyText="Preparing …"
                   act={async () => {
                     await control(`/cluster/lessons/${name}/play`);
-                    return 'The lesson begins';
+                    window.scrollTo(0, 0);
+                    return undefined;
                   }}
                 >
                   Play {numSteps} steps
@@ -65,19 +70,5 @@ function Choice({ isFree }: { readonly isFree: boolean }) {
         </div>
       )}
     </Loaded>
-  );
-}
-
-function Steps({ run: { title, steps } }: { readonly run: LessonRun }) {
-  return (
-    <Panel title={`The steps so far: ${title}`}>
-      <ol class="lesson-steps">
-        {steps.map((step, index) => (
-          <li key={index}>
-            <StepWords step={step} />
-          </li>
-        ))}
-      </ol>
-    </Panel>
   );
 }
