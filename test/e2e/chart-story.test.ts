@@ -9,8 +9,6 @@ import { viewerPage } from '../../src/web/viewer/page.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
 import { ordinary, type Moment } from '../harness/channel/stories.ts';
 
-const pictures = process.env.RUNNEL_SCREENSHOTS;
-
 /** Measures where each state lies in the frame of the channel's picture, and whether anything scrolls. */
 const PLACES = `(() => {
   const frame = document.querySelector('.statechart .chart-scroll');
@@ -90,12 +88,6 @@ describeInBrowser('the chart as a story', () => {
     expect(await visitor.find('link', 'BOLT 2').getAttribute('href')).toMatch(
       /02-peer-protocol.md#message-retransmission$/,
     );
-    if (pictures !== undefined)
-      await page.screenshot({
-        path: join(pictures, 'audit-viewer.png'),
-        fullPage: true,
-        clip: { x: 0, y: 0, width: 1_440, height: 1_380 },
-      });
 
     const terms = page.locator('.story .term');
     await terms.first().hover();

@@ -1,4 +1,6 @@
 import { equals } from 'uint8arrays';
+import { isP2wsh } from '../../../machines/commitment/scripts.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { AuditReport } from '../../../src/services/audit/report.ts';
@@ -36,9 +38,8 @@ export function storyFaults(mesh: Mesh, facts: Facts, who: Who, story: Story | u
   const sweeps = new Map(sweepsOf(mesh, facts).map(({ transaction }) => [transaction.getId(), transaction]));
   const isOfChannel = ({ hash, index }: { hash: Uint8Array; index: number }): boolean =>
     equals(hash, closing.getHash()) ||
-    [...sweeps.values()].some(
-      (each) => equals(hash, each.getHash()) && equals(each.ins[index]?.hash ?? hash, closing.getHash()),
-    );
+    // The output of an HTLC transaction is P2WSH, and a coin of the wallet is not.
+    isP2wsh(sweeps.get(displayTxid(hash))?.outs[index]?.script ?? new Uint8Array());
   const own = [...sweeps].filter(([txid, { ins }]) => facts.nodes[who].broadcasts.has(txid) && ins.every(isOfChannel));
   const feesSat = sumOf(own.map(([, transaction]) => mesh.chain.feeSat(transaction)));
   const expected = {

@@ -19,7 +19,7 @@ import { Why } from './why.tsx';
 import './channel.css';
 import './stage.css';
 
-const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', splice: 'Splice', ends: 'Both ends' };
+const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', ends: 'Both ends' };
 
 interface Props extends TimelineProps {
   readonly story: Told['story'];

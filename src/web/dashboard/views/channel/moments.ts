@@ -43,10 +43,10 @@ export class Moments {
 
   show(sequence: number): void {
     this.#abort?.abort();
+    this.#failure.value = undefined;
     const kept = this.#kept.get(sequence);
     if (kept !== undefined) {
       this.#shown.value = kept;
-      this.#failure.value = undefined;
       return;
     }
     this.#abort = new AbortController();

@@ -24,7 +24,7 @@ export function Story(props: {
   /** For a live channel this is its latest entry, which is loaded a little after `shown`. */
   readonly moment: Moment | undefined;
   readonly isLive: boolean;
-  readonly view: 'channel' | 'htlcs' | 'splice';
+  readonly view: 'channel' | 'htlcs';
 }) {
   const { shown, moment, isLive, view } = props;
   const withHtlcs = view === 'htlcs';
