@@ -29,7 +29,7 @@ export function Figure({ frame, label }: InFrame & { readonly label: string }) {
   const { lines, transactions, wallets } = frame;
   const wholeMsat = transactions?.map(({ outputs }) => totalOf(outputs.map(({ amount }) => amount))).reduce(larger, 0n);
   return (
-    <figure class="figure" aria-label={label}>
+    <figure class="lesson-figure" aria-label={label}>
       {lines.map((line, index) => (
         <NodeLine key={index} line={line} frame={frame} />
       ))}
