@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { storyFaults } from '../harness/audit/story-faults.ts';
 import { sampled } from '../harness/effort.ts';
 import { playPair } from '../harness/endings/pair.ts';
 import { casesOf, nameOf } from '../harness/endings/table.ts';
@@ -9,6 +10,6 @@ import { casesOf, nameOf } from '../harness/endings/table.ts';
  */
 describe.each(['mutual', 'latest', 'revoked'] as const)('%s', (closing) => {
   it.each(sampled(casesOf(closing)).map((end) => [nameOf(end), end] as const))('%s', async (_name, end) => {
-    expect(await playPair(end)).toEqual([]);
+    expect(await playPair(end, async (mesh, facts) => storyFaults(mesh, facts))).toEqual([]);
   });
 });

@@ -2,11 +2,12 @@ import { equals } from 'uint8arrays';
 import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
+import { auditLines, verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { AuditReport } from '../../../src/services/audit/report.ts';
 import type { Party } from '../../../src/services/audit/story/types.ts';
 import { closingOf, duesOf, sweepsOf, type Facts } from '../endings/books.ts';
-import { other, type Who } from '../endings/table.ts';
+import { both, other, type Who } from '../endings/table.ts';
 
 export type Story = NonNullable<AuditReport['story']>;
 
@@ -26,7 +27,11 @@ export function missingMsat({ flow }: Story): bigint {
  * Compares one side's story of an ended channel with the test's books, which are checked against the chain and the
  * wallets. The story deducts the fee of each of its own sweeps that spends nothing but the channel's outputs.
  */
-export function storyFaults(mesh: Mesh, facts: Facts, who: Who, story: Story | undefined): string[] {
+function faultsAt(mesh: Mesh, facts: Facts, who: Who): string[] {
+  const { channelStore, options } = facts.nodes[who].node;
+  const { story } = verifyTexts(
+    auditLines(channelStore.journal(0, 0, 10_000), channelStore.load(0)!.data, options.signer),
+  );
   if (story === undefined) return [`the ${who} has no story`];
   const dues = duesOf(facts);
   const hasSecond = dues.some(({ output }) => output === 'second stage');
@@ -60,3 +65,7 @@ export function storyFaults(mesh: Mesh, facts: Facts, who: Who, story: Story | u
     ...(text.includes(words) || text.includes('but the peer broadcast') ? [] : [`it should say “${words}”`]),
   ].map((fault) => `the story of the ${who}: ${fault}, in “${text}”`);
 }
+
+/** Checks the stories of both sides, but not that of a cheater, whose node was down. */
+export const storyFaults = (mesh: Mesh, facts: Facts): string[] =>
+  both.flatMap((who) => (facts.end.closing === 'revoked' && who === facts.end.by ? [] : faultsAt(mesh, facts, who)));

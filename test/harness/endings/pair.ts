@@ -1,7 +1,7 @@
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { walletFaults } from './books.ts';
+import { walletFaults, type Facts } from './books.ts';
 import { ChannelEnding, delayOf, htlcMsatOf } from './channel.ts';
 import { mine, mineUntil, openBetween, quiet, settled, usable } from './endings.ts';
 import { Htlc } from './htlc.ts';
@@ -15,11 +15,14 @@ const PUSHED_MSAT = 400_000_000n;
  * Plays one case of the table with two nodes, from the opening to the last confirmation; answers what was not as it
  * should be, with what `inspect` finds at the end.
  */
-export async function playPair(end: EndingCase, inspect?: (mesh: Mesh) => Promise<string[]>): Promise<string[]> {
+export async function playPair(
+  end: EndingCase,
+  inspect?: (mesh: Mesh, facts: Facts) => Promise<string[]>,
+): Promise<string[]> {
   const mesh = await meshFor(end);
   return telling(mesh, async () => {
     const { channel, htlc } = await playEnding(mesh, end);
-    return [...(await faultsOf(mesh, channel, htlc)), ...((await inspect?.(mesh)) ?? [])];
+    return [...(await faultsOf(mesh, channel, htlc)), ...((await inspect?.(mesh, channel.facts)) ?? [])];
   });
 }
 
