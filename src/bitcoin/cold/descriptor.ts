@@ -30,10 +30,12 @@ const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: 
 const MAX_KEYS = 20;
 /** An extended private key in any spelling of SLIP 132, or a single one in WIF. */
 const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}\b)/;
+/** An extended public key may be broken into lines, and one of those may look like a key in WIF. */
+const PUBLIC_KEY = /[a-zA-Z]pub(?:\s*\w){107}/g;
 
 /** Throws `RunnelError` `invalid_descriptor`. Its message quotes nothing, since the text may hold a private key. */
 export function parseDescriptor(given: string, chainName: string): Descriptor {
-  if (PRIVATE_KEY.test(given) || PRIVATE_KEY.test(pastedWord(given).replace(/\s+/g, '')))
+  if (PRIVATE_KEY.test(given.replace(PUBLIC_KEY, ' ')) || PRIVATE_KEY.test(pastedWord(given).replace(/\s+/g, '')))
     throw wrong(
       'public keys only, got a private key: remove it from this machine, and export the watch-only descriptor',
     );

@@ -26,6 +26,10 @@ describe('a descriptor', () => {
     `  "desc": "wpkh(${BIP84}/0/*)",`,
     `# For change:\r\nwpkh(${BIP84}/1/*)\r\n\r\n# For receiving:\r\nwpkh(${BIP84}/0/*)\r\n`,
     `wpkh([73C5DA0A/84'/0'/0']${BIP84}/**)`,
+    `# The old wallet:\n# "desc": "wpkh(${BIP86}/0/*)"\nwpkh(${BIP84}/0/*)`,
+    `\`\`\`json\n{ "descriptors": [{ "desc": "wpkh(${BIP84}/1/*)" }, { "desc": "wpkh(${BIP84}/0/*)" }] }\n\`\`\``,
+    // The second line has the length and the first letter of a private key in WIF.
+    `wpkh(${BIP84.slice(0, 31)}\n${BIP84.slice(31, 82)}\n${BIP84.slice(82)}/0/*)`,
     `\ufeff "wpkh([73c5da0a/84H/0H/0H]${BIP84.slice(0, 60)}\r\n  ${BIP84.slice(60)}/0/*)"\n`,
   ])('gives the addresses of BIP 84: %j', (text) => {
     expect([0, 1].map((index) => addressOf(text, index))).toEqual([
@@ -52,6 +56,8 @@ describe('a descriptor', () => {
     [`wpkh(${BIP84}/0/*)\n#qqqqqqqq`, /checksum/],
     [`# ${account.privateExtendedKey}\nwpkh(${BIP84}/0/*)`, /got a private key/],
     [`wpkh(${BIP84}/0/*)\ntr(${BIP84}/0/*)`, /got several/],
+    [`"desc": "wpkh(${BIP86}/0/*)"\nwpkh(${BIP84}/0/*)`, /got several/],
+    [`\`\`\`wpkh(${BIP86}/0/*)\`\`\`\nwpkh(${BIP84}/0/*)`, /got several/],
     [`wpkh(y${BIP84.slice(1)}/0/*)`, /begins with xpub/],
     [BIP84, /a key alone/],
     [`wpkh([73c5da0/84h]${BIP84}/0/*)`, /8 hex digits/],
