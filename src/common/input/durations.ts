@@ -6,7 +6,8 @@ const DAY_MS = 86_400_000;
 const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
   [/^(ms|milliseconds?)$/i, 1],
   [/^(s|secs?|seconds?)$/i, 1_000],
-  [/^(m|mins?|minutes?)$/i, 60_000],
+  [/^m$/, 60_000],
+  [/^(mins?|minutes?)$/i, 60_000],
   [/^(h|hours?)$/i, 3_600_000],
   [/^(d|days?)$/i, DAY_MS],
   [/^(w|weeks?)$/i, 7 * DAY_MS],
@@ -16,7 +17,8 @@ const DURATION = /^([0-9]{1,12}(?:\.[0-9]{1,9})?|\.[0-9]{1,9})\s*([a-z]{0,12})$/
 
 /**
  * Reads `150ms`, `1.5 s`, `15m`, `12h`, `30d` or `2 weeks` as milliseconds. A number alone is in `usualUnit`. Returns
- * undefined for anything else, also for `1.500 s`, which some people read as 1500 s.
+ * undefined for anything else, also for `1.500 s`, which some people read as 1500 s, and for `1M`, which may be a month
+ * or a million.
  */
 export function parseMilliseconds(text: string, usualUnit: 'ms' | 's' = 'ms'): number | undefined {
   const [, number, unit = ''] = DURATION.exec(text.trim()) ?? [];
@@ -26,7 +28,10 @@ export function parseMilliseconds(text: string, usualUnit: 'ms' | 's' = 'ms'): n
 }
 
 /** Reads the same forms as whole seconds. A number alone is in seconds. */
-export function parseSeconds(text: string): number | undefined {
+export function parseWholeSeconds(text: string): number | undefined {
   const ms = parseMilliseconds(text, 's');
   return ms === undefined || ms % 1_000 !== 0 ? undefined : ms / 1_000;
 }
+
+/** Reads the seconds of a command. `15M` is 15 minutes there, since scripts rely on that. */
+export const parseSeconds = (text: string): number | undefined => parseWholeSeconds(text.trim().replace(/M$/, 'm'));

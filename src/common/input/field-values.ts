@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { readAmountIn, thousandsProblem, type Ambiguity } from './amounts.ts';
-import { parseMilliseconds, parseSeconds } from './durations.ts';
+import { parseMilliseconds, parseWholeSeconds } from './durations.ts';
 import { InputError } from './errors.ts';
 import { readKbps, readShare } from './link-figures.ts';
 
@@ -28,7 +28,7 @@ type NumberReader = readonly [read: (text: string) => number | undefined, expect
 const SHARE: NumberReader = [readShare, 'a share such as 0.01 or 1%'];
 const NUMBER_READERS: ReadonlyMap<string, NumberReader> = new Map([
   ['ms', [parseMilliseconds, 'milliseconds, or a duration such as 150ms or 2s']],
-  ['seconds', [parseSeconds, 'whole seconds, or a duration such as 90s, 15m or 2h']],
+  ['seconds', [parseWholeSeconds, 'whole seconds, or a duration such as 90s, 15m or 2h']],
   ['percent', [(text) => readWhole(text.replace(/\s?%$/, '')), 'a whole percentage such as 90 or 90%']],
   ['kbps', [readKbps, 'a bandwidth such as 256 or 2Mbit/s']],
   ['share', SHARE],
