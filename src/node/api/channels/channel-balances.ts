@@ -50,7 +50,9 @@ export function channelBalances(node: ChannelMoney): ChannelBalances {
     const { localMsat, remoteMsat, offeredMsat, receivedMsat } = balancesBeside(data, htlcs);
     total.offeredHtlcsMsat += offeredMsat;
     total.receivedHtlcsMsat += receivedMsat;
-    if (lifecycle === 'opening' || lifecycle === 'confirming') total.openingMsat += localMsat;
+    // Until the funding is signed, the wallet still counts the coins for it.
+    if (lifecycle === 'opening') continue;
+    if (lifecycle === 'confirming') total.openingMsat += localMsat;
     else if (lifecycle !== 'normal') total.closingMsat += localMsat + splicingMsat;
     else {
       total.localMsat += localMsat;

@@ -1,24 +1,13 @@
 import { sumOf } from '../../../../../protocols/units.ts';
-import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { Send } from '../../actions/payment-actions.tsx';
 import { Receive } from '../../actions/receive-actions.tsx';
 import type { NodeClient, Output } from '../../api/types.ts';
 import { Sat } from '../../ui/amount.tsx';
+import { balanceParts } from './balance-parts.ts';
 
 /** Shows all of the node's money as one figure, where that money is, and the two things to do with it. */
 export function Balance({ client, overview }: { readonly client: NodeClient; readonly overview: Output<'overview'> }) {
-  const { localMsat, onchain, pending } = overview;
-  const waiting = [
-    satToMsat(onchain.unconfirmedSat),
-    satToMsat(onchain.immatureSat),
-    msatOf(pending.openingMsat),
-    msatOf(pending.closingMsat),
-  ];
-  const parts = [
-    ['in channels', msatOf(localMsat)],
-    ['on chain', satToMsat(onchain.confirmedSat)],
-    ['pending', sumOf(waiting)],
-  ] as const;
+  const parts = balanceParts(overview);
   return (
     <section class="panel whole-balance" aria-labelledby="balance-title">
       <h2 id="balance-title">Balance</h2>
