@@ -71,10 +71,13 @@ export const viewAnswer = (view: PaymentView): Answer => ({
 export type InvoiceState = Pick<Output<'settleinvoice'>, 'status' | 'invoice' | 'amountMsat' | 'expiresAt'> &
   Pick<Output<'invoice'>, 'unpayable'>;
 
+/** Only the invoices of mainnet have the prefix `lnbc` before a digit (BOLT 11, "Human-Readable Part"). */
+const PLAY_MONEY = /^ln(?!bc[0-9])/i;
+
 /** Returns what the buyer may know of an invoice. One that has only some parts of its payment is still open. */
 export function invoiceFacts(state: InvoiceState, nowMs: number): PaymentView {
   const { status, invoice, unpayable, amountMsat, expiresAt = 0 } = state;
-  const amount = { amountMsat: amountMsat?.toString() };
+  const amount = { amountMsat: amountMsat?.toString(), playMoney: PLAY_MONEY.test(invoice ?? '') || undefined };
   if (status !== 'open' && status !== 'accepted') return { status, ...amount };
   const secondsLeft = Math.max(0, expiresAt - Math.ceil(nowMs / 1_000));
   return { status: 'open', ...(unpayable === true ? { unpayable } : { invoice }), secondsLeft, ...amount };

@@ -11,6 +11,8 @@ export interface PaymentView {
   /** A sentence that stands below the amount. */
   readonly note?: string | undefined;
   readonly invoice?: string | undefined;
+  /** The invoice is of any network but mainnet. */
+  readonly playMoney?: true | undefined;
   /** The payment is open, but the seller's node cannot receive it now. The view has no invoice then. */
   readonly unpayable?: true | undefined;
   /** This is a span rather than a time, since the buyer's clock may be wrong. */

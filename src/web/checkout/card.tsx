@@ -1,10 +1,8 @@
 /** Shows what is to be paid, and how the payment stands. */
 import type { ComponentChildren, JSX } from 'preact';
-import { useRef } from 'preact/hooks';
 import { formatGroupedMsat } from '../../common/short-amounts.ts';
 import type { PaymentView } from '../../sdk/checkout/payment-view.ts';
 import { localPrice } from './local-price.ts';
-import { isPlayMoney } from './play-money.ts';
 import type { Shown } from './use-view.ts';
 import { WaysToPay } from './ways-to-pay.tsx';
 
@@ -30,12 +28,9 @@ export function Card({ view, isLost, heading: Heading, children }: CardProps): J
   const { status, shop, description, amountMsat, price, note, invoice, unpayable, secondsLeft = 0 } = view ?? {};
   const state = unpayable ? UNPAYABLE : status ? STATUS[status] : 'Loading …';
   const sat = amountMsat && `${formatGroupedMsat(BigInt(amountMsat))} sat`;
-  // The view of a payment that has ended has no invoice.
-  const lastInvoice = useRef('');
-  lastInvoice.current = invoice ?? lastInvoice.current;
   return (
     <section class={`card ${unpayable ? 'unavailable' : (status ?? '')}`} part="card">
-      {isPlayMoney(lastInvoice.current) && <p class="play-money">Play money: not real bitcoin</p>}
+      {view?.playMoney && <p class="play-money">Play money: not real bitcoin</p>}
       <div>
         {shop && <p class="shop">{shop}</p>}
         <Heading>{description || 'Payment'}</Heading>

@@ -58,6 +58,7 @@ describe('an order', () => {
     expect(await statusOf(order)).toEqual({
       status: 'paid',
       amountMsat: '2500000',
+      playMoney: true,
       price: { amount: '2.50', currency: 'USD' },
       returnUrl: '/hidden-goods',
     });
@@ -98,6 +99,12 @@ describe('an order', () => {
     expect(invoiceFacts({ status: 'accepted', expiresAt: 70 }, 10_000)).toEqual({ status: 'open', secondsLeft: 60 });
   });
 
+  it('is marked as play money on every network but mainnet', () => {
+    const invoices = ['lnbc25u1p', 'lnbc1p', 'LNBC25U1P', '', 'lnbcrt25u1p', 'lntb1p', 'lntbs25u1p'];
+    const marked = invoices.filter((invoice) => invoiceFacts({ status: 'paid', invoice }, 0).playMoney);
+    expect(marked).toEqual(['lnbcrt25u1p', 'lntb1p', 'lntbs25u1p']);
+  });
+
   it('gives its label to a new order once it is canceled, and then takes no payment', async () => {
     const first = await pay.order({ amountMsat: 1_000n, label: 'changed' });
     await shop!.cancelinvoice({ paymentHash: first.paymentHash });
@@ -111,7 +118,12 @@ describe('an order', () => {
     const first = await pay.order(terms);
     await mesh.wait(901_000);
     expect(await outcome(buyer!, first.invoice, { expirySeconds: 9_000 })).toBe('failed');
-    expect(await statusOf(first)).toEqual({ status: 'expired', amountMsat: '1000', cancelUrl: '/cart' });
+    expect(await statusOf(first)).toEqual({
+      status: 'expired',
+      amountMsat: '1000',
+      playMoney: true,
+      cancelUrl: '/cart',
+    });
     const [second, same] = await Promise.all([pay.order(terms), pay.order(terms)]);
     expect(same.url).toBe(second.url);
     await buyer!.pay({ invoice: second.invoice });
