@@ -1,7 +1,6 @@
-/** What the overview lists, and how pages write and mark amounts. */
+/** What the overview lists, and how pages write amounts. */
 import { expect, it } from 'vitest';
 import { contract } from '../../../../src/api/contract.ts';
-import { isPlayMoney } from '../../../../src/web/checkout/play-money.ts';
 import { roughSatText } from '../../../../src/web/dashboard/lib/text.ts';
 import { activityOf, type Recent } from '../../../../src/web/dashboard/views/overview/activity.ts';
 
@@ -51,7 +50,12 @@ it('writes fees without decimals', () => {
   ]);
 });
 
-it('takes the money of every network but mainnet for play money', () => {
-  const invoices = ['lnbc25u1p', 'lnbc1p', 'LNBC25U1P', '', 'lnbcrt25u1p', 'lntb1p', 'lntbs25u1p'];
-  expect(invoices.filter(isPlayMoney)).toEqual(['lnbcrt25u1p', 'lntb1p', 'lntbs25u1p']);
+it("tells a payer's message from the node's own description", () => {
+  const paid = { ...invoice, status: 'paid', label: undefined, description: undefined } as const;
+  const invoices = [
+    { ...paid, description: 'Order 17' },
+    { ...paid, paymentHash: 'cd'.repeat(32), message: 'Order 17' },
+  ];
+  const rows = activityOf({ ...examples, payments: [], invoices, forwards: [] }, () => undefined);
+  expect(rows.map(({ note }) => note)).toEqual(['Order 17', 'the payer writes: Order 17']);
 });

@@ -57,7 +57,8 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
       kind: 'received',
       paymentHash,
       title: status === 'paid' ? 'Received' : 'Incoming',
-      note: noteOf(invoice.description || invoice.message || invoice.label),
+      // A payer's message must not pass for the description of an order.
+      note: noteOf(invoice.description || (invoice.message && `the payer writes: ${invoice.message}`) || invoice.label),
       timeMs: (invoice.paidAt ?? invoice.createdAt) * 1_000,
       amountMsat: msatOf(invoice.paidMsat ?? invoice.amountMsat),
       status: status === 'paid' ? undefined : status,
