@@ -1,5 +1,6 @@
 /** Follows each satoshi of closed channels through the blocks: to a wallet, to miners, or to an output too small to fetch. */
 import type { Transaction } from 'bitcoinjs-lib';
+import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import { sumOf, toSatCeil, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { listed } from '../../../common/listed.ts';
 import { heightOf, transactionsAt } from '../chain/blocks.ts';
@@ -58,10 +59,11 @@ export async function closeBooks(
   const gains = listed(names.map((name) => `${name} ${sat(gainsSat.get(name) ?? 0n)}`));
   const [richest = ''] = names.toSorted((a, b) => Number((gainsSat.get(b) ?? 0n) - (gainsSat.get(a) ?? 0n)));
   const held = `The ${channels.length === 1 ? 'channel' : 'channels'} held ${sat(sumOf([...fundings.values()]))}`;
+  const left = leftSat.every((amountSat) => amountSat === ANCHOR_SAT) ? 'anchors' : 'left over';
   const shares = [
     ...names.map((owner) => ({ owner, amount: exactSat(gainsSat.get(owner) ?? 0n) })),
-    { owner: 'miners', amount: exactSat(feesSat) },
-    { owner: 'nobody', amount: exactSat(sumOf(leftSat)), note: 'too small to fetch' },
+    { owner: 'miners', amount: exactSat(feesSat), note: 'all fees together' },
+    { owner: left, amount: exactSat(sumOf(leftSat)), note: 'too small to fetch' },
   ];
   return {
     title: 'Where the money went',

@@ -48,13 +48,25 @@ export function payouts({ name, peer }: Pair, commitment: Commitment): [own: Sha
   ];
 }
 
-/** Draws a commitment. `shares` are its outputs without the anchors. */
-export const commitmentOf = (title: string, commitment: Commitment, shares: readonly Share[]): FigureTransaction => ({
+/** The node that opened a channel pays the fee and the anchors of its commitments. */
+export const openerOf = ({ name, peer, opener }: End): string => (opener === 'local' ? name : peer);
+
+/** Draws a commitment of the channel at `end`. `shares` are its outputs without the anchors. */
+export const commitmentOf = (
+  end: End,
+  title: string,
+  commitment: Commitment,
+  shares: readonly Share[],
+): FigureTransaction => ({
   title,
   outputs: [
     ...shares,
-    { owner: 'miners', amount: exactSat(commitment.feeSat) },
-    { owner: 'anchors', amount: exact(sumOfKind(commitment, 'local_anchor', 'remote_anchor')) },
+    { owner: 'miners', amount: exactSat(commitment.feeSat), note: `fee, out of ${openerOf(end)}'s balance` },
+    {
+      owner: 'anchors',
+      amount: exact(sumOfKind(commitment, 'local_anchor', 'remote_anchor')),
+      note: `for raising the fee; ${openerOf(end)} pays them too`,
+    },
   ],
 });
 

@@ -43,6 +43,12 @@ describe('on the default cluster', () => {
       expect(parseRoute(look.href)).toBeDefined();
     }
     if (lesson.name === 'payment') expect(steps.map(({ look }) => parseRoute(look.href)?.view)).toContain('sequence');
+    if (lesson.name === 'cheat') {
+      const figures = JSON.stringify(steps.map(({ figure }) => figure));
+      expect(figures).toMatch(
+        /fee, out of \w+'s balance.*before a fee of \d.*"owner":"anchors"[^}]*\},"note":"too small/,
+      );
+    }
     const [wholeMsat, ...partsMsat] = amountsIn(steps.at(-1)!.text);
     expect(wholeMsat).toBeGreaterThan(0n);
     expect(partsMsat.reduce((sum, part) => sum + part)).toBe(wholeMsat);

@@ -1,5 +1,6 @@
 /** Tells of a node that broadcasts a revoked commitment, and loses the whole channel for it. */
-import { toMsat, toSatFloor } from '../../../../../protocols/units.ts';
+import { toMsat, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import type { Output } from '../../../../sdk/client/client.ts';
 import { memberOf } from '../../../topology/site.ts';
 import { LEAST_SAT, payToRevoke } from '../../cheat/revoke.ts';
 import type { ChannelPart } from '../../dashboard-route.ts';
@@ -32,6 +33,12 @@ export const cheatOn = (cheater: string, channel: string): Lesson => ({
   },
 });
 
+/** Returns the fee of one of a channel's closing transactions, if the node knows it. */
+function feeIn(tree: Output<'channel'>['closingTree'], txid: string | undefined): Sat | undefined {
+  if (tree?.kind === 'transaction' && tree.txid === txid) return tree.feeSat;
+  return tree?.children.map((child) => feeIn(child, txid)).find((feeSat) => feeSat !== undefined);
+}
+
 async function* play(room: Classroom, end: End): Script {
   const { name: cheater, peer: victim, channelId } = end;
   const look = (node: string, text: string, part?: ChannelPart) => lookAtChannel(room, node, channelId, text, part);
@@ -40,7 +47,8 @@ async function* play(room: Classroom, end: End): Script {
   const kept = await room.keepCommitment(cheater, channelId);
   const old = await commitmentAt(room, end);
   const [loot, rest] = payouts(end, old);
-  const copyWith = (own = loot) => commitmentOf(`${cheater}'s copy of commitment ${kept.number}`, old, [own, rest]);
+  const copyWith = (own = loot) =>
+    commitmentOf(end, `${cheater}'s copy of commitment ${kept.number}`, old, [own, rest]);
   yield {
     title: `${cheater} keeps a commitment`,
     text:
@@ -63,7 +71,7 @@ async function* play(room: Classroom, end: End): Script {
     `the payment replaces commitment ${kept.number}`,
   );
   const [paid, left] = [round(amountMsat), round(now.localMsat)];
-  const knowing = { secret: 'secret of the copy' };
+  const knowing = { secret: 'secret to punish a cheat' };
   yield {
     title: 'A payment revokes it',
     text:
@@ -72,11 +80,18 @@ async function* play(room: Classroom, end: End): Script {
       'transaction, but a revoked one.',
     figure: [
       {
-        lines: [pair(end, { ...balances(now), arrow: `pays ${paid.text}` }, {}, knowing)],
+        lines: [
+          pair(
+            end,
+            { ...balances(now), arrow: `pays ${paid.text}` },
+            {},
+            { ...knowing, note: 'can take all if the copy is used' },
+          ),
+        ],
         transactions: [
           { ...copyWith(), isRevoked: true, note: 'from before the payment' },
           {
-            ...commitmentOf(`Commitment ${latest.commitmentNumber}`, latest, payouts(end, latest)),
+            ...commitmentOf(end, `Commitment ${latest.commitmentNumber}`, latest, payouts(end, latest)),
             note: 'the latest, after the payment',
           },
         ],
@@ -101,7 +116,14 @@ async function* play(room: Classroom, end: End): Script {
       `${stolen.deadline} on. ${victim} can spend that output at once, with the secret and a key of its own.`,
     figure: [
       {
-        lines: [pair(end, CLOSED, { isDown: true, note: `cheats with the copy, to get back ${paid.text}` }, knowing)],
+        lines: [
+          pair(
+            end,
+            CLOSED,
+            { isDown: true, note: `turns its node off, and cheats with the copy to get back ${paid.text}` },
+            knowing,
+          ),
+        ],
         transactions: [{ ...copyWith({ ...loot, note: `must wait until block ${stolen.deadline}` }), ...mined }],
       },
     ],
@@ -109,9 +131,11 @@ async function* play(room: Classroom, end: End): Script {
   };
 
   const punishedAt = await sweep(room, [otherEnd(end)]);
-  const { pending } = await channelAt(room, victim, channelId);
+  const { pending, closingTree } = await channelAt(room, victim, channelId);
   const taken = pending?.outputs.find(({ kind }) => kind === 'revoked_to_local');
   check(taken?.account === 'recovered', `${victim} has ${cheater}'s output`);
+  const feeSat = feeIn(closingTree, taken.spendingTxid);
+  const fee = feeSat === undefined ? 'a fee' : `a fee of ${sat(feeSat)}`;
   const punisher = taken.takenByTower === true ? `${victim}'s tower` : victim;
   yield {
     title: `${punisher} punishes`,
@@ -126,7 +150,7 @@ async function* play(room: Classroom, end: End): Script {
             end,
             CLOSED,
             { isDown: true, note: `tried to win ${paid.text}, and loses its own ${left.text}` },
-            { ...knowing, note: 'gets both outputs' },
+            { ...knowing, note: `keeps its own money, and takes ${cheater}'s` },
           ),
         ],
         transactions: [
@@ -136,7 +160,11 @@ async function* play(room: Classroom, end: End): Script {
             block: `by block ${punishedAt}`,
             isChild: true,
             outputs: [
-              { owner: victim, amount: round(toMsat(taken.amountSat)), note: `${cheater}'s whole output, less a fee` },
+              {
+                owner: victim,
+                amount: round(toMsat(taken.amountSat)),
+                note: `all of ${cheater}'s output, before ${fee}`,
+              },
             ],
           },
         ],

@@ -124,13 +124,14 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
   const sweptAt = await sweep(room, ends);
   const lines = ends.map((end) => pair(end, CLOSED, { secret: 'seed' }));
   const closings = (note: string): FigureTransaction[] =>
-    held.map(({ end: { peer }, commitment }) => {
+    held.map(({ end, commitment }) => {
+      const { peer } = end;
       const [theirs, own] = payouts({ name: peer, peer: loser }, commitment);
       const shares = [
         { ...own, note: `in its wallet by block ${sweptAt}` },
         { ...theirs, note },
       ];
-      return { ...commitmentOf(`${peer}'s latest commitment`, commitment, shares), block: `block ${closedAt}` };
+      return { ...commitmentOf(end, `${peer}'s latest commitment`, commitment, shares), block: `block ${closedAt}` };
     });
   yield {
     title: `${loser} takes its balance`,

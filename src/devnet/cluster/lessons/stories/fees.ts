@@ -5,7 +5,7 @@ import { memberOf } from '../../../topology/site.ts';
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
 import { check, clientOf, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
-import { balances, CLOSED, commitmentOf, exactSat, pair, payouts, type Commitment } from '../figure-parts.ts';
+import { balances, CLOSED, commitmentOf, exactSat, openerOf, pair, payouts, type Commitment } from '../figure-parts.ts';
 import { channelAt, channelToSend, commitmentAt, confirm, foundInChannel, otherEnd, sweep } from '../moves.ts';
 import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
 
@@ -30,13 +30,13 @@ export const fees: Lesson = {
 
 async function* play(room: Classroom, end: End): Script {
   const { name, peer, channelId } = end;
-  const opener = end.opener === 'local' ? name : peer;
+  const opener = openerOf(end);
   const look = (text: string, part?: ChannelPart) => lookAtChannel(room, name, channelId, text, part);
   const books = await openBooks(room);
 
   const usual = await commitmentAt(room, end);
   const drawn = (commitment: Commitment) => ({
-    ...commitmentOf(`Commitment ${commitment.commitmentNumber}`, commitment, payouts(end, commitment)),
+    ...commitmentOf(end, `Commitment ${commitment.commitmentNumber}`, commitment, payouts(end, commitment)),
     note: `pays ${perVbyte(commitment.feeratePerKw)}`,
   });
   yield {

@@ -69,7 +69,7 @@ async function* play(room: Classroom, end: End): Script {
     const [own, theirs] = payouts(end, commitments.local);
     const lines = [pair(end, { ...CLOSED, note: `closed at block ${deadline}` }, {}, { isDown: true })];
     const closingWith = (isGone: boolean) => ({
-      ...commitmentOf(`${payer}'s latest commitment`, commitments.local, [
+      ...commitmentOf(end, `${payer}'s latest commitment`, commitments.local, [
         own,
         theirs,
         { owner: 'HTLC', amount, isGone, note: isGone ? 'timed out' : 'expired' },

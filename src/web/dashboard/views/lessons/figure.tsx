@@ -87,7 +87,7 @@ function Node({ node: { name, isDown, secret, note }, frame }: InFrame & { reado
       <div class="figure-below">
         <p>
           <b>{name}</b>
-          {isDown === true && ' (off)'}
+          {isDown === true && ' (offline)'}
         </p>
       </div>
       {note !== undefined && <p class="figure-remark">{short(note)}</p>}
