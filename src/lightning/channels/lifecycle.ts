@@ -30,6 +30,13 @@ const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_
 export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boolean =>
   failure !== undefined && localSignatures !== undefined && !PASSIVE_FAILURES.has(failure.code);
 
+/**
+ * The chart takes any old commitment in a block for the peer's. If none of its outputs but an anchor is there for this
+ * node to take, it is one that this node had revoked itself.
+ */
+export const isOwnRevoked = ({ ending, outputs }: ChannelData): boolean =>
+  ending?.perCommitmentSecret !== undefined && outputs.every(({ kind }) => kind === 'anchor' || kind === 'no_output');
+
 /** Tells whether this node decided to force close, and a block holds a valid commitment of the peer in place of ours. */
 export const hasLostRace = (data: ChannelData): boolean =>
   hasForceClosed(data) &&

@@ -203,7 +203,7 @@ export class ChannelReplay {
       return;
     }
     this.#hash = hashEntry(this.#hash, text);
-    expect(equals(this.#hash, hash), 'the entry was changed after it was written: its text does not give its hash');
+    expect(equals(this.#hash, hash), 'the entry was changed after it was written, and no longer matches its hash');
   }
 
   /** Gives the entry's event to the machine, and returns the messages that it sent. */

@@ -174,7 +174,7 @@ function signedBalances(data: ChannelData, htlcs: HtlcRows): Settlement {
 
 function notChecked(
   header: AuditHeader,
-  { isRecovered, localCommitmentNumber, remoteRevocations }: ChannelData,
+  { isRecovered, localCommitmentNumber, remoteRevocations, outputs }: ChannelData,
   isPeerProven: boolean,
 ): string[] {
   const { firstSequence, withheld, remoteNodeId, chainHash } = header;
@@ -186,6 +186,11 @@ function notChecked(
             "so whoever made the file could have invented the peer's keys. Compare it with the peer's own export (runnel audit compare)",
         ]),
     'that the chain holds the funding transaction and the one that spends it, and at which heights: check this with a block explorer or with a node of your own',
+    ...(outputs.some(({ spend }) => spend !== undefined)
+      ? [
+          'the sweeps and penalties after the close, and their fees: their signatures are not checked, so look them up on the chain',
+        ]
+      : []),
     'facts that the peer has not signed: the times, the requests of the user, and messages of the peer that no later signature covers',
     'payments too small for an output in the commitments: no signature covers their payment hashes',
     `the commitment points that are not revoked yet, from ${localCommitmentNumber} on for the node and from ${remoteRevocations} on for the peer: only their secrets prove them`,

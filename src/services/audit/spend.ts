@@ -1,8 +1,16 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { compare, equals } from 'uint8arrays';
+import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
+import { basepointsOf } from '../../../machines/channel/spending.ts';
+import { readCommitmentNumber } from '../../../machines/commitment/commitment-number.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
+import { outputsOfRevoked } from '../../../machines/onchain/ending-outputs.ts';
+import type { OutputRow } from '../../../machines/onchain/output.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import { verifyEcdsa } from '../../bitcoin/script/signature.ts';
 import { AuditError } from './errors.ts';
 
@@ -18,7 +26,37 @@ export function expectSigned(data: ChannelData): void {
   const isPeersKey = remote && spent.remote && equals(remote.fundingPubkey, spent.remote.fundingPubkey);
   if (ending?.perCommitmentSecret !== undefined && isPeersKey !== true)
     throw unsigned("nothing shows that the revoked commitment has a signature of the peer's");
+  expectEnding(data, readSpend(fundingSpend.transaction));
 }
+
+/**
+ * A first checkpoint may say anything of the channel's end. So what it calls a commitment must be one, and each output
+ * that it calls revoked must have the script that the peer's secret opens (BOLT 3, "Commitment Transaction Outputs").
+ */
+function expectEnding(data: ChannelData, transaction: Transaction): void {
+  const { ending, outputs } = data;
+  if (ending === undefined) return;
+  const channel = negotiated(data);
+  const { txid, commitmentNumber, perCommitmentSecret: secret } = ending;
+  if (
+    !equals(txid, transaction.getHash()) ||
+    readCommitmentNumber(basepointsOf(channel), transaction) !== commitmentNumber
+  )
+    throw misread(`it is not commitment ${commitmentNumber}`);
+  if (secret === undefined) {
+    if (outputs.some(({ kind }) => kind.startsWith('revoked'))) throw misread('no secret shows that it was revoked');
+    return;
+  }
+  const htlcs = outputs.flatMap(({ htlc }) => htlc ?? []);
+  const due = outputsOfRevoked(channel, transaction, secp256k1.publicKey(secret), new HtlcTable(), htlcs, 0);
+  const keyOf = ({ kind, outpoint, amountSat }: OutputRow): string => encodeJson({ kind, outpoint, amountSat });
+  const keys = new Set(due.map(keyOf));
+  if (outputs.some((row) => row.kind !== 'no_output' && row.kind !== 'revoked_second_stage' && !keys.has(keyOf(row))))
+    throw misread('its outputs are not those of a commitment that the peer revoked');
+}
+
+const misread = (reason: string): AuditError =>
+  new AuditError('audit_spend', `the transaction that ended the channel is not what the journal says: ${reason}`);
 
 /**
  * Checks by Bitcoin's own rules that a transaction can spend the funding output. Both nodes must have signed it then,

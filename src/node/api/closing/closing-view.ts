@@ -14,7 +14,7 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { StateValue } from '../../../api/fields.ts';
 import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import { isOwnRevoked, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
 
@@ -110,7 +110,7 @@ export function closingOf(subject: PendingSubject, here: Here): Closing | undefi
     ...(sinceMs !== undefined && { sinceMs }),
     ...(kind === 'local' && { feeratePerKw: feerateOf(data, 'local', 'latest') }),
     ...(bump && { bump }),
-    text: closingText[kind],
+    text: isOwnRevoked(data) ? 'a commitment transaction that this node had revoked' : closingText[kind],
   };
 }
 

@@ -6,7 +6,7 @@ import { printableText } from '../../../../protocols/wire/text.ts';
 import type { Output } from '../../../api/contract.ts';
 import { peersWords } from '../../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../../lightning/channels/journal.ts';
-import { hasLostRace } from '../../../lightning/channels/lifecycle.ts';
+import { hasLostRace, isOwnRevoked } from '../../../lightning/channels/lifecycle.ts';
 import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
 import type { EndingEntries } from './ending-entries.ts';
 
@@ -46,6 +46,8 @@ function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalE
   const { data } = snapshot;
   const { failure, ending } = data;
   const kind = closingKindOf(snapshot);
+  if (kind === 'revoked' && isOwnRevoked(data))
+    return `A block holds commitment ${ending?.commitmentNumber ?? ''} of this node, which it had revoked. The peer may take all of the money`;
   if (kind === 'revoked') {
     return `The peer cheated: it broadcast its commitment ${ending?.commitmentNumber ?? ''}, which it had revoked. This node takes all of the money`;
   }
@@ -155,8 +157,9 @@ function messageText(name: string, wire: Uint8Array | undefined, state: string, 
 }
 
 /** The `revoke_and_ack` by which a cheater had revoked the commitment that it broadcast. */
-function revocationIn({ ending }: ChannelData, revocations: EndingEntries['revocations']): Evidence[] {
-  const secret = ending?.perCommitmentSecret;
+function revocationIn(data: ChannelData, revocations: EndingEntries['revocations']): Evidence[] {
+  const { ending } = data;
+  const secret = isOwnRevoked(data) ? undefined : ending?.perCommitmentSecret;
   const sequence = secret === undefined ? undefined : revocations.get(hexOf(secret));
   if (sequence === undefined) return [];
   return [

@@ -3,7 +3,7 @@ import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import { hasForceClosed, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
-import { hasLostState, totalOf } from './flow.ts';
+import { hasLostState, totalOf, wasUsed } from './flow.ts';
 import { endingOf, type Ending, type Payout } from './payouts.ts';
 import type { ChannelFacts } from './record.ts';
 import type { Party, Sentence, Share } from './types.ts';
@@ -18,8 +18,9 @@ const CAUSES = new Map([
 ]);
 
 function forceClosed(data: ChannelData): string {
+  // A file may have any text as its code, so the story never quotes it.
   const code = hasForceClosed(data) ? data.failure?.code : undefined;
-  return `this node force closed the channel${code === undefined ? '' : (CAUSES.get(code) ?? ` after a failure (${code})`)}`;
+  return `this node force closed the channel${code === undefined ? '' : (CAUSES.get(code) ?? ' after a failure')}`;
 }
 
 const asked = ({ closer }: ChannelFacts): string =>
@@ -34,8 +35,10 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
   const ending = endingOf(data);
   if (ending !== undefined) return ended(facts, ending, payouts);
   const lifecycle = lifecycleOf(snapshot.value);
-  if (lifecycle === 'abandoned')
-    return ['The channel was never funded', 'no block held its funding, so it was given up, and no money moved'];
+  if (lifecycle === 'abandoned') {
+    const money = wasUsed(data) ? 'neither side can claim its balance' : 'no money moved';
+    return ['The channel was never funded', `no block held its funding, so it was given up, and ${money}`];
+  }
   if (hasLostState(snapshot))
     return ['This node has lost state', 'this node does not know the balances, and waits for the peer to force close'];
   if (lifecycle === 'failed' && data.localSignatures === undefined)

@@ -42,6 +42,10 @@ function moveOf(party: Party, changeSat: Sat): Move[] {
   ];
 }
 
+/** A channel may have had payments without a funding: it was zero-conf, or a reorg took the funding out of its block. */
+export const wasUsed = ({ nextLocalHtlcId, nextRemoteHtlcId }: ChannelData): boolean =>
+  nextLocalHtlcId + nextRemoteHtlcId > 0n;
+
 export const hasLostState = ({ value, data }: ChannelSnapshot): boolean =>
   data.isRecovered || lifecycleOf(value) === 'fallenBehind';
 

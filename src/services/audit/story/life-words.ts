@@ -65,7 +65,10 @@ export function splicesText(data: ChannelData): string | undefined {
       return amountMsat > 0n ? `${direction === 'in' ? 'added' : 'took out'} ${sat(amountMsat)}` : [];
     });
     const feeSat = party === 'node' ? sumOf(formerFundings.map(({ localFeeSat }) => localFeeSat)) : 0n;
-    const fee = feeSat > 0n ? ` for a fee of ${sat(toMsat(feeSat))}` : '';
+    const source = formerFundings.every(({ localContributionSat }) => localContributionSat >= 0n)
+      ? ' from its wallet'
+      : '';
+    const fee = feeSat > 0n ? ` for a fee of ${sat(toMsat(feeSat))}${source}` : '';
     return amounts.length > 0 && `${NAMES[party]} ${amounts.join(' and ')}${fee}`;
   });
   const times = formerFundings.length > 1 ? `in ${formerFundings.length} splices, ` : 'in a splice, ';

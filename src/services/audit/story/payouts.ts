@@ -4,11 +4,13 @@ import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding, readTransaction } from '../../../../machines/channel/found-splices.ts';
 import { isMutualClose } from '../../../../machines/channel/spending.ts';
+import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import { anchorScript, p2wsh } from '../../../../machines/commitment/scripts.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { OutputHtlc, OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import { sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { isOwnRevoked } from '../../../lightning/channels/lifecycle.ts';
 import { confirmedCommitment, takingOf } from '../../../lightning/channels/settlement.ts';
 import type { Party } from './types.ts';
 
@@ -31,14 +33,18 @@ export function endingOf(data: ChannelData): Ending | undefined {
     return isMutualClose(data, Transaction.fromBuffer(fundingSpend.transaction)) ? 'cooperative' : 'unexplained';
   if (ending.owner === 'local') return 'ours';
   if (ending.perCommitmentSecret === undefined) return 'peers';
-  // A node takes any old commitment for the peer's. If the peer's secret opens none of its outputs, it is the node's own.
-  return outputs.some(({ kind }) => kind !== 'anchor' && kind !== 'no_output') ? 'revoked' : 'ownRevoked';
+  if (isOwnRevoked(data)) return 'ownRevoked';
+  if (outputs.some(({ kind }) => kind === 'revoked_to_local' || kind === 'revoked_htlc')) return 'revoked';
+  // Anybody can invent a secret. If the commitment pays more than this node, the secret must open some of that.
+  const { outs } = Transaction.fromBuffer(fundingSpend.transaction);
+  return outs.filter(({ value }) => value !== ANCHOR_SAT).length > 1 ? 'peers' : 'revoked';
 }
 
 /** Names each reason for which somebody gets an amount. */
 export const REASONS = {
   balance: 'balance',
   unswept: 'balance, not swept yet',
+  oldBalance: 'balance in the old state',
   rest: 'balance and any HTLCs',
   forfeited: 'balance and penalty',
   inFlight: 'HTLCs in flight',
@@ -48,9 +54,12 @@ export const REASONS = {
   punishable: 'open to the penalty',
   escaped: 'taken before the penalty',
   dust: 'HTLC without an output',
-  fee: 'fee of the close',
-  sweepFees: "fees of this node's sweeps",
-  anchors: 'for raising the fee',
+  fee: 'closing fee',
+  nodesFee: 'closing fee, paid by this node',
+  peersFee: 'closing fee, paid by the peer',
+  sweepFees: 'sweep fees, from this node',
+  nodesAnchor: "this node's, to raise the fee",
+  peersAnchor: "the peer's, to raise the fee",
   other: 'not in the journal',
 } as const;
 
@@ -81,8 +90,24 @@ export function payoutsOf(channel: ChannelData): Payout[] {
     .filter(({ kind }) => kind === 'no_output')
     .map(({ htlc, amountSat }): Payout => ({ party: 'miners', reason: 'dust', amountMsat: toMsat(amountSat), htlc }));
   const feeMsat = toMsat(fundingSatoshis) - sumOf([...paid, ...dust].map(({ amountMsat }) => amountMsat));
-  const fee: Payout = { party: 'miners', reason: 'fee', amountMsat: feeMsat };
+  const fee: Payout = { party: 'miners', reason: feeReason(data, ending, paid), amountMsat: feeMsat };
   return [...paid, fee, ...dust].filter(({ amountMsat }) => amountMsat > 0n);
+}
+
+/** Names who paid the fee of the close, if one side paid all of it. */
+function feeReason(data: ChannelData, ending: Ending | undefined, paid: readonly Payout[]): Payout['reason'] {
+  const { isOpener, isRecovered, toLocalMsat, toRemoteMsat, local, remote = local } = data;
+  if (isRecovered || ending === 'unexplained') return 'fee';
+  if (ending === 'cooperative') {
+    const lacks = (party: Party, balanceMsat: Msat): boolean =>
+      balanceMsat - sumOf(paid.flatMap((each) => (each.party === party ? each.amountMsat : []))) >= toMsat(1n);
+    const hasNodePaid = lacks('node', toLocalMsat);
+    return hasNodePaid === lacks('peer', toRemoteMsat) ? 'fee' : hasNodePaid ? 'nodesFee' : 'peersFee';
+  }
+  // BOLT 3, "Fee Payment": the opener pays for a commitment. But a balance below the dust limit goes to the miners too.
+  const otherMsat = isOpener ? toRemoteMsat : toLocalMsat;
+  if (otherMsat > 0n && otherMsat < toMsat(maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis))) return 'fee';
+  return isOpener ? 'nodesFee' : 'peersFee';
 }
 
 function closeHolders(data: ChannelData, { outs }: Transaction, ending: Ending): Holder[] {
@@ -103,9 +128,11 @@ function commitmentHolders(data: ChannelData, transaction: Transaction, ending: 
   const reason = ending === 'ownRevoked' ? 'forfeited' : confirmedCommitment(data) ? 'balance' : 'rest';
   const unwatched: Holder = ending === 'revoked' ? { party: 'unknown', reason: 'other' } : { party: 'peer', reason };
   return transaction.outs.map(({ script }, outputIndex) => {
-    if (anchors.some((anchor) => equals(anchor, script))) return { party: 'anchors', reason: 'anchors' };
+    const anchor = anchors.findIndex((each) => equals(each, script));
+    if (anchor !== -1) return { party: 'anchors', reason: anchor === 0 ? 'nodesAnchor' : 'peersAnchor' };
     const key = keyOf({ txid, outputIndex });
     const row = rows.get(key);
+    if (ending === 'revoked' && row?.kind === 'to_remote') return { party: 'node', reason: 'oldBalance', swept: row };
     return row === undefined ? unwatched : holderOf(row, (row.spend && seconds.get(key)) ?? row);
   });
 }

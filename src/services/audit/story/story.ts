@@ -1,8 +1,7 @@
 /** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
-import { shortened } from '../../../../protocols/harmless-text.ts';
 import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { outputsSentence, sharesText, standingOf } from './end-words.ts';
-import { balancesOf, firstCapacityOf, flowSplicesOf, hasLostState, sharesOf } from './flow.ts';
+import { balancesOf, firstCapacityOf, flowSplicesOf, hasLostState, sharesOf, wasUsed } from './flow.ts';
 import { openingText, paymentsText, splicesText } from './life-words.ts';
 import { END_NAMES, endingOf, payoutsOf, sweepFeesOf, type Ending, type SweepFees } from './payouts.ts';
 import type { ChannelFacts } from './record.ts';
@@ -13,10 +12,7 @@ import { listed, sentence } from './words.ts';
 export interface StoryFault {
   readonly sequence?: number;
   readonly code: string;
-  readonly reason: string;
 }
-
-const MAX_REASON = 160;
 
 export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
   const { snapshot, last, marks } = facts;
@@ -27,7 +23,8 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
     lifecycle !== 'abandoned' &&
     (data.isRecovered || (data.confirmation ?? data.fundingSpend ?? data.formerFundings) !== undefined);
   // A zero-conf channel is in use before a block holds its funding.
-  const hasMoney = isFunded || (data.isZeroConf === true && data.localReady && lifecycle !== 'abandoned');
+  const hasMoney =
+    isFunded || (lifecycle !== 'abandoned' && (wasUsed(data) || (data.isZeroConf === true && data.localReady)));
   const payouts = ending === undefined ? balancesOf(snapshot) : payoutsOf(data);
   const fees = sweepFeesOf(payouts, facts.spends);
   const shares = sharesOf(payouts, fees.amountMsat);
@@ -54,7 +51,7 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
     headline: fault === undefined ? headline : faultHeadline(fault),
     sentences: [
       ...told(openingText(facts, hasMoney)),
-      ...told(hasMoney && paymentsText(facts)),
+      ...told((hasMoney || wasUsed(data)) && paymentsText(facts)),
       ...told(splicesText(data), firstOf('splice')),
       ...told(close && sentence(close), firstOf('close')),
       ...(outputs ? [{ ...outputs, ...at(firstOf('output')) }] : []),
@@ -77,14 +74,14 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
 const faultHeadline = ({ sequence }: StoryFault): string =>
   sequence === undefined ? 'This story is not proven' : `The story breaks off at entry ${sequence}`;
 
-function faultText({ sequence, code, reason }: StoryFault): string {
-  const why = shortened(reason, MAX_REASON);
-  if (sequence === undefined) return `The file as a whole is wrong (${why}), so nothing of this story is proven.`;
+/** The verdict has the reason. It may quote the file, so it is no part of the story. */
+function faultText({ sequence, code }: StoryFault): string {
+  if (sequence === undefined) return 'The file as a whole is wrong, so nothing of this story is proven.';
   const what = code === 'audit_incomplete' ? `The file breaks off at entry ${sequence}` : `Entry ${sequence} is wrong`;
-  return `${what} (${why}). The story ends there, so the file does not show who has the money now.`;
+  return `${what}. The story ends there, so the file does not show who has the money now.`;
 }
 
-function caveatOf({ snapshot }: ChannelFacts, ending: Ending | undefined, fees: SweepFees): string {
+function caveatOf({ first, snapshot }: ChannelFacts, ending: Ending | undefined, fees: SweepFees): string {
   const { formerFundings = [] } = snapshot.data;
   const isOnChain = ending !== undefined && ending !== 'cooperative';
   const hidden = listed(
@@ -94,10 +91,12 @@ function caveatOf({ snapshot }: ChannelFacts, ending: Ending | undefined, fees: 
       fees.isPartial && "the fees of some of this node's sweeps",
       formerFundings.some(({ remoteContributionSat }) => remoteContributionSat < 0n) &&
         "how much of the peer's splice out was its fee",
-      'fees that were paid from a wallet, such as that of the funding',
+      ending !== undefined && 'what a wallet added to raise a fee',
+      'the fee of the funding',
     ],
     'or',
   );
   const mayChange = ending !== undefined && lifecycleOf(snapshot.value) !== 'closed';
-  return `The journal does not show ${hidden}.${mayChange ? ' A reorg can still change the end.' : ''}`;
+  const dropped = first > 0 ? ` For what happened before entry ${first}, there is only this node's word.` : '';
+  return `The journal does not show ${hidden}.${dropped}${mayChange ? ' A reorg can still change the end.' : ''}`;
 }

@@ -35,7 +35,11 @@ export function VerdictView({ inspection }: { readonly inspection: Inspection })
         </Fragment>
       ))}
       {reports.map((report, place) => (
-        <Findings key={place} name={nameAt(place)} report={report} />
+        <Findings key={place} name={nameAt(place)} report={report}>
+          {place === reports.length - 1 && isFaultless(verdict) && (
+            <p>This means that the record is sound, not that both sides were honest. The chain was not checked.</p>
+          )}
+        </Findings>
       ))}
     </Frame>
   );
@@ -50,17 +54,26 @@ function Frame(props: { readonly tone: string; readonly headline: string; readon
   );
 }
 
-function Findings({ name, report: { failure, checked } }: { readonly name: string; readonly report: AuditReport }) {
+function Findings(props: {
+  readonly name: string;
+  readonly report: AuditReport;
+  readonly children: ComponentChildren;
+}) {
+  const { name, report, children } = props;
+  const { failure, checked, entries } = report;
   const commitments = checked.commitmentsSignedByPeer + checked.commitmentsSignedByUs;
   const secrets = checked.revocationSecretsOfPeers + checked.revocationSecretsOfOurs;
-  const correct = `${checked.entries} entries, ${counted(commitments, 'signed commitment')} and ${counted(secrets, 'revocation')} are correct`;
+  const correct =
+    entries === undefined
+      ? 'no entry is proven'
+      : `entries ${entries.first} to ${entries.last} are correct, with ${counted(commitments, 'signed commitment')} and ${counted(secrets, 'revocation')}`;
   const place = failure?.sequence === undefined ? `Line ${failure?.line}` : `Entry ${failure.sequence}`;
   return (
     <div class="wrap">
       <p>
-        <strong>{name}</strong>: {correct}
-        {failure === undefined ? '.' : ', and then comes a fault.'}
+        <strong>{name}</strong>: {correct}.
       </p>
+      {children}
       {failure !== undefined && (
         <p class="problem">
           {place}

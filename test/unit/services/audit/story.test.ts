@@ -25,11 +25,14 @@ import {
 } from '../../../harness/endings/endings.ts';
 import { Htlc } from '../../../harness/endings/htlc.ts';
 import { copyCommitment } from '../../../harness/endings/revoked.ts';
+import { gatherTrio, openToBob } from '../../../harness/opening/trio.ts';
 
 let channel: SplicedChannel;
 afterEach(() => channel?.mesh.end());
 
 const textsOf = ({ sentences }: Story): string[] => sentences.map(({ text }) => ungrouped(text));
+
+const partsOf = ({ flow }: Story): string[][] => flow!.shares.map(({ parts }) => parts.map(({ what }) => what));
 
 /** Returns the story of a node's export, which must add up, and be the one that the node tells its dashboard. */
 async function storyAt(node: MeshNode): Promise<Story> {
@@ -91,7 +94,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     const report = verifyTexts(lines.with(at, lines[at]!.replace('800000000', '100000000')));
     expect(textsOf(report.story!).slice(-2)).toEqual([
       expect.stringMatching(`^At entry ${at - 2}, this node had 1178999.999 sat`),
-      expect.stringMatching(`^Entry ${at - 1} is wrong .the entry was changed.* The story ends there`),
+      expect.stringMatching(`^Entry ${at - 1} is wrong. The story ends there`),
     ]);
     expect(renderReport(report)).toMatch(/WHAT HAPPENED\n +The story breaks off at entry \d+\.\n +- This node opened/);
   });
@@ -153,6 +156,17 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([(walletSat(alice) - beforeSat) * 1_000n, 0n]);
     const own = await storyAt(bob);
     expect([own.headline, shareMsat(own, 'node')]).toEqual(['This node broadcast a revoked commitment', 0n]);
+    const api = nodeApi(bob.node);
+    const { channelId } = verifyTexts(channel.linesOf(bob)).channel!;
+    const { why } = await api.channel({ channel: channelId });
+    expect.soft(why?.text).toMatch(/^A block holds commitment 0 of this node, which it had revoked/);
+    expect.soft(JSON.stringify(why)).not.toMatch(/cheated|revoke_and_ack/);
+    expect(partsOf(story)).toEqual([
+      ['balance in the old state', 'penalty'],
+      [],
+      ['closing fee, paid by this node', 'sweep fees, from this node'],
+      ["this node's, to raise the fee", "the peer's, to raise the fee"],
+    ]);
   });
 
   it('knows no balances of a restored channel before the chain shows them', async () => {
@@ -195,6 +209,21 @@ describe("a channel's story", { timeout: 60_000 }, () => {
       [alice, bob].map((node, at) => (walletSat(node) - before[at]!) * 1_000n),
     );
     expect(shareMsat(story, payer) + shareMsat(story, 'miners')).toBe(500_000_000n);
+    expect(partsOf(story)[2]).toEqual([`closing fee, paid by ${payer === 'node' ? 'this node' : 'the peer'}`]);
+  });
+
+  it('keeps the payments of a channel that was used without a funding', async () => {
+    const trio = await gatherTrio('story');
+    channel = new SplicedChannel(trio.mesh);
+    const { mesh, alice, bob } = channel;
+    await openToBob(trio, { isZeroConf: true });
+    await channel.pay(alice, 9_000_000n);
+    const { index } = channelOf(bob, alice);
+    await tell(mesh, bob, alice, { type: 'fundingDoubleSpent' });
+    expect(textsOf(asJson(await new JournalStories(bob.node.channelStore).of(index)).story!).slice(1)).toEqual([
+      'The peer paid this node 9000 sat in 1 payment.',
+      'No block held its funding, so it was given up, and neither side can claim its balance.',
+    ]);
   });
 
   it('has no flow for a channel that was never funded', async () => {

@@ -9,6 +9,7 @@ import { printableText } from '../../../../../protocols/wire/text.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { peersWords } from '../../../../lightning/channels/entry-words.ts';
+import { isOwnRevoked } from '../../../../lightning/channels/lifecycle.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { confirmations, type Scene } from './scene.ts';
 import {
@@ -213,7 +214,9 @@ function spendWords({ after, peer }: Scene, { depth, blockHeight }: FundingSpent
     local: `our commitment ${number}`,
     remote: `${peer}'s commitment ${number}`,
     remoteNext: `${peer}'s commitment ${number}`,
-    revoked: `commitment ${number}, which ${peer} had revoked, so ${peer} cheated`,
+    revoked: isOwnRevoked(after.data)
+      ? `our commitment ${number}, which we had revoked`
+      : `commitment ${number}, which ${peer} had revoked, so ${peer} cheated`,
     ahead: `a commitment of ${peer} that our lost state does not know`,
     unknown: 'a spend of the funding output that this node cannot explain',
   };

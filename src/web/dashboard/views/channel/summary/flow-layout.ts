@@ -134,7 +134,8 @@ export function layoutOf(flow: Flow, width: number): FlowLayout {
   for (const { party, amountMsat, parts, sweepFeesMsat } of flow.shares) {
     const x = ownersX + BAR + 7;
     const total = msatOf(amountMsat) === 0n ? 'nothing' : `${formatWholeSat(msatOf(amountMsat))} sat`;
-    const fees = msatOf(sweepFeesMsat) > 0n ? [`−${formatWholeSat(msatOf(sweepFeesMsat))} fees of its sweeps`] : [];
+    const fees =
+      msatOf(sweepFeesMsat) > 0n ? [`−${formatWholeSat(msatOf(sweepFeesMsat))} sweep fees, to the miners below`] : [];
     const itemized = [...parts.map((part) => `${formatWholeSat(msatOf(part.amountMsat))} ${part.what}`), ...fees];
     const details = isNarrow ? [] : itemized.length > 1 ? itemized : parts.map(({ what }) => what);
     const titles = isNarrow ? [OWNERS[party], total] : [`${OWNERS[party]}: ${total}`];
