@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { escapeMarkup } from '../../../../src/common/markup.ts';
+import { litArrows } from '../../../../src/web/dashboard/ui/chart/lit.ts';
 import { nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';
 import { waysFrom } from '../../../../src/web/dashboard/ui/chart/ways.ts';
 import { BOLTS_COMMIT, splitCitation } from '../../../../src/web/statechart/bolt-links.ts';
@@ -167,8 +168,10 @@ it('the actions that are said to send a message are those of the channel', () =>
 it.each(['failed', 'normal'])('our commitment in a block lights one arrow from %s, although it has two', (state) => {
   const { laidOut } = drawnOf('channel');
   const { id } = laidOut.transitions.find(({ guard }) => guard === 'isLocalCommitment')!;
-  const taken = new Set([id, `channel.lifecycle.${state}`]);
-  const drawn = JSON.stringify(picture(laidOut, arrange(firstViews(laidOut), laidOut.width), { taken }));
+  const views = firstViews(laidOut);
+  const course = { taken: [{ id, from: `channel.lifecycle.${state}`, to: 'channel.lifecycle.closing.local' }] };
+  const arrows = litArrows(laidOut, views, { course, coming: { ids: new Set(), origins: [] } });
+  const drawn = JSON.stringify(picture(laidOut, arrange(views, laidOut.width), { arrows }));
   expect(drawn.match(/edge[a-z ]* taken/g)).toEqual([state === 'failed' ? 'edge taken' : 'edge everywhere taken']);
 });
 
