@@ -70,6 +70,7 @@ function failureSentence(
   { code, reason, by }: ChannelFailure,
   kind: ReturnType<typeof closingKindOf>,
 ): string {
+  const rest = kind === undefined ? 'the peer has to close it' : 'its close is on the chain';
   switch (code) {
     case 'force_close':
       return 'This node was told to close the channel without its peer';
@@ -79,9 +80,12 @@ function failureSentence(
     case 'fulfilment_deadline':
       return `An HTLC had to be brought to the chain in time: ${reason}`;
     case 'fallen_behind':
-      return 'This node has lost state of the channel, and the peer has to close it';
+      return `This node has lost state of the channel, and ${rest}`;
     case 'data_lost':
-      return 'The channel came back from a backup, without its state, and the peer has to close it';
+      // Both kinds need a signature that a restored channel never gives.
+      return kind === 'mutual' || kind === 'local'
+        ? 'The channel came back from a backup, and had been closed before the restore'
+        : `The channel came back from a backup, without its state, and ${rest}`;
     case 'funding_spent':
       return `The channel was ended on chain without an agreement, by ${closingText[kind ?? 'unknown']}`;
     case 'wrong_funding':

@@ -6,6 +6,7 @@ import { buildClosing } from '../../../../machines/commitment/closing-transactio
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { claimsOf } from '../../../../machines/onchain/claims.ts';
 import { decodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
+import { whyOf } from '../../../../src/node/api/closing/why.ts';
 import { closesAfter, implementations } from '../../../harness/channel/implementations.ts';
 import {
   addHtlc,
@@ -19,6 +20,8 @@ import {
 
 const sentBy = (party: Party): Message[] => party.outbox.map((bytes) => decodeMessage(bytes));
 const closed = (party: Party): string => party.state('lifecycle');
+const whyText = (party: Party): string | undefined =>
+  whyOf({ value: party.actor.getSnapshot().value, data: party.data }, { moves: [], revocations: new Map() })?.text;
 const names = ['alice', 'bob'] as const;
 
 /** A channel with payments both ways behind it and HTLCs of both directions on it. */
@@ -162,8 +165,10 @@ describe.each(names)('a channel of %s that came back from a backup', (name) => {
   it('takes to_remote of the commitment that the peer broadcasts, and nothing else but its anchor', () => {
     const { lost, peer } = scene();
     const built = commitmentOf(peer);
+    expect(whyText(lost)).toMatch(/the peer has to close it/);
     lost.send(spent(built.transaction.toBuffer()));
     expect(closed(lost)).toBe('closing.ahead');
+    expect(whyText(lost)).toMatch(/and its close is on the chain/);
     const toRemote = built.outputs.find(({ kind }) => kind === 'to_remote')!;
     const claims = claimsFrom(lost, 10).filter(({ witness }) => witness.kind !== 'anchor');
     expect(claims).toMatchObject([
@@ -182,6 +187,7 @@ describe.each(names)('a channel of %s that came back from a backup', (name) => {
     lost.loseState();
     lost.send(spent(built.transaction.toBuffer()));
     expect(closed(lost)).toBe('closing.local');
+    expect(whyText(lost)).toMatch(/had been closed before the restore/);
     const toLocal = built.outputs.find(({ kind }) => kind === 'to_local')!;
     const delayed = (heights: number) => claimsFrom(lost, heights).filter(({ witness }) => witness.kind === 'delayed');
     const { toSelfDelay } = negotiated(lost.data).remote;
