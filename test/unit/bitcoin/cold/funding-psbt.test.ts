@@ -49,7 +49,7 @@ describe('a saved PSBT', () => {
   });
 
   it.each([
-    ['', /got nothing/],
+    ['', /the file is empty: save the PSBT again/],
     ['Dear Bob,', /got other text/],
     ['{"error":1}', /without a field/],
     [base64.slice(0, 100), /cut short/],
