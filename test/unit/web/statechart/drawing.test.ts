@@ -169,7 +169,8 @@ it.each(['failed', 'normal'])('our commitment in a block lights one arrow from %
   const { laidOut } = drawnOf('channel');
   const { id } = laidOut.transitions.find(({ guard }) => guard === 'isLocalCommitment')!;
   const views = firstViews(laidOut);
-  const course = { taken: [{ id, from: `channel.lifecycle.${state}`, to: 'channel.lifecycle.closing.local' }] };
+  const [from, to] = [`channel.lifecycle.${state}`, 'channel.lifecycle.closing.local'];
+  const course = { taken: [{ id, from, to, sequence: 1, cause: 'fundingSpent' }] };
   const arrows = litArrows(laidOut, views, { course, coming: { ids: new Set(), origins: [] } });
   const drawn = JSON.stringify(picture(laidOut, arrange(views, laidOut.width), { arrows }));
   expect(drawn.match(/edge[a-z ]* taken/g)).toEqual([state === 'failed' ? 'edge taken' : 'edge everywhere taken']);
