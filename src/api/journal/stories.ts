@@ -1,4 +1,5 @@
 /** Tells the stories of channels from journals that need no check. Nodes and audit files share this. */
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import { ChannelReplay } from '../../lightning/channels/replay.ts';
 import { StoryRecord } from '../../services/audit/story/record.ts';
@@ -29,7 +30,7 @@ interface Reading {
 export class JournalStories {
   readonly #journals: SegmentedJournals;
   readonly #mostReplayed: number;
-  readonly #readings = new Map<number, Reading>();
+  readonly #readings = new BoundedMap<number, Reading>(MOST_KEPT);
 
   constructor(journals: SegmentedJournals, mostReplayed = MOST_REPLAYED) {
     this.#journals = journals;
@@ -56,10 +57,7 @@ export class JournalStories {
       replay: new ChannelReplay({ isTrusted: true }),
       next: 0,
     };
-    this.#readings.delete(channelIndex);
     this.#readings.set(channelIndex, reading);
-    const [oldest] = this.#readings.keys();
-    if (this.#readings.size > MOST_KEPT && oldest !== undefined) this.#readings.delete(oldest);
     return reading;
   }
 

@@ -2,6 +2,7 @@
 import { wholeValue, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { encodeJson } from '../../../protocols/json.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Hop } from './hops.ts';
 import type { Journals } from './journal.ts';
@@ -21,7 +22,7 @@ const MOST_CHANNELS = 20;
 export class PathSearch {
   readonly #journals: Journals;
   readonly #waypoints: Waypoints;
-  readonly #searches = new Map<string, Search>();
+  readonly #searches = new BoundedMap<string, Search>(MOST_CHANNELS);
 
   constructor(journals: Journals, waypoints: Waypoints) {
     this.#journals = journals;
@@ -36,10 +37,7 @@ export class PathSearch {
     // The index of a channel that was forgotten may be used again.
     const key = `${channelIndex} ${hexOf(moment.channel.data.temporaryChannelId)}`;
     const search = this.#searches.get(key) ?? new Search(this.#journals, channelIndex, this.#waypoints);
-    this.#searches.delete(key);
     this.#searches.set(key, search);
-    const [oldest = key] = this.#searches.keys();
-    if (this.#searches.size > MOST_CHANNELS) this.#searches.delete(oldest);
     try {
       return [...(await search.hops('lifecycle', moment)), ...(await search.hops('funding', moment))];
     } catch {
