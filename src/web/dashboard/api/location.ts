@@ -14,7 +14,6 @@ window.addEventListener('hashchange', () => {
 
 /** The view that the address names, or undefined if there is no such view. */
 export const route = computed(() => parseRoute(splitFragment(hash.value).view));
-export const namesNoView = computed(() => /^\/?$/.test(splitFragment(hash.value).view));
 /** The node of a cluster that the address names. */
 export const routeNode = computed(() => route.value?.node);
 
@@ -29,6 +28,14 @@ export function go(to: Route): void {
 export function replace(to: Route): void {
   history.replaceState(history.state, '', `#${splitFragment(location.hash).situation}${formatRoute(to).slice(1)}`);
   hash.value = location.hash;
+}
+
+/** Shows this view whenever the address names none. */
+export function showByDefault(view: Route): void {
+  hash.subscribe(() => {
+    // The signal lags behind the address until `hashchange`, and must not undo a step that the user has just taken.
+    if (/^\/?$/.test(splitFragment(location.hash).view)) replace(view);
+  });
 }
 
 /** Returns the address of a view of the node that the page shows. */

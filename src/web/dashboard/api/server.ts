@@ -1,8 +1,8 @@
 /** Says whether a node or a cluster serves this page, and which nodes the page can show. */
-import { computed, effect, signal } from '@preact/signals';
+import { computed, signal } from '@preact/signals';
 import { shortId } from '../lib/text.ts';
 import { keepConnected, onMesh } from './events.ts';
-import { namesNoView, replace, routeNode } from './location.ts';
+import { routeNode, showByDefault } from './location.ts';
 import { createNodeClient } from './node-client.ts';
 import { send } from './request.ts';
 import type { ClusterMesh, NodeClient } from './types.ts';
@@ -79,8 +79,6 @@ export async function startServing(): Promise<void> {
     return keepConnected({ stream: '/v1/events', probe: isTowerOnly.value ? '/v1/tower' : '/v1/info' });
   if (isPlayground.value) return;
   // A cluster's link opens the mesh.
-  effect(() => {
-    if (namesNoView.value) replace({ view: 'mesh' });
-  });
+  showByDefault({ view: 'mesh' });
   keepConnected({ stream: '/cluster/events', probe: '/cluster/mesh' });
 }
