@@ -54,6 +54,7 @@ const ADVICE: readonly (readonly [guess: RegExp, advice: readonly string[]])[] =
   [/^(closechannel|channels? close)$/, ['`runnel close <channel>` closes a channel']],
   [/^(addinvoice|request|invoices? (add|create|new))$/, ['`runnel invoice <sat>` makes an invoice']],
   [/^(address|newaddr|deposit|fund)$/, ['`runnel newaddress` gives an address for your coins']],
+  [/^wallet$/, ['`runnel balance` shows your money', '`runnel help wallet` lists the commands of the wallet']],
   [/^(start|run)$/, ['`runnel daemon` runs your node', '`runnel cluster` starts a test network']],
   [/^(history|activity)$/, ['`runnel payments`, `runnel invoices` and `runnel transactions` show what was paid']],
   [/^(settings|config)$/, ['`runneld --help` lists the settings']],

@@ -63,6 +63,7 @@ describe('a guess', () => {
     ['--json sendcoins bob 5', /runnel withdraw /],
     ['channel close 1x1x0', /runnel close /],
     ['channel open bob 50000', /runnel open /],
+    ['wallet', /runnel balance.*\n.*runnel help wallet/],
     ['help send', /runnel pay /],
     ['help nothing', /no command or topic 'nothing'\n.*runnel help --all/],
   ])('%j gets advice, and asks the node nothing', async (guess, advice) => {
