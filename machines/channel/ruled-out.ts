@@ -4,6 +4,7 @@ import { evaluateGuard } from 'xstate/guards';
 import type { Transition } from '../stepping/configuration.ts';
 import { transitionId } from '../stepping/transition-ids.ts';
 import type { ChannelData } from './data.ts';
+import { isAwaitingRevocation } from './reestablish.ts';
 
 /** XState's combinators are functions with their operands. Each kind has a `check` of its own. */
 interface Combined {
@@ -27,6 +28,10 @@ const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   spendsSplice: hasSplice,
   spendsFormerFunding: ({ confirmation, formerFundings }) => confirmation === undefined && formerFundings !== undefined,
   replacesMutualClose: ({ fundingSpend }) => fundingSpend === undefined,
+  isMutualClose: ({ isRecovered, remoteShutdownScript }) => isRecovered || remoteShutdownScript !== undefined,
+  isCurrentRemoteCommitment: ({ isRecovered }) => !isRecovered,
+  isNextRemoteCommitment: isAwaitingRevocation,
+  isRevokedCommitment: ({ remoteRevocations }) => remoteRevocations > 0,
   isUnlockedSpliceRemoved: hasUnlockedSplice,
 };
 

@@ -22,6 +22,8 @@ const ENTRIES_AT_ONCE = 10;
 const MOST_KEPT = 20;
 
 interface Reading {
+  /** The journal began with this entry when the reading did. */
+  readonly start: number;
   readonly record: StoryRecord;
   replay: ChannelReplay;
   next: number;
@@ -51,12 +53,14 @@ export class JournalStories {
     return { ...(facts && { story: storyOf(facts) }), plot };
   }
 
+  /** Begins anew once entries were dropped, since the story links to entries and must be that of an export. */
   #readingOf(channelIndex: number): Reading {
-    const reading = this.#readings.get(channelIndex) ?? {
-      record: new StoryRecord(),
-      replay: new ChannelReplay({ isTrusted: true }),
-      next: 0,
-    };
+    const start = this.#journals.journalStart(channelIndex) ?? 0;
+    const kept = this.#readings.get(channelIndex);
+    const reading =
+      kept?.start === start
+        ? kept
+        : { start, record: new StoryRecord(), replay: new ChannelReplay({ isTrusted: true }), next: start };
     this.#readings.set(channelIndex, reading);
     return reading;
   }

@@ -1,10 +1,12 @@
 /** Finds the way that a channel took through its chart, without a replay of the payments on that way. */
 import { wholeValue, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
-import { hexOf } from '../../../protocols/hex.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
+import { StorageError } from '../../common/storage/database.ts';
 import type { Hop } from './hops.ts';
+import { ReplayError } from './journal-keys.ts';
 import type { Journals } from './journal.ts';
 import { replayTo, type Moment } from './moment.ts';
 import type { Waypoints } from './waypoints.ts';
@@ -18,11 +20,14 @@ const MOST_ENTRIES = 100;
 /** The findings of this many channels are kept. */
 const MOST_CHANNELS = 20;
 
-/** Searches the journals of channels, and keeps what it has found, since an entry never changes. */
+/**
+ * Searches the journals of channels, and keeps what it has found, since an entry never changes.
+ * An index that has had a journal is never used again.
+ */
 export class PathSearch {
   readonly #journals: Journals;
   readonly #waypoints: Waypoints;
-  readonly #searches = new BoundedMap<string, Search>(MOST_CHANNELS);
+  readonly #searches = new BoundedMap<number, Search>(MOST_CHANNELS);
 
   constructor(journals: Journals, waypoints: Waypoints) {
     this.#journals = journals;
@@ -34,17 +39,20 @@ export class PathSearch {
    * entries are damaged: that must not hide the moment itself.
    */
   async of(channelIndex: number, moment: Moment): Promise<Hop[] | undefined> {
-    // The index of a channel that was forgotten may be used again.
-    const key = `${channelIndex} ${hexOf(moment.channel.data.temporaryChannelId)}`;
-    const search = this.#searches.get(key) ?? new Search(this.#journals, channelIndex, this.#waypoints);
-    this.#searches.set(key, search);
+    const search = this.#searches.get(channelIndex) ?? new Search(this.#journals, channelIndex, this.#waypoints);
+    this.#searches.set(channelIndex, search);
     try {
       return [...(await search.hops('lifecycle', moment)), ...(await search.hops('funding', moment))];
-    } catch {
-      return undefined;
+    } catch (error) {
+      if (isDamage(error)) return undefined;
+      throw error;
     }
   }
 }
+
+/** A storage that fails and a mistake in the program say nothing about the journal. */
+const isDamage = (error: unknown): boolean =>
+  error instanceof StorageError ? error.code === 'storage_damaged' : error instanceof RunnelError;
 
 /** If two snapshots have the same text, no step of the path lies between them. Undefined promises nothing. */
 type Rest = Readonly<Record<Region, string | undefined>>;
@@ -82,12 +90,12 @@ class Search {
 
   async hops(region: Region, { entry: { sequence }, hops, channel }: Moment): Promise<Hop[]> {
     const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
-    const starts = this.#startsUpTo(sequence);
+    const first = this.#journals.journalStart(this.#index) ?? 0;
     const own = hops.filter(isOwn);
     // The entry itself may end a change that is no longer seen in its state.
     const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
     const entries: number[] = [];
-    for await (const change of this.#changes(region, starts, sequence, rest)) {
+    for await (const change of this.#changes(region, first, sequence, rest)) {
       const isEarlierSplice = change.states.funding === 'single' && (entries.length > 0 || own.length > 0);
       if (entries.length === MOST_ENTRIES || (region === 'funding' && isEarlierSplice)) break;
       entries.unshift(change.sequence);
@@ -97,27 +105,26 @@ class Search {
     return [...earlier, ...own];
   }
 
-  #startsUpTo(sequence: number): number[] {
-    const first = this.#journals.journalStart(this.#index) ?? 0;
-    const starts: number[] = [];
-    for (let at = sequence; at >= first; at = (starts[0] ?? first) - 1)
-      starts.unshift(Math.max(first, this.#journals.lastCheckpoint(this.#index, at) ?? first));
-    return starts;
-  }
-
   /** Yields a region's changes before the entry `end`, the latest first. It bisects the stretches between checkpoints. */
-  async *#changes(region: Region, starts: number[], end: number, restAtEnd?: string): AsyncGenerator<Change> {
-    const [start] = starts;
-    if (start === undefined || (restAtEnd !== undefined && this.#restAt(start)?.[region] === restAtEnd)) return;
-    if (starts.length === 1) {
+  async *#changes(region: Region, start: number, end: number, restAtEnd?: string): AsyncGenerator<Change> {
+    if (start >= end || (restAtEnd !== undefined && this.#restAt(start)?.[region] === restAtEnd)) return;
+    const middle = this.#checkpointBetween(start, end);
+    if (middle === undefined) {
       const changes = await this.#changesFrom(start, end);
       yield* changes.filter(({ sequence, states }) => sequence < end && states[region] !== undefined).toReversed();
       return;
     }
-    const half = Math.floor(starts.length / 2);
-    const middle = starts[half] ?? start;
-    yield* this.#changes(region, starts.slice(half), end, restAtEnd);
-    yield* this.#changes(region, starts.slice(0, half), middle, this.#restAt(middle)?.[region]);
+    yield* this.#changes(region, middle, end, restAtEnd);
+    yield* this.#changes(region, start, middle, this.#restAt(middle)?.[region]);
+  }
+
+  /** Returns a checkpoint near the middle. If the first half has none, it tries ever nearer to the end. */
+  #checkpointBetween(start: number, end: number): number | undefined {
+    for (let distance = Math.ceil((end - start) / 2); distance > 0; distance = Math.floor(distance / 2)) {
+      const checkpoint = this.#journals.lastCheckpoint(this.#index, end - distance);
+      if (checkpoint !== undefined && checkpoint > start) return checkpoint;
+    }
+    return undefined;
   }
 
   #restAt(start: number): Rest | undefined {
@@ -133,7 +140,7 @@ class Search {
     this.#read.set(start, read);
     while (read.next < end) {
       const page = this.#journals.journal(this.#index, read.next, Math.min(PAGE, end - read.next));
-      if (page[0]?.entry.sequence !== read.next) throw new RangeError(`the journal lacks entry ${read.next}`);
+      if (page[0]?.entry.sequence !== read.next) throw new ReplayError(`the journal lacks entry ${read.next}`);
       for (const { entry } of page) {
         const { lifecycle, funding } = entry.transitions;
         if ((lifecycle ?? funding) !== undefined)
@@ -148,7 +155,7 @@ class Search {
   async #hopsAt(sequence: number): Promise<readonly Hop[]> {
     const hops =
       this.#hops.get(sequence) ?? (await replayTo(this.#journals, this.#index, sequence, this.#waypoints))?.hops;
-    if (hops === undefined) throw new RangeError(`the journal lacks entry ${sequence}`);
+    if (hops === undefined) throw new ReplayError(`the journal lacks entry ${sequence}`);
     this.#hops.set(sequence, hops);
     return hops;
   }

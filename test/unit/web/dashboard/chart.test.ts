@@ -3,8 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { contract } from '../../../../src/api/contract.ts';
 import type { StateValue } from '../../../../src/api/fields.ts';
 import { activeStates, activeWords } from '../../../../src/web/dashboard/ui/chart/active.ts';
+import { gapWords } from '../../../../src/web/dashboard/ui/chart/lit.ts';
 import { litAsNext, nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';
 import { channelRoutes, idsOn } from '../../../../src/web/dashboard/ui/chart/routes.ts';
+import { extentText } from '../../../../src/web/dashboard/views/channel/shown.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
 import { treeOf } from '../../../harness/channel/chart-tree.ts';
 
@@ -103,4 +105,16 @@ it('a transition with a condition is not lit as next where the data of the machi
   const zeroConf = 'channel.announcement.shallow:always:0';
   const litWith = (ruledOut?: string[]): boolean => litAsNext(tree, next, ruledOut).has(zeroConf);
   expect([litWith(), litWith([]), litWith([zeroConf])]).toEqual([false, true, false]);
+});
+
+it('says which paths lack their first steps, and counts no dropped entries', () => {
+  const hop = (from: string) => ({ id: '', from: `channel.${from}`, to: `channel.${from}`, sequence: 1, cause: '' });
+  const [whole, open] = [[hop('lifecycle.opening.idle')], new Set(['channel.lifecycle.normal'])];
+  expect(gapWords([...whole, hop('funding.single')], open)).toBeUndefined();
+  expect(gapWords([], open)).toMatch(/^The path begins later: .* too many/);
+  expect(gapWords([...whole, hop('funding.pending')], open)).toMatch(/^The path of the splice begins later/);
+  expect([extentText(0, 0), extentText(3_000, 3_999)]).toEqual([
+    '1 entry in the journal',
+    '1000 entries in the journal; 3000 earlier ones were dropped',
+  ]);
 });

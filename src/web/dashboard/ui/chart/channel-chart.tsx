@@ -3,7 +3,7 @@ import type { StateValue } from '../../../../api/fields.ts';
 import { firstViews } from '../../../statechart/regions.ts';
 import { activeStates } from './active.ts';
 import { Drawing, WithChart } from './chart-view.tsx';
-import type { Course } from './lit.ts';
+import { gapWords, type Course } from './lit.ts';
 import type { ChartData } from './load-chart.ts';
 import { eventfulRegions } from './opened.ts';
 import { Steps } from './steps.tsx';
@@ -40,8 +40,7 @@ function Regions({ chart, value, course, label }: Props & { readonly chart: Char
   });
   const drawn = regions.filter(({ isOpen, isListed }) => isOpen && !isListed).map(({ name }) => name);
   const titleOf = (id: string): string | undefined => chart.nodes.find((node) => node.id === id)?.title;
-  const begins = course.path?.find(({ to }) => isBelow(to, 'channel.lifecycle'))?.from;
-  const isCut = course.path && begins !== 'channel.lifecycle.opening.idle' && !active.has('channel.lifecycle.opening');
+  const gap = course.path && gapWords(course.path, active);
   return (
     <div class="channel-chart">
       {regions
@@ -81,7 +80,7 @@ function Regions({ chart, value, course, label }: Props & { readonly chart: Char
       {drawn.length > 0 && (
         <Drawing key={isWhole.value} {...{ chart, value, course, label }} regions={drawn} isQuiet={!isWhole.value} />
       )}
-      {isCut && <p class="muted">The journal no longer has the channel's first steps, so the path begins later.</p>}
+      {gap !== undefined && <p class="muted">{gap}</p>}
     </div>
   );
 }

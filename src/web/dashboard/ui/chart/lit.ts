@@ -132,3 +132,13 @@ export function visitedStates(
     outcome: active.has('channel.lifecycle.closed') ? closing?.to : undefined,
   };
 }
+
+/** Says that a path lacks its first steps, if it does. */
+export function gapWords(path: readonly Hop[], active: ReadonlySet<string>): string | undefined {
+  const originIn = (region: string): string | undefined => path.find(({ to }) => isBelow(to, region))?.from;
+  const why = 'its first steps were dropped from the journal, or it has too many';
+  if (originIn('channel.lifecycle') !== 'channel.lifecycle.opening.idle' && !active.has('channel.lifecycle.opening'))
+    return `The path begins later: ${why}.`;
+  const isSpliceWhole = (originIn('channel.funding') ?? 'channel.funding.single') === 'channel.funding.single';
+  return isSpliceWhole ? undefined : `The path of the splice begins later: ${why}.`;
+}

@@ -42,3 +42,9 @@ export function shownThen(moment: Moment): Shown {
     outputs: moment.pending?.outputs ?? moment.outputs,
   };
 }
+
+/** Counts the entries that a journal still has, from the numbers of its first and its last one. */
+export function extentText(first: number, last: number): string {
+  const kept = `${last - first + 1} ${first === last ? 'entry' : 'entries'} in the journal`;
+  return first === 0 ? kept : `${kept}; ${first} earlier ones were dropped`;
+}

@@ -46,6 +46,9 @@ export function Story(props: {
       ) : (
         <ChannelChart {...picture} />
       )}
+      {moment !== undefined && moment.path === undefined && (
+        <p class="muted">Earlier entries of the journal cannot be read, so the chart shows no path.</p>
+      )}
       {withHtlcs && <h3>HTLCs in flight: {shown.htlcs.length}</h3>}
       {withHtlcs && <HtlcChart htlcs={shown.htlcs} />}
     </>

@@ -5,7 +5,7 @@ import { localTime } from '../../../../common/local-time.ts';
 import { Panel } from '../../ui/panel.tsx';
 import { Around } from './around.tsx';
 import type { Moments } from './moments.ts';
-import type { Shown } from './shown.ts';
+import { extentText, type Shown } from './shown.ts';
 import type { Plot } from './summary/plot-layout.ts';
 import { BalancePlot } from './summary/plot.tsx';
 
@@ -119,7 +119,7 @@ export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'pictu
           </div>
           <span class="muted">
             {at === undefined
-              ? `${last + 1} entries in the journal`
+              ? extentText(first, last)
               : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
           </span>
           <BalancePlot {...{ plot, first, last, shown }}>
