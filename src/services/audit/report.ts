@@ -174,7 +174,7 @@ function signedBalances(data: ChannelData, htlcs: HtlcRows): Settlement {
 
 function notChecked(
   header: AuditHeader,
-  { isRecovered, localCommitmentNumber, remoteRevocations, outputs }: ChannelData,
+  { isRecovered, localCommitmentNumber, remoteRevocations, fundingSpend, outputs }: ChannelData,
   isPeerProven: boolean,
 ): string[] {
   const { firstSequence, withheld, remoteNodeId, chainHash } = header;
@@ -186,6 +186,12 @@ function notChecked(
             "so whoever made the file could have invented the peer's keys. Compare it with the peer's own export (runnel audit compare)",
         ]),
     'that the chain holds the funding transaction and the one that spends it, and at which heights: check this with a block explorer or with a node of your own',
+    ...(fundingSpend === undefined
+      ? []
+      : [
+          'whose commitment ended the channel, whether it was revoked, and who owns each output of the close: ' +
+            "the peer has not signed whose the basepoints, secrets and shutdown scripts are. Compare with the peer's own export",
+        ]),
     ...(outputs.some(({ spend }) => spend !== undefined)
       ? [
           'the sweeps and penalties after the close, and their fees: their signatures are not checked, so look them up on the chain',
@@ -197,7 +203,7 @@ function notChecked(
     ...(firstSequence > 0
       ? [
           `entries 0 to ${firstSequence - 1}, which the node has deleted. The peer signed the balances and HTLCs that they led to. ` +
-            `Nothing proves whether the channel was closing at entry ${firstSequence}, or its short channel id and its limits then`,
+            `Nothing proves whether the channel was closing at entry ${firstSequence} and why, or its short channel id and its limits then`,
         ]
       : []),
     ...(withheld === undefined

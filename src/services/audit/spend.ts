@@ -7,12 +7,13 @@ import { basepointsOf } from '../../../machines/channel/spending.ts';
 import { readCommitmentNumber } from '../../../machines/commitment/commitment-number.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
-import { outputsOfRevoked } from '../../../machines/onchain/ending-outputs.ts';
+import { isLostOwn, outputsOfRevoked } from '../../../machines/onchain/ending-outputs.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { verifyEcdsa } from '../../bitcoin/script/signature.ts';
 import { AuditError } from './errors.ts';
+import { endingOf } from './story/payouts.ts';
 
 /** Checks the transaction that ended the channel, and the splices that a node without its state found before it. */
 export function expectSigned(data: ChannelData): void {
@@ -47,8 +48,12 @@ function expectEnding(data: ChannelData, transaction: Transaction): void {
     if (outputs.some(({ kind }) => kind.startsWith('revoked'))) throw misread('no secret shows that it was revoked');
     return;
   }
+  const point = secp256k1.publicKey(secret);
+  // The peer signs no basepoint of its own commitments, so the node could copy those of the node's commitments there.
+  if (isLostOwn(channel, transaction, point)) throw misread("it is this node's own commitment");
+  if (endingOf(data) === 'peers') throw misread('the secret that is said to revoke it opens none of its outputs');
   const htlcs = outputs.flatMap(({ htlc }) => htlc ?? []);
-  const due = outputsOfRevoked(channel, transaction, secp256k1.publicKey(secret), new HtlcTable(), htlcs, 0);
+  const due = outputsOfRevoked(channel, transaction, point, new HtlcTable(), htlcs, 0);
   const keyOf = ({ kind, outpoint, amountSat }: OutputRow): string => encodeJson({ kind, outpoint, amountSat });
   const keys = new Set(due.map(keyOf));
   if (outputs.some((row) => row.kind !== 'no_output' && row.kind !== 'revoked_second_stage' && !keys.has(keyOf(row))))

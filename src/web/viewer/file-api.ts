@@ -1,3 +1,4 @@
+import type { ChannelFailure } from '../../../machines/channel/data.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { Output } from '../../api/contract.ts';
@@ -13,6 +14,7 @@ import { EndingSearch } from '../../node/api/closing/ending-entries.ts';
 import { isEnding } from '../../node/api/closing/why.ts';
 import { AuditError } from '../../services/audit/errors.ts';
 import type { FileJournal } from './file-journal.ts';
+import { withQuotedFailure } from './quoted-failure.ts';
 
 /** A file has one channel, so any index serves. */
 const INDEX = 0;
@@ -62,11 +64,16 @@ export class FileApi {
       if (point === undefined) throw new AuditError('audit_replay', `the point of commitment ${number} is not known`);
       return point;
     };
-    const ended = isEnding(channel.snapshot.value.lifecycle) ? await this.#endings.of(this.#file, INDEX) : undefined;
+    // A later entry may be wrong, which must not hide this one.
+    const ended = isEnding(channel.snapshot.value.lifecycle)
+      ? await this.#endings.of(this.#file, INDEX, sequence + 1)
+      : undefined;
     const wallet = { ...NO_WALLET, depths: channel.policy };
     const path = await this.#paths.of(INDEX, moment);
     const view = momentView(moment, { localPoint, wallet, alias: undefined, ended, path });
-    return { ...this.#extent, ...view };
+    const shown = { ...this.#extent, ...view };
+    const { failure } = channel.data;
+    return failure !== undefined && this.#beginsWith(failure) ? withQuotedFailure(shown, failure) : shown;
   }
 
   /** Follows a payment hash up to the entry `last`. The trace is cut if the journal goes on with the payment in flight. */
@@ -85,6 +92,13 @@ export class FileApi {
       ...traced,
       isCut: traced.isCut || (hasMoreEntries && traced.htlcs.some(({ outcome }) => outcome === 'inFlight')),
     };
+  }
+
+  /** Tells whether a failure comes from the first checkpoint, and so from no event that a replay has checked. */
+  #beginsWith({ code, reason }: ChannelFailure): boolean {
+    const event = this.#file.journal(INDEX, this.#file.journalStart(), 1)[0]?.entry.event;
+    const first = event?.type === 'checkpoint' ? event.snapshot.data.failure : undefined;
+    return first?.code === code && first.reason === reason;
   }
 
   get #extent(): Pick<Output<'moment'>, 'channelId' | 'first' | 'total'> {

@@ -35,11 +35,15 @@ interface Found {
 export class EndingSearch {
   readonly #found = new Map<number, Found>();
 
-  async of(store: Journals, channelIndex: number): Promise<EndingEntries> {
-    const length = store.journalHead(channelIndex)?.length ?? 0;
+  /** No entry from `length` on is read. */
+  async of(
+    store: Journals,
+    channelIndex: number,
+    length = store.journalHead(channelIndex)?.length ?? 0,
+  ): Promise<EndingEntries> {
     const found = this.#found.get(channelIndex) ?? (await lookBack(store, channelIndex, length));
     while (found.searched < length) {
-      const page = store.journal(channelIndex, found.searched, PAGE);
+      const page = store.journal(channelIndex, found.searched, Math.min(PAGE, length - found.searched));
       for (const { entry } of page) take(found, entry);
       // Entries that were dropped in the meantime are skipped.
       found.searched = (page.at(-1)?.entry.sequence ?? length - 1) + 1;

@@ -112,8 +112,12 @@ function feeReason(data: ChannelData, ending: Ending | undefined, paid: readonly
 
 function closeHolders(data: ChannelData, { outs }: Transaction, ending: Ending): Holder[] {
   const ours = outs.map(({ script }) => equals(script, data.localShutdownScript));
+  const paidMsat = (isOurs: boolean): Msat =>
+    toMsat(sumOf(outs.flatMap(({ value }, at) => (ours[at] === isOurs ? value : []))));
+  // The peer has signed the balances, and not whose each script is. A file may have swapped the scripts.
+  const fitsBalances = paidMsat(true) <= data.toLocalMsat && paidMsat(false) <= data.toRemoteMsat;
   // A backup may lack the script to which the close paid this node.
-  const isKnown = ending === 'cooperative' && (!data.isRecovered || ours.includes(true));
+  const isKnown = ending === 'cooperative' && (data.isRecovered ? ours.includes(true) : fitsBalances);
   return ours.map((isOurs) =>
     isKnown ? { party: isOurs ? 'node' : 'peer', reason: 'balance' } : { party: 'unknown', reason: 'other' },
   );
