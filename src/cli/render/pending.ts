@@ -81,7 +81,7 @@ export function renderPendingBody(channel: PendingChannel): string {
 const isUnknown = ({ state, reason }: PendingChannel): boolean =>
   state === 'fallenBehind' && reason?.code === 'data_lost';
 
-/** The reason of a restored channel is the error for its peer, and was made before the node had read the chain. */
+/** The reason of a restored channel was made before the node had read the chain. */
 function reasonOf({ reason, closing }: PendingChannel): string | undefined {
   if (reason?.code !== 'data_lost') return reason?.text;
   const restored = 'the channel came back from a backup';

@@ -38,9 +38,9 @@ export function peersWords(text: string): string {
   return `“${text}”${self === undefined ? '' : ` (by “${self}” the peer means itself)`}`;
 }
 
-export const failureWords = ({ code, reason }: ChannelFailure): string =>
-  code !== 'peer_error'
-    ? reason
-    : reason === ''
-      ? 'the peer sent an error without a text'
-      : `the peer says: ${peersWords(reason)}`;
+export function failureWords({ code, reason }: ChannelFailure): string {
+  // The stored reason is the error for the peer, which it calls "you".
+  if (code === 'data_lost') return 'the channel came back from a backup, without its state';
+  if (code !== 'peer_error') return reason;
+  return reason === '' ? 'the peer sent an error without a text' : `the peer says: ${peersWords(reason)}`;
+}

@@ -15,6 +15,7 @@ import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { isOwnRevoked } from '../../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { commitmentBump, fundingBump } from './channel-bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
@@ -60,6 +61,12 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
   revoked: {
     code: 'peer_cheated',
     message: 'the peer broadcast a commitment that it had revoked: the node is taking all of the money',
+  },
+  ownRevoked: {
+    code: 'funding_lost',
+    message: 'a block holds a commitment that this node had revoked: the peer may take all of the money',
+    advice:
+      "find out whether an old copy of this node's data folder is running, or who else has its keys, and stop that",
   },
   unknown: {
     code: 'funding_lost',
@@ -217,7 +224,8 @@ export class Endings {
       isEnded,
       value: { lifecycle },
     } = channel;
-    const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
+    const state = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
+    const ending = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
     const place = this.#isOrphaned(channel) ? 'orphaned' : this.#hasOnlyStuckCloses(channel) ? 'stuck' : ending;
     const isFrozen = this.#options.channels.isFrozen(index);
     const due = isFrozen ? frozen : typeof place === 'string' && !isEnded ? alarming[place] : undefined;

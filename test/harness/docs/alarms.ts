@@ -115,7 +115,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
   funding_lost: {
     topic: 'Channels',
     meaning:
-      "A transaction that this node cannot explain has spent a channel's funding output, or the funding transaction is gone for good.",
+      "A transaction that this node cannot explain, or a commitment that it had revoked itself, has spent a channel's funding output, or the funding transaction is gone for good.",
     see: '[a funding that never confirms](../operating/channels.md#if-the-funding-never-confirms)',
   },
   channel_frozen: {

@@ -119,7 +119,7 @@ async function faultsOf(mesh: Mesh, channel: ChannelEnding, htlc: Htlc): Promise
  */
 export const isTold = ({ closing, reorg }: EndingCase, problem: string): boolean =>
   (closing !== 'mutual' && /sends error/.test(problem)) ||
-  (closing === 'revoked' && /peer_cheated/.test(problem)) ||
+  (closing === 'revoked' && /peer_cheated|this node had revoked/.test(problem)) ||
   (reorg && /funding_lost/.test(problem));
 
 /** A cheater's process is needed for nothing but its wallet. */

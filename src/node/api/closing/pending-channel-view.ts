@@ -9,7 +9,7 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import { peersWords } from '../../../lightning/channels/entry-words.ts';
+import { failureWords, peersWords } from '../../../lightning/channels/entry-words.ts';
 import { hasLostRace, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
@@ -234,9 +234,10 @@ const outlookOf = (data: ChannelData, from: Here): Outlook => ({
 });
 
 /** Says in a sentence why a channel ended, and who ended it. */
-function reasonText(data: ChannelData, { by, code, reason }: ChannelFailure): string {
+function reasonText(data: ChannelData, failure: ChannelFailure): string {
+  const { by, code, reason } = failure;
   if (hasLostRace(data))
     return `both sides broadcast their commitments, and the peer's confirmed; our reason: ${reason}`;
   if (code === 'peer_error') return `ended by the peer, which says: ${peersWords(reason)}`;
-  return `ended by ${by === 'local' ? 'us' : 'the peer'}: ${reason}`;
+  return `ended by ${by === 'local' ? 'us' : 'the peer'}: ${failureWords(failure)}`;
 }

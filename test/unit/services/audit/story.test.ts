@@ -148,6 +148,12 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     mesh.chain.mineOnly([commitment]);
     await mesh.everybodySees();
     await untilClosed(alice);
+    expect
+      .soft(mesh.problems.filter((each) => each.includes('peer_cheated')))
+      .toEqual([expect.stringMatching(/s alice error/)]);
+    expect
+      .soft(mesh.problems)
+      .toContainEqual(expect.stringMatching(/s bob error.*a commitment that this node had revoked/));
     const story = await storyAt(alice);
     expect(textsOf(story).slice(2, 4)).toEqual([
       expect.stringMatching(/^The peer cheated: its balance was 100000 sat, but .* gave it 300000 sat/),
@@ -183,6 +189,10 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     await quiet(mesh);
     const told = async (): Promise<Story> => verifyTexts(await exportOf(bob)).story!;
     expect(shareMsat(await told(), 'unknown')).toBe(1_000_000_000n);
+    const api = nodeApi(bob.node);
+    const { error, pending } = await api.channel({ channel: (await api.channels({})).channels[0]!.channelId });
+    for (const text of [error, pending?.reason?.text])
+      expect.soft(text).toMatch(/came back from a backup, without its state$/);
     await tell(mesh, alice, bob, { type: 'forceClose' });
     await quiet(mesh);
     await mine(mesh);
