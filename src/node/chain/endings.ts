@@ -76,6 +76,8 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
     code: 'state_lost',
     message:
       'this node has lost the latest state of the channel: the peer closed it, which pays us our balance without the HTLCs',
+    advice:
+      'keep the node running: it sweeps our balance, and this alarm ends when the close is final; never start the node on an old copy of its data folder',
   },
   orphaned: {
     code: 'funding_lost',
