@@ -1,5 +1,4 @@
 /** Shows the frame around every view: the links, the state of the node, and the node's name. */
-import { useEffect, useRef } from 'preact/hooks';
 import { labelOf } from '../../../devnet/cluster/choices.ts';
 import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
 import { connection } from '../api/events.ts';
@@ -100,13 +99,8 @@ function PageLink(props: {
   readonly node?: string | undefined;
 }) {
   const href = formatRoute({ view: props.view, ...(props.node !== undefined && { node: props.node }) });
-  const link = useRef<HTMLAnchorElement>(null);
-  // If the bar is narrower than its links, it scrolls to the current one.
-  useEffect(() => {
-    if (props.isHere) link.current?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
-  }, [props.isHere]);
   return (
-    <a ref={link} href={href} aria-current={props.isHere ? 'page' : undefined}>
+    <a href={href} aria-current={props.isHere ? 'page' : undefined}>
       {props.title}
     </a>
   );
