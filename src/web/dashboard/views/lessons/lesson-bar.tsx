@@ -52,12 +52,13 @@ export function LessonBar() {
         <strong>{lesson.title}</strong>
         <Progress lesson={lesson} number={Math.max(1, lesson.steps.length)} />
         <a href="#/lessons">Show the figure</a>
+        <RunControls lesson={lesson} />
       </p>
       <div class="lesson-words" aria-live="polite">
         {step !== undefined && <StepWords step={step} />}
         <Outcome lesson={lesson} />
       </div>
-      <Controls lesson={lesson} onNext={() => command('next')} />
+      <StepButton lesson={lesson} onNext={() => command('next')} />
     </section>
   );
 }
@@ -88,30 +89,36 @@ export function Outcome({ lesson: { failure, ending } }: { readonly lesson: Less
   );
 }
 
-export function Controls({ lesson, onNext }: { readonly lesson: LessonRun; readonly onNext: () => void }) {
-  const { run, state, isActing } = lesson;
-  if (state === 'tidying') return null;
-  if (isOver(lesson)) {
-    return (
-      <div class="buttons in-row">
-        <button type="button" onClick={() => (closedRun.value = run)}>
-          Close
-        </button>
-      </div>
-    );
-  }
+/** Pauses or ends the lesson as a whole. */
+export function RunControls({ lesson }: { readonly lesson: LessonRun }) {
+  if (!isUnderWay(lesson)) return null;
+  const isPaused = lesson.state === 'paused';
   return (
-    <div class="buttons in-row">
-      <button type="button" class="quiet" onClick={() => command(state === 'paused' ? 'resume' : 'pause')}>
-        {state === 'paused' ? 'Go on' : 'Pause'}
-      </button>
-      <button type="button" class="primary" aria-disabled={isActing} onClick={onNext}>
-        Next step
+    <span class="lesson-run">
+      <button type="button" class="quiet" onClick={() => command(isPaused ? 'resume' : 'pause')}>
+        {isPaused ? 'Go on' : 'Pause'}
       </button>
       <button type="button" class="quiet" onClick={() => command('stop')}>
         Stop
       </button>
-    </div>
+    </span>
+  );
+}
+
+/** Shows a step's one button, which leads to the next step or closes a lesson that is over. */
+export function StepButton({ lesson, onNext }: { readonly lesson: LessonRun; readonly onNext: () => void }) {
+  if (lesson.state === 'tidying') return null;
+  if (isOver(lesson)) {
+    return (
+      <button type="button" class="lesson-next" onClick={() => (closedRun.value = lesson.run)}>
+        Close
+      </button>
+    );
+  }
+  return (
+    <button type="button" class="lesson-next primary" aria-disabled={lesson.isActing} onClick={onNext}>
+      Next step
+    </button>
   );
 }
 

@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LessonRun } from '../../../../devnet/cluster/lessons/contract.ts';
 import { Figure } from './figure.tsx';
-import { command, Controls, isUnderWay, Outcome, pause, Progress, StepWords } from './lesson-bar.tsx';
+import { command, isUnderWay, Outcome, pause, Progress, RunControls, StepButton, StepWords } from './lesson-bar.tsx';
 
 /** A new step shows each of its moments this long. */
 const MOMENT_MS = 1_100;
@@ -49,6 +49,7 @@ export function Stage({ lesson }: { readonly lesson: LessonRun }) {
       <div class="lesson-place">
         <h1>{title}</h1>
         <Progress lesson={lesson} number={number} />
+        <RunControls lesson={lesson} />
       </div>
       <div class="lesson-drive">
         <label for="lesson-slider" class="muted">
@@ -64,7 +65,7 @@ export function Stage({ lesson }: { readonly lesson: LessonRun }) {
           value={Math.max(0, place)}
           onInput={({ currentTarget }) => drag(currentTarget)}
         />
-        <Controls lesson={lesson} onNext={goOn} />
+        <StepButton lesson={lesson} onNext={goOn} />
       </div>
       {frame !== undefined && <Figure frame={frame} label={`Figure of step ${number}`} />}
       <div class="lesson-words" aria-live="polite">
