@@ -57,6 +57,14 @@ it("writes each balance at its owner's end of the channel, and the capacity betw
   expect(fromLeft.map(({ lines }) => lines[0]?.colour)).toEqual([first, first, 'strongLine', second, second]);
 });
 
+it.each([
+  { a: '0', b: '1' },
+  { a: '1', b: '0' },
+])('writes the balances above the channel from $a to $b', (ends) => {
+  const above = labelsAt(layoutOf(2, 1, { balance, ...ends }), 1).filter(({ y }) => y < 320);
+  expect(above.map(textOf)).toEqual(['700 000', '300 000']);
+});
+
 it('gives the first eight nodes different colours, and alice the same one in any company', () => {
   expect(new Set(nodeColours(Array.from({ length: 8 }, (_, index) => `node${index}`))).size).toBe(8);
   expect(nodeColour('alice', ['bob', 'shop', 'alice'])).toBe(nodeColour('alice', ['alice']));

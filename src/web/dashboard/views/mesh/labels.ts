@@ -135,6 +135,8 @@ function placeNumbers(board: LabelBoard, scene: Scene, placed: PlacedChannel, li
   const isClear = ({ x, y, width, height }: Label): boolean =>
     !others.some((line) => crosses(line, { x, y, width: width + 18, height: height + 18 }));
   const isLong = Math.hypot(ends[2] - ends[0], ends[3] - ends[1]) >= LONG;
+  // Balances stand above a channel if they can, whichever of its nodes is on the left.
+  const up = ends[0] < ends[2] ? -1 : 1;
   return (isLong ? [formatWholeSat, shortSat] : [shortSat]).some((format) => {
     const capacity = capacityLines(placed, format).map((line) => board.sized([line]));
     const sides = (balance === undefined ? [] : [balance.aMsat, balance.bMsat]).map((amountMsat, side) =>
@@ -142,8 +144,8 @@ function placeNumbers(board: LabelBoard, scene: Scene, placed: PlacedChannel, li
     );
     return ARRANGEMENTS.some(([along, gap, capacityGap]) => {
       const labels = [
-        ...sides.map((label, side) => beside(label, ends, side === 0 ? along : 1 - along, gap)),
-        ...capacity.map((label) => beside(label, ends, 0.5, capacityGap)),
+        ...sides.map((label, side) => beside(label, ends, side === 0 ? along : 1 - along, up * gap)),
+        ...capacity.map((label) => beside(label, ends, 0.5, up * capacityGap)),
       ];
       return labels.every(isClear) && board.place(labels);
     });
