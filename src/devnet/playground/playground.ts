@@ -145,8 +145,10 @@ class Session {
       await this.#begin({ method, path, body }).catch(() => (difference ??= `Step ${done + 1} cannot be done here`));
     }
     if (difference === undefined) return;
-    const cause = 'The link was changed, or another version of Runnel made it';
-    onWarning?.(`${difference}, so this is not the situation that the link's author saw. ${cause}.`);
+    // The check covers the journals, which name the edition of the channels' rules.
+    // So it can differ between versions although all amounts agree.
+    const cause = 'Another version of Runnel made this link, or it was changed';
+    onWarning?.(`${cause}. ${difference}, so what you see may not be what the link's author saw.`);
   }
 
   #reportSoon(): void {
