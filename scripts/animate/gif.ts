@@ -17,6 +17,8 @@ const gifenc = createRequire(import.meta.url)('gifenc') as {
 
 export function gifOf(screenshots: readonly Buffer[], frameMs: number): Uint8Array {
   const frames = screenshots.map((png) => PNG.sync.read(png));
+  if (new Set(frames.map(({ width, height }) => `${width} ${height}`)).size > 1)
+    throw new RangeError('expected screenshots of one size');
   // All frames share their colours, so that what stands still does not flicker.
   const rgba = new Uint8Array(Buffer.concat(frames.map(({ data }) => data)));
   const palette = gifenc.quantize(rgba, 256);

@@ -21,11 +21,11 @@ const FRAME_MS = 1_400;
 
 /** Each step shows the mesh at one time, and the payer's channel after the next entry of its journal with this event. */
 const STEPS = [
-  { mesh: 'before', event: 'addHtlc', caption: 'Carol pays Bob through Alice: she offers an HTLC' },
-  { mesh: 'firstHop', event: 'turnEnded', caption: 'Carol signs Alice’s new commitment' },
-  { mesh: 'firstHop', event: 'revoke_and_ack', caption: 'Alice revokes her old one' },
-  { mesh: 'secondHop', event: 'commitment_signed', caption: 'The HTLC is locked in, and Alice forwards it' },
-  { mesh: 'paid', event: 'update_fulfill_htlc', caption: 'Bob’s preimage comes back' },
+  { mesh: 'before', event: 'addHtlc', caption: 'Alice pays Carol through Bob: she offers an HTLC' },
+  { mesh: 'firstHop', event: 'turnEnded', caption: 'Alice signs Bob’s new commitment' },
+  { mesh: 'firstHop', event: 'revoke_and_ack', caption: 'Bob revokes his old one' },
+  { mesh: 'secondHop', event: 'commitment_signed', caption: 'The HTLC is locked in, and Bob forwards it' },
+  { mesh: 'paid', event: 'update_fulfill_htlc', caption: 'Carol’s preimage comes back' },
   { mesh: 'paid', event: 'turnEnded', caption: 'Both sign commitments without the HTLC' },
   { mesh: 'after', event: 'revoke_and_ack', caption: 'Paid: 250,000 sat have moved' },
 ] as const;
@@ -41,7 +41,7 @@ async function payInMesh(page: Page, payer: NodeProcess, payee: NodeProcess): Pr
     const canvas = page.locator('.mesh canvas');
     await canvas.waitFor();
     await page.evaluate(`document.querySelector('.mesh-columns').style.gridTemplateColumns = '${WIDTH + 2}px 1fr';
-      document.querySelector('.mesh').style.gridTemplateRows = '250px auto'`);
+      document.querySelector('.mesh').style.gridTemplateRows = '170px auto'`);
     // The nodes come to rest, and the balances arrive.
     await sleep(3_000);
     await page.locator('.mesh-zoom').getByText('Fit').click();
@@ -74,7 +74,7 @@ async function chartsOf(page: Page, isSettled: boolean): Promise<[commitments: B
   const top = title.y - 3;
   return [
     await page.screenshot({
-      clip: { x: channel.x + 2, y: top, width: WIDTH - 8, height: channel.y + channel.height - top - 6 },
+      clip: { x: channel.x + 2, y: top, width: WIDTH, height: channel.y + channel.height - top - 6 },
     }),
     await page.screenshot({ clip: { ...htlc, x: htlc.x + (isSettled ? htlc.width - WIDTH : 0), width: WIDTH } }),
   ];
@@ -113,9 +113,9 @@ async function film(link: string, payer: NodeProcess, payee: NodeProcess): Promi
       const [commitments, htlc] = await chartsOf(page, mesh === 'paid' || mesh === 'after');
       await frame.setContent(`<body style="margin:0;font:bold 22px sans-serif;color:#161d20;background:#fafbfc">
         <div style="padding:10px 12px;background:#0b6878;color:white">${at + 1}/${STEPS.length} &nbsp; ${caption}</div>
-        ${image(meshes[mesh])}${heading('Carol’s channel with Alice')}${image(commitments)}
+        ${image(meshes[mesh])}${heading('Alice’s channel with Bob')}${image(commitments)}
         ${heading('The HTLC in that channel')}${image(htlc)}`);
-      frames.push(await frame.screenshot({ clip: { x: 0, y: 0, width: WIDTH, height: 602 } }));
+      frames.push(await frame.locator('body').screenshot());
     }
     return frames;
   } finally {
@@ -125,10 +125,9 @@ async function film(link: string, payer: NodeProcess, payee: NodeProcess): Promi
 
 const [file] = process.argv.slice(2);
 if (file === undefined) throw new TypeError('expected the file to write');
-// With Alice in the middle, the dashboard draws the three nodes from left to right.
 const edges = [
-  { opener: 2, accepter: 0, capacitySat: 1_000_000n },
   { opener: 0, accepter: 1, capacitySat: 1_000_000n },
+  { opener: 1, accepter: 2, capacitySat: 1_000_000n },
 ];
 const state = new StateFolder(undefined);
 const group = new ProcessGroup(() => void (process.exitCode = 1));
@@ -146,8 +145,8 @@ try {
   await waitForGossip(cluster, edges);
   const traffic = new Traffic(cluster.nodes, new HashSeeded('animation'));
   const dashboard = await dashboardForPictures({ cluster, edges, traffic, logPath: join(state.path, 'dashboard.log') });
-  const [, bob, carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
-  const frames = await film(dashboard.link, carol, bob).finally(() => dashboard.close());
+  const [alice, , carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
+  const frames = await film(dashboard.link, alice, carol).finally(() => dashboard.close());
   writeFileSync(file, gifOf(frames, FRAME_MS));
 } finally {
   await group.stop();
