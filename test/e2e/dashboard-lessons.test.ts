@@ -1,7 +1,5 @@
 /** Plays lessons on a cluster of processes, by their buttons in the browser and by the verb. */
 import { execFile } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -14,8 +12,6 @@ import { DEFAULT_LAYOUT } from '../harness/cluster/classroom.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 import { isThorough } from '../harness/effort.ts';
 
-/** `./scripts/screenshots` names a folder. */
-const pictures = process.env.RUNNEL_SCREENSHOTS;
 /** Two nodes are enough for all lessons but the first. */
 const layout = isThorough
   ? DEFAULT_LAYOUT
@@ -86,15 +82,13 @@ describeInBrowser('the lessons of a cluster', () => {
     const figure = bar().getByRole('figure', { name: 'Figure of step 4' });
     expect(await figure.innerText()).toMatch(/block \d+.*revoked.*taken by the penalty.*Penalty, signed by/s);
     expect(await visitor.page.getByText('has signed a penalty').count()).toBe(1);
-    if (pictures !== undefined) {
-      mkdirSync(pictures, { recursive: true });
-      await visitor.page.screenshot({ path: join(pictures, 'lesson.png') });
-    }
     await visitor.page.setViewportSize({ width: 390, height: 844 });
     expect(await visitor.accessibilityProblems()).toEqual([]);
     expect((await figure.boundingBox())?.y).toBeLessThan(844 / 2);
     expect(await visitor.page.evaluate(SMALLEST_TEXT_PX)).toBeGreaterThanOrEqual(11);
     expect(await visitor.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+    const lastLink = await visitor.find('link', 'Statecharts').boundingBox();
+    expect(lastLink!.x + lastLink!.width).toBeLessThanOrEqual(390);
     await visitor.page.setViewportSize({ width: 1_440, height: 900 });
 
     await stepTo(5);

@@ -1,15 +1,21 @@
-/** Takes the pictures in docs/screenshots of a real cluster. Skipped unless `./scripts/screenshots` asks for them. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+/** Takes the pictures in docs/screenshots. Skipped unless `./scripts/screenshots` asks for them. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { dashboardForPictures } from '../../scripts/animate/dashboard.ts';
+import { cheat } from '../../src/devnet/cluster/lessons/stories/cheat.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { startMesh } from '../../src/devnet/testing/testing.ts';
+import { viewerPage } from '../../src/web/viewer/page.ts';
+import { SplicedChannel } from '../harness/audit/spliced-channel.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
+import { isClosed, mineUntil, quiet, settled, tell } from '../harness/endings/endings.ts';
+import { Htlc } from '../harness/endings/htlc.ts';
 import { submits } from '../harness/owner.ts';
 
 const folder = process.env.RUNNEL_SCREENSHOTS;
@@ -52,6 +58,27 @@ async function trade(trader: NodeProcess, seller: NodeProcess): Promise<void> {
   }
 }
 
+/** Returns the audit file of a channel that is spliced, and then force closed with an HTLC that times out. */
+async function eventfulAudit(): Promise<Uint8Array> {
+  const channel = await SplicedChannel.open(1_000);
+  const { mesh, alice, bob } = channel;
+  try {
+    await channel.pay(alice, 250_000_000n);
+    await channel.pay(bob, 50_000_000n);
+    await channel.splice(alice, { kind: 'in', amountSat: 500_000n, feeratePerKw: 1_000 });
+    await channel.lock();
+    await new Htlc(mesh, alice, bob, 200_000_000n).stand();
+    await settled(mesh, alice, bob);
+    mesh.cut(alice, bob);
+    await tell(mesh, alice, bob, { type: 'forceClose' });
+    await quiet(mesh);
+    await mineUntil(mesh, 'closed', () => isClosed(alice, bob));
+    return new TextEncoder().encode(`${channel.linesOf(alice).join('\n')}\n`);
+  } finally {
+    mesh.end();
+  }
+}
+
 describeInBrowser('the pictures in docs/screenshots', () => {
   it.skipIf(folder === undefined)('are taken of the main views', { timeout: 400_000 }, async () => {
     mkdirSync(folder!, { recursive: true });
@@ -78,6 +105,11 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       await take(light, 'overview');
 
       traffic.set(0);
+      const phone = await Visitor.open(browser, dashboard.link, { width: 390, height: 844 });
+      await phone.goTo('#/mesh');
+      await rest(3);
+      await take(phone, 'phone');
+
       const { invoice } = await dave.client.invoice({ amountMsat: 2_500_000_000n, description: 'coffee' });
       const paid = await alice.client.pay({ invoice: invoice! });
       await light.goTo(`#/@alice/payment/${paid.paymentHash}`);
@@ -105,6 +137,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       await light.page.setViewportSize({ width: 1_440, height: 900 });
       await light.goTo(`#/@alice/channel/${channel.channelId}/at/${sequence}`);
       await light.seesHeading(`Entry ${sequence}`);
+      await light.clicks('button', /^Peer's commitment/);
       await rest(2);
       await take(light, 'channel');
 
@@ -116,10 +149,6 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       await rest(4);
       await take(dark, 'closing');
 
-      const phone = await Visitor.open(browser, dashboard.link, { width: 390, height: 844 });
-      await phone.goTo('#/mesh');
-      await rest(3);
-      await take(phone, 'phone');
       expect([...dark.offences, ...light.offences, ...phone.offences]).toEqual([]);
     } finally {
       await browser.close();
@@ -164,6 +193,35 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     } finally {
       await browser.close();
       await mesh.stop();
+    }
+  });
+
+  it.skipIf(folder === undefined)('are taken of an audit and a lesson', { timeout: 400_000 }, async () => {
+    const files = [{ name: 'alice.audit', bytes: await eventfulAudit() }];
+    const pages = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));
+    const report = join(pages, 'report.html');
+    writeFileSync(report, viewerPage({ files, summary: '' }));
+    const browser = await startBrowser();
+    try {
+      const auditor = await Visitor.open(browser, pathToFileURL(report).href, { width: 1_440, height: 1_172 });
+      await auditor.seesHeading('Everything in the file is correct.');
+      await auditor.page.locator('.channel-chart .chart-scroll').waitFor();
+      await auditor.page.screenshot({ path: join(folder!, 'audit-viewer.png') });
+
+      const playground = new URL('../../dist/playground/runnel.html', import.meta.url).href;
+      const student = await Visitor.open(browser, playground, { width: 1_200, height: 850, calm: true });
+      await student.clicks('link', 'Lessons');
+      await student.find('region', cheat.title).getByRole('button').click();
+      await student.clicks('button', 'Pause');
+      for (const step of [2, 3, 4]) {
+        await student.clicks('button', 'Next step');
+        await student.find('figure', `Figure of step ${step}`).waitFor();
+      }
+      await student.page.screenshot({ path: join(folder!, 'lesson.png') });
+      expect([...auditor.offences, ...student.offences]).toEqual([]);
+    } finally {
+      await browser.close();
+      rmSync(pages, { recursive: true });
     }
   });
 });
