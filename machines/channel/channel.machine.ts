@@ -1,14 +1,14 @@
 import { and, not, or, stateIn } from 'xstate';
-import { announcement } from './chart-announcement.ts';
-import { localCommitment, remoteCommitment } from './chart-commitments.ts';
-import { connection } from './chart-connection.ts';
-import { abandoned, closed, closing, failed, fallenBehind } from './chart-ending.ts';
-import { funding } from './chart-funding.ts';
-import { confirming, opening } from './chart-opening.ts';
-import { negotiatingClose, normal, shuttingDown } from './chart-operation.ts';
+import { announcement } from './announcement/chart-announcement.ts';
+import { localCommitment, remoteCommitment } from './commitments/chart-commitments.ts';
+import { connection } from './connection/chart-connection.ts';
+import { abandoned, closed, closing, failed, fallenBehind } from './ending/chart-ending.ts';
+import { funding } from './splice/chart-funding.ts';
+import { confirming, opening } from './opening/chart-opening.ts';
+import { negotiatingClose, normal, shuttingDown } from './closing/chart-operation.ts';
 import { online, wrongFunding } from './chart-parts.ts';
-import { quiescence } from './chart-quiescence.ts';
-import { signingClose } from './chart-simple-close.ts';
+import { quiescence } from './quiescence/chart-quiescence.ts';
+import { signingClose } from './closing/chart-simple-close.ts';
 import { channelContext, channelSetup } from './implementations.ts';
 
 /**

@@ -3,7 +3,7 @@ import type { Message, MessageOf } from '../../protocols/wire/messages.ts';
 import type { CloseTerms, ClosingVariant } from '../commitment/simple-closing-transaction.ts';
 import type { HtlcDetails, HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data.ts';
-import type { ClosingRequest, CommitmentRequest } from './requests.ts';
+import type { ClosingRequest, CommitmentRequest } from './commitments/requests.ts';
 import type { SpliceSigning } from './splice/transaction.ts';
 
 /**

@@ -5,12 +5,12 @@ import { printableText } from '../../protocols/wire/text.ts';
 import { fundingOutput } from '../commitment/funding.ts';
 import { negotiated, type ChannelContext } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
-import { deadlineFailure } from './deadlines.ts';
+import { deadlineFailure } from './commitments/deadlines.ts';
 import type { ChannelEvent } from './events.ts';
 import { hasNegotiated } from './features.ts';
 import { isFirstEdition, type ChannelPolicy } from './policy.ts';
 import { violationOf } from './rules.ts';
-import { kindOfSpend as spendKind, type SpendKind } from './spending.ts';
+import { kindOfSpend as spendKind, type SpendKind } from './ending/spending.ts';
 import type { EventOf } from './stepping.ts';
 import { ChannelViolation } from './violation.ts';
 

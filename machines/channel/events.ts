@@ -2,7 +2,7 @@ import type { Msat, Sat, Txid } from '../../protocols/units.ts';
 import type { Message } from '../../protocols/wire/messages.ts';
 import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../onchain/output.ts';
-import type { PromptAnswer } from './awaited-answers.ts';
+import type { PromptAnswer } from './connection/awaited-answers.ts';
 import type { ChannelFailure, FoundSplice, Funding } from './data.ts';
 import type { ChannelFeature } from './features.ts';
 import type { SpliceCheck, SpliceRequest } from './splice/splice-data.ts';

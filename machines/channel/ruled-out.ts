@@ -3,8 +3,8 @@ import { and, not, or, type AnyMachineSnapshot } from 'xstate';
 import { evaluateGuard } from 'xstate/guards';
 import type { Transition } from '../stepping/configuration.ts';
 import { transitionId } from '../stepping/transition-ids.ts';
+import { isAwaitingRevocation } from './connection/reestablish.ts';
 import type { ChannelData } from './data.ts';
-import { isAwaitingRevocation } from './reestablish.ts';
 
 /** XState's combinators are functions with their operands. Each kind has a `check` of its own. */
 interface Combined {

@@ -2,8 +2,8 @@ import { equals } from 'uint8arrays';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { PaymentData } from '../../protocols/onion/payload.ts';
 import { maxOf, sumOf, type Msat } from '../../protocols/units.ts';
-import { FULFILMENT_BLOCKS } from '../channel/deadlines.ts';
-import type { HtlcLoss } from '../channel/lost-htlcs.ts';
+import { FULFILMENT_BLOCKS } from '../channel/commitments/deadlines.ts';
+import type { HtlcLoss } from '../channel/ending/lost-htlcs.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 
 /** After the first part the others may take this long (BOLT 4, "Basic Multi-Part Payments"). */

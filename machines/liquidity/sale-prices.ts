@@ -1,7 +1,7 @@
 /** These functions give the price of a channel, and what it may cost its provider on chain. */
 import { openingFeeMsat, type OpeningFeeParams } from '../../protocols/lsps/lsps2.ts';
 import { maxOf, sumOf, type Msat, type Sat } from '../../protocols/units.ts';
-import { FORMAT } from '../channel/balances.ts';
+import { FORMAT } from '../channel/commitments/balances.ts';
 import type { ChannelPolicy } from '../channel/policy.ts';
 import { htlcTransactionWeight, openerCost } from '../commitment/fees.ts';
 

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
-import { FORMAT } from '../channel/balances.ts';
+import { FORMAT } from '../channel/commitments/balances.ts';
 import type { NegotiatedChannel } from '../channel/data.ts';
 import type { BuiltCommitment, CommitmentOutput, HtlcOutput } from '../commitment/commitment-transaction.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';

@@ -1,9 +1,9 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { Sat } from '../../protocols/units.ts';
-import { FORMAT } from '../channel/balances.ts';
+import { FORMAT } from '../channel/commitments/balances.ts';
 import type { NegotiatedChannel } from '../channel/data.ts';
-import { basepointsOf } from '../channel/spending.ts';
+import { basepointsOf } from '../channel/ending/spending.ts';
 import { obscureCommitmentNumber } from '../commitment/commitment-number.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { p2wsh, toLocalScript } from '../commitment/scripts.ts';

@@ -4,11 +4,11 @@
  */
 import type { z } from 'zod';
 import type { Hangup } from '../common/hangup.ts';
-import { auditMethods } from './contract/audit.ts';
+import { auditMethods } from '../features/audit/contract.ts';
 import { backupMethods } from './contract/backup.ts';
-import { booksMethods } from './contract/books.ts';
+import { booksMethods } from '../features/accounting/contract.ts';
 import { channelsMethods } from './contract/channels.ts';
-import { coldMethods } from './contract/cold.ts';
+import { coldMethods } from '../features/cold/contract.ts';
 import { decodeMethods } from './contract/decode.ts';
 import { doctorMethods } from './contract/doctor.ts';
 import { failoverMethods } from './contract/failover.ts';
@@ -21,13 +21,13 @@ import { invoicesMethods } from './contract/invoices.ts';
 import { journalSurveyMethods } from './contract/journal-survey.ts';
 import { keepHtlcsMethods } from './contract/keep-htlcs.ts';
 import { labelsMethods } from './contract/labels.ts';
-import { liquiditySalesMethods } from './contract/liquidity-sales.ts';
-import { liquidityMethods } from './contract/liquidity.ts';
-import { mailMethods } from './contract/mail.ts';
+import { liquiditySalesMethods } from '../features/selling/contract.ts';
+import { liquidityMethods } from '../features/buying/contract.ts';
+import { mailMethods } from '../features/mail/contract.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
-import { nwcMethods } from './contract/nwc.ts';
+import { nwcMethods } from '../features/nwc/contract.ts';
 import { offersMethods } from './contract/offers.ts';
 import { onionMethods } from './contract/onion.ts';
 import { openingsMethods } from './contract/openings.ts';
@@ -54,10 +54,10 @@ import { splicesMethods } from './contract/splices.ts';
 import { streamsMethods } from './contract/streams.ts';
 import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
-import { towerMethods } from './contract/tower.ts';
+import { towerMethods } from '../features/tower/contract.ts';
 import { towersMethods } from './contract/towers.ts';
 import { walletMethods } from './contract/wallet.ts';
-import { webhooksMethods } from './contract/webhooks.ts';
+import { webhooksMethods } from '../features/webhooks/contract.ts';
 import type { Token } from './tokens/token.ts';
 
 /** The methods in the order in which the OpenAPI description lists them. */

@@ -3,7 +3,7 @@ import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } fro
 import { dirname } from 'node:path';
 import { syncFolder } from '../adapters/files/files.ts';
 import type { Client, Input, Output } from '../sdk/client/client.ts';
-import { writeAuditFile } from '../services/audit/write-file.ts';
+import { writeAuditFile } from '../features/audit/write-file.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Progress } from './follow.ts';
 

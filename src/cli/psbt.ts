@@ -1,7 +1,7 @@
 /** Reads the PSBT that a command names: a file, standard input, or the text itself. */
 import { userPath } from '../adapters/files/paths.ts';
 import { readFileBytes } from '../adapters/files/read-file.ts';
-import { MAX_PSBT_BYTES } from '../api/contract/cold.ts';
+import { MAX_PSBT_BYTES } from '../features/cold/contract.ts';
 import { InputError } from '../common/input/errors.ts';
 import { looksLikePsbt, psbtText } from '../common/input/psbt-text.ts';
 import { exitStatus, NotDoneError } from './exit.ts';

@@ -9,9 +9,9 @@ import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
 import type { ChannelGraph } from '../lightning/routing/graph/channel-graph.ts';
-import { overviewOf, type OverviewApiParts } from '../node/api/overview-api.ts';
-import { spliceProgress } from '../node/channels/splice-progress.ts';
-import { streamTotals } from '../services/stream-channels/money.ts';
+import { overviewOf, type OverviewApiParts } from '../api/answers/overview-api.ts';
+import { spliceProgress } from '../api/answers/events/splice-progress.ts';
+import { streamTotals } from '../lightning/streams/money.ts';
 import { countEach, type Metric } from './metrics.ts';
 
 type Facts = ReturnType<typeof factsOf>;

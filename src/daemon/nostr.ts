@@ -1,7 +1,7 @@
 import { openRelaySocket } from '../adapters/nostr/relay-socket.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { systemClock } from '../common/runtime/clock.ts';
-import type { NostrTransport } from '../node/nwc/transport.ts';
+import type { NostrTransport } from '../features/nwc/transport.ts';
 import type { Config } from './config/config.ts';
 
 /** Returns a daemon's way to Nostr relays, as the table `[nwc]` sets it. */

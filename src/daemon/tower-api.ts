@@ -2,15 +2,15 @@ import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts
 import { hexOf } from '../../protocols/hex.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
 import type { Output, TowerApi } from '../api/contract.ts';
-import { DEFAULT_GUEST_DAYS, DEFAULT_GUEST_UPDATES } from '../api/contract/tower.ts';
+import { DEFAULT_GUEST_DAYS, DEFAULT_GUEST_UPDATES } from '../features/tower/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
 import { isThisMachine } from '../common/runtime/ip-address.ts';
-import type { Breach } from '../services/watchtower/server/breach.ts';
-import type { Account } from '../services/watchtower/server/guests/accounts.ts';
-import type { Invitation } from '../services/watchtower/server/invitations.ts';
-import type { Tower } from '../services/watchtower/server/tower.ts';
+import type { Breach } from '../features/tower/breach.ts';
+import type { Account } from '../features/tower/guests/accounts.ts';
+import type { Invitation } from '../features/tower/invitations.ts';
+import type { Tower } from '../features/tower/tower.ts';
 
 export interface TowerApiParts {
   readonly tower: Tower;

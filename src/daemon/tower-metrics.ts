@@ -1,6 +1,6 @@
 import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
-import type { Tower } from '../services/watchtower/server/tower.ts';
+import type { Tower } from '../features/tower/tower.ts';
 import { countEach, type Metric } from './metrics.ts';
 
 /** Prometheus reads these numbers of a daemon that is only a tower. */

@@ -18,15 +18,15 @@ import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';
 import { ResumptionWatch } from '../lightning/channels/resumption-watch.ts';
 import type { NetworkHandlers } from '../lightning/network/network.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
-import type { StreamListener } from '../services/stream-channels/streams.ts';
-import { streamEvent } from './api/trade/stream-views.ts';
-import type { BlockHandlers } from './chain/chain-follower.ts';
-import { losesBalance } from './chain/trusted-fundings.ts';
-import { lacksAlias, newAlias } from './channels/aliases.ts';
-import { SpliceAllowance } from './channels/splice-allowance.ts';
-import { closeToCold } from './cold/payouts.ts';
-import { lostChannelEntry } from './feed/feed-events.ts';
-import { PeerRouter } from './network/peer-router.ts';
+import type { StreamListener } from '../lightning/streams/streams.ts';
+import { streamEvent } from '../api/answers/trade/stream-views.ts';
+import type { BlockHandlers } from '../lightning/chain/chain-follower.ts';
+import { losesBalance } from '../lightning/chain/trusted-fundings.ts';
+import { lacksAlias, newAlias } from '../lightning/channels/opening/aliases.ts';
+import { SpliceAllowance } from '../lightning/channels/splicing/splice-allowance.ts';
+import { closeToCold } from '../lightning/chain/cold-payouts.ts';
+import { lostChannelEntry } from '../api/answers/events/feed-events.ts';
+import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** Does what the channels want done after a turn: their effects. */

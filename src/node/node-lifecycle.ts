@@ -2,7 +2,7 @@ import { RunnelError } from '../../protocols/errors.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { blockHandlers, networkHandlers } from './handlers.ts';
 import type { NodeParts } from './node-parts.ts';
-import { takeUpFees } from './policies/fees-at-start.ts';
+import { takeUpFees } from '../lightning/policies/fees-at-start.ts';
 
 /** Starts and stops the parts of a node in the order in which they depend on each other. */
 export class NodeLifecycle {

@@ -18,19 +18,19 @@ import { blobMigrations } from '../lightning/peers/held-blobs.ts';
 import { peerMigrations } from '../lightning/peers/peer-store.ts';
 import { rateMigrations } from '../lightning/rates/rate-store.ts';
 import { liquidityMigrations } from '../lightning/routing/liquidity/liquidity-store.ts';
-import { feedMigrations } from '../services/feed/schema.ts';
-import { mailMigrations } from '../services/mail/inbox.ts';
-import { streamMigrations } from '../services/stream-channels/stream-store.ts';
-import { lndTowerMigrations } from '../services/watchtower/client/lnd/schema.ts';
-import { towerMigrations } from '../services/watchtower/client/tower-store.ts';
-import { chainMigrations } from './chain/chain-feed.ts';
-import { outsideMigrations } from './cold/outside-store.ts';
-import { buyingMigrations } from './liquidity/buying/schema.ts';
-import { saleMigrations } from './liquidity/selling/sale-store.ts';
-import { updateMigrations } from './network/channel-updates.ts';
-import { nwcMigrations } from './nwc/store.ts';
-import { booksMigrations } from './payments/create-payments.ts';
-import { policyMigrations } from './policies/forwarding-policies.ts';
+import { feedMigrations } from '../lightning/feed/schema.ts';
+import { mailMigrations } from '../features/mail/inbox.ts';
+import { streamMigrations } from '../lightning/streams/stream-store.ts';
+import { lndTowerMigrations } from '../lightning/towers/lnd/schema.ts';
+import { towerMigrations } from '../lightning/towers/tower-store.ts';
+import { chainMigrations } from '../lightning/chain/chain-feed.ts';
+import { outsideMigrations } from '../features/cold/outside-store.ts';
+import { buyingMigrations } from '../features/buying/schema.ts';
+import { saleMigrations } from '../features/selling/sale-store.ts';
+import { updateMigrations } from '../lightning/gossip/own/channel-updates.ts';
+import { nwcMigrations } from '../features/nwc/store.ts';
+import { booksMigrations } from './create/payments.ts';
+import { policyMigrations } from '../lightning/policies/forwarding-policies.ts';
 
 /**
  * Lists the migrations that a node runs at its start, by component and in its order. A standby tells by them whether it

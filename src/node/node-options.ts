@@ -22,14 +22,14 @@ import type { TowerTransport } from '../lightning/network/tower-transport.ts';
 import type { Addresses } from '../lightning/payments/addresses/addresses.ts';
 import type { RateSettings } from '../lightning/rates/rate.ts';
 import type { Weights } from '../lightning/routing/weights.ts';
-import type { WebhookSender } from '../services/feed/webhook-sender.ts';
-import type { StreamMargins } from '../services/stream-channels/margins.ts';
-import type { Recovery } from './channels/backups.ts';
-import type { ColdSettings } from './cold/settings.ts';
-import type { BuyingSettings } from './liquidity/buying/settings.ts';
-import type { SellingSettings } from './liquidity/selling/settings.ts';
-import type { NostrTransport } from './nwc/transport.ts';
-import type { ChosenPolicy } from './policies/forwarding-policies.ts';
+import type { WebhookSender } from '../features/webhooks/webhook-sender.ts';
+import type { StreamMargins } from '../lightning/streams/margins.ts';
+import type { Recovery } from '../lightning/backup/backups.ts';
+import type { ColdSettings } from '../features/cold/settings.ts';
+import type { BuyingSettings } from '../features/buying/settings.ts';
+import type { SellingSettings } from '../features/selling/settings.ts';
+import type { NostrTransport } from '../features/nwc/transport.ts';
+import type { ChosenPolicy } from '../lightning/policies/forwarding-policies.ts';
 
 /** A node needs these things from outside. A simulation passes another clock, network and chain than a daemon. */
 export interface NodeOptions {

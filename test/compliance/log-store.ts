@@ -1,8 +1,8 @@
 /** What a node may expect of the server that keeps its log. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import type { Append, LogStore, Snapshot } from '../../src/services/failover/log-store.ts';
-import { recordAt } from '../../src/services/failover/record.ts';
+import type { Append, LogStore, Snapshot } from '../../src/features/failover/log-store.ts';
+import { recordAt } from '../../src/features/failover/record.ts';
 
 const snapshotAt = (id: string, { position, hash }: { position: number; hash: string }): Snapshot => ({
   id,

@@ -18,7 +18,7 @@ import { embeddedRpc } from '../../src/devnet/regtest/in-process.ts';
 import { signerOf } from '../../src/devnet/testing/simulated/signers.ts';
 import { inlineSignatures } from '../../src/lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../src/lightning/network/network.ts';
-import { initFeatures } from '../../src/node/network/features.ts';
+import { initFeatures } from '../../src/lightning/peers/offered-features.ts';
 import type { NodeOptions } from '../../src/node/node-options.ts';
 import { createNode, type Node } from '../../src/node/node.ts';
 import { Key, TestChain } from '../harness/chain/fixtures.ts';

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { negotiated } from '../../machines/channel/context.ts';
-import { localCommitment, type CommitmentRequest } from '../../machines/channel/requests.ts';
+import { localCommitment, type CommitmentRequest } from '../../machines/channel/commitments/requests.ts';
 import { buildCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import { completeHtlcTransaction, htlcSighash } from '../../machines/commitment/signatures.ts';
 import { claimSighash, claimTransaction, claimWitness } from '../../machines/onchain/claim-transaction.ts';
@@ -14,7 +14,7 @@ import { PAYOUT } from '../../src/bitcoin/sweep/worth.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { signerOf } from '../../src/devnet/testing/simulated/signers.ts';
 import { signedCommitment } from '../../src/lightning/channels/channel-wire.ts';
-import { TowerKnowledge } from '../../src/services/watchtower/client/own/tower-knowledge.ts';
+import { TowerKnowledge } from '../../src/lightning/towers/own/tower-knowledge.ts';
 import { effort, sampled } from '../harness/effort.ts';
 import { Bench, benchWith } from '../harness/node/bench.ts';
 import { preimage, Remote } from '../harness/node/remote.ts';

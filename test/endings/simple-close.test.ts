@@ -4,7 +4,7 @@ import { channelIdOf } from '../../machines/channel/context.ts';
 import type { CloseTerms } from '../../machines/commitment/simple-closing-transaction.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { wireMessage } from '../../src/lightning/channels/channel-wire.ts';
-import { nodeApi } from '../../src/node/api/node-api.ts';
+import { nodeApi } from '../../src/node/node-api.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, quiet, tell } from '../harness/endings/endings.ts';
 import { faultsAtTheEnd, mineAbove, mineOnly, toTheEnd, trial, type Trial } from '../harness/mesh/adversity.ts';

@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
-import { SESSION_UPDATES } from '../../src/services/watchtower/client/lnd/session-store.ts';
+import { SESSION_UPDATES } from '../../src/lightning/towers/lnd/session-store.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { run } from '../harness/cli/in-process.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';

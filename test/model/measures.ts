@@ -1,4 +1,4 @@
-import { affordability, spendableMsat } from '../../machines/channel/balances.ts';
+import { affordability, spendableMsat } from '../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../machines/channel/context.ts';
 import type { Party } from '../harness/channel/pair.ts';
 import type { Size } from './commands.ts';

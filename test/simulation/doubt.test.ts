@@ -4,8 +4,8 @@ import { displayTxid } from '../../protocols/hex.ts';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
-import { ownCommitment } from '../../src/node/api/closing/pending-api.ts';
-import { nodeApi } from '../../src/node/api/node-api.ts';
+import { ownCommitment } from '../../src/api/answers/closing/pending-api.ts';
+import { nodeApi } from '../../src/node/node-api.ts';
 
 it.each([
   { sat: 100_000, tolerated: [], told: /bob's commitment with dave/ },

@@ -1,7 +1,7 @@
 /** A node on several machines meets a log that was rolled back, damaged disks, and standbys that could not run it. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { detach, moveFromLog, moveToLog } from '../../src/services/failover/move.ts';
-import { WorkingCopy } from '../../src/services/failover/working-copy.ts';
+import { detach, moveFromLog, moveToLog } from '../../src/features/failover/move.ts';
+import { WorkingCopy } from '../../src/features/failover/working-copy.ts';
 import { LEASE_MS, Machines, type Machine } from '../harness/failover/machines.ts';
 
 const { signal } = new AbortController();

@@ -4,8 +4,8 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
-import { nodeApi } from '../../src/node/api/node-api.ts';
-import { moveToLog } from '../../src/services/failover/move.ts';
+import { nodeApi } from '../../src/node/node-api.ts';
+import { moveToLog } from '../../src/features/failover/move.ts';
 import { effort } from '../harness/effort.ts';
 import { LEASE_MS, Machines, type Machine, type Moment } from '../harness/failover/machines.ts';
 

@@ -4,7 +4,7 @@ import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { FeeMarket } from '../../src/devnet/testing/hostile/market.ts';
 import { lifeOf } from '../../src/devnet/testing/hostile/moves.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
-import { FeeReserve } from '../../src/node/fees/fee-reserve.ts';
+import { FeeReserve } from '../../src/lightning/fees/fee-reserve.ts';
 import { effort } from '../harness/effort.ts';
 
 const LIVES = effort('RUNNEL_HOSTILE_LIVES', { quick: 12, thorough: 500 });

@@ -3,7 +3,7 @@
  * no node may broadcast a revoked commitment.
  */
 import { describe, expect, it } from 'vitest';
-import { revokedNumberOf } from '../../machines/channel/spending.ts';
+import { revokedNumberOf } from '../../machines/channel/ending/spending.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
 import { effort } from '../harness/effort.ts';

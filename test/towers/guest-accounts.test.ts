@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { towerApi } from '../../src/daemon/tower-api.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
-import { GRACE_BLOCKS } from '../../src/services/watchtower/server/guests/accounts.ts';
-import type { GuestOffer } from '../../src/services/watchtower/server/guests/guest-door.ts';
+import { GRACE_BLOCKS } from '../../src/features/tower/guests/accounts.ts';
+import type { GuestOffer } from '../../src/features/tower/guests/guest-door.ts';
 import { Guarded } from '../harness/towers/guarded.ts';
 import { randomStates, ScriptedGuest } from '../harness/towers/scripted-guest.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_BYTES } from '../../protocols/watchtower/lnd-blob.ts';
-import { LATE_BLOB_BLOCKS, SeenCommitments } from '../../src/services/watchtower/server/guests/seen-commitments.ts';
+import { LATE_BLOB_BLOCKS, SeenCommitments } from '../../src/features/tower/guests/seen-commitments.ts';
 import { mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { Guarded, stolenSat, TO_SELF_DELAY } from '../harness/towers/guarded.ts';
 import { lootOf, PAYOUT_SCRIPT, ScriptedGuest, stateFor, type State } from '../harness/towers/scripted-guest.ts';

@@ -4,10 +4,10 @@ import { encodeOwnMessage } from '../../protocols/watchtower/own-messages.ts';
 import type { TowerAddress } from '../../protocols/watchtower/tower-address.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
-import { MAX_SESSIONS } from '../../src/services/watchtower/server/guests/accounts.ts';
-import { BLOBS_ERASED_AT_ONCE } from '../../src/services/watchtower/server/guests/blob-eraser.ts';
-import { GUEST_SILENCE_MS, MAX_PIPELINED } from '../../src/services/watchtower/server/guests/guest-connection.ts';
-import { MAX_GUEST_CONNECTIONS } from '../../src/services/watchtower/server/guests/guest-door.ts';
+import { MAX_SESSIONS } from '../../src/features/tower/guests/accounts.ts';
+import { BLOBS_ERASED_AT_ONCE } from '../../src/features/tower/guests/blob-eraser.ts';
+import { GUEST_SILENCE_MS, MAX_PIPELINED } from '../../src/features/tower/guests/guest-connection.ts';
+import { MAX_GUEST_CONNECTIONS } from '../../src/features/tower/guests/guest-door.ts';
 import { REGTEST_CHAIN_HASH } from '../harness/channel/pair.ts';
 import {
   codesOf,

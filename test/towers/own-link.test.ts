@@ -8,8 +8,8 @@ import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts'
 import { COIN_SAT, COINS_PER_NODE } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
 import type { LiveChannel } from '../../src/lightning/channels/live-channel.ts';
-import { nodeApi } from '../../src/node/api/node-api.ts';
-import { TowerKnowledge } from '../../src/services/watchtower/client/own/tower-knowledge.ts';
+import { nodeApi } from '../../src/node/node-api.ts';
+import { TowerKnowledge } from '../../src/lightning/towers/own/tower-knowledge.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet } from '../harness/endings/endings.ts';
 import { Guarded } from '../harness/towers/guarded.ts';

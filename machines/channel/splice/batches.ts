@@ -5,7 +5,7 @@ import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import { channelIdOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, CommitmentSignatures, Funding } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { remoteCommitment } from '../requests.ts';
+import { remoteCommitment } from '../commitments/requests.ts';
 import { must, type Verdict } from '../violation.ts';
 import { onEachFunding } from './fundings.ts';
 

@@ -9,7 +9,7 @@ import { addedBy, isSameOutpoint, type AddedInput, type Construction } from '../
 import type { Fault } from '../../interactive/rules.ts';
 import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../interactive/weights.ts';
 import type { ChannelData } from '../data.ts';
-import { COINBASE_MATURITY } from '../maturity.ts';
+import { COINBASE_MATURITY } from '../opening/maturity.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import type { SpliceCheck } from './splice-data.ts';
 

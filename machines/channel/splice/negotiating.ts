@@ -22,7 +22,7 @@ import { stepOnce } from '../../payment/stepping.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { printable } from '../ending.ts';
+import { printable } from '../ending/ending.ts';
 import { checksSplices } from './confirmable.ts';
 import { splicesOf } from './fundings.ts';
 import { contributionIn, feerateIn, type Acceptance, type Proposal } from './negotiation-rules.ts';

@@ -8,7 +8,7 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import { addedBy, totalSat, unsignedTransaction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
-import { affordability, balancesBeside, feerateOf } from '../balances.ts';
+import { affordability, balancesBeside, feerateOf } from '../commitments/balances.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { hasNegotiated } from '../features.ts';

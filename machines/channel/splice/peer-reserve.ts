@@ -6,7 +6,7 @@
 import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../htlc/htlc.machine.ts';
-import { balancesBeside, spendableMsat } from '../balances.ts';
+import { balancesBeside, spendableMsat } from '../commitments/balances.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import { channelReserve, type ChannelPolicy } from '../policy.ts';
 import { onEachFunding, reserveFor } from './fundings.ts';

@@ -7,7 +7,7 @@ import { decodeWitness, signsAll } from '../../interactive/witnesses.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { remoteCommitment } from '../requests.ts';
+import { remoteCommitment } from '../commitments/requests.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
 import { isUndecided, onSplice, spliceNamed, withSplice } from './fundings.ts';
 import type { Splice } from './splice-data.ts';

@@ -2,9 +2,9 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { mustLoad } from '../../../src/lightning/channels/channel-store.ts';
 import { entryText } from '../../../src/lightning/channels/journal.ts';
-import { entryLine } from '../../../src/services/audit/entry-line.ts';
-import { headerLine } from '../../../src/services/audit/header.ts';
-import { makeHeader } from '../../../src/services/audit/make-header.ts';
+import { entryLine } from '../../../src/features/audit/entry-line.ts';
+import { headerLine } from '../../../src/features/audit/header.ts';
+import { makeHeader } from '../../../src/features/audit/make-header.ts';
 import type { ChannelEnd } from './channel-ends.ts';
 
 const PAGE = 500;

@@ -7,7 +7,7 @@ import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { createLibp2pNetwork } from '../../../src/adapters/libp2p/libp2p-network.ts';
 import { NetworkError } from '../../../src/lightning/network/errors.ts';
 import type { Network } from '../../../src/lightning/network/network.ts';
-import { initFeatures } from '../../../src/node/network/features.ts';
+import { initFeatures } from '../../../src/lightning/peers/offered-features.ts';
 import { REGTEST } from './gossip-bench.ts';
 
 const LINK_ATTEMPTS = 5;

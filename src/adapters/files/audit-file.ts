@@ -1,17 +1,17 @@
 /** Reads audit files from disk. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { AuditError } from '../../services/audit/errors.ts';
-import { linesOf } from '../../services/audit/lines.ts';
+import { AuditError } from '../../features/audit/errors.ts';
+import { linesOf } from '../../features/audit/lines.ts';
 import {
   damagedGzip,
   isGzip,
   MAX_UNPACKED_BYTES,
   tooLargeForPage,
   tooLargeGzip,
-} from '../../services/audit/other-forms.ts';
-import type { AuditReport } from '../../services/audit/report.ts';
-import { verifyLines, type VerifyOptions } from '../../services/audit/verify.ts';
+} from '../../features/audit/other-forms.ts';
+import type { AuditReport } from '../../features/audit/report.ts';
+import { verifyLines, type VerifyOptions } from '../../features/audit/verify.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 

@@ -1,4 +1,4 @@
-import { LogError } from '../../services/failover/log-store.ts';
+import { LogError } from '../../features/failover/log-store.ts';
 import { cancelStatement } from './cancel.ts';
 import { Sessions, TlsError } from './sessions.ts';
 

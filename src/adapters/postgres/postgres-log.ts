@@ -11,8 +11,8 @@ import {
   type LogView,
   type Rollback,
   type Snapshot,
-} from '../../services/failover/log-store.ts';
-import { HASH_BYTES } from '../../services/failover/record.ts';
+} from '../../features/failover/log-store.ts';
+import { HASH_BYTES } from '../../features/failover/record.ts';
 import { codeOf, PostgresConnection } from './connection.ts';
 import { LOG_FORMAT, LOG_SCHEMA, ROLLED_BACK_FORMAT } from './log-schema.ts';
 import { unsafeReason } from './server-safety.ts';

@@ -2,7 +2,7 @@ import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSyn
 import { dirname } from 'node:path';
 import type { Database } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
-import type { CopyFolder, Scratch } from '../../services/failover/host.ts';
+import type { CopyFolder, Scratch } from '../../features/failover/host.ts';
 import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openFrozen, openScratch } from './database-file.ts';

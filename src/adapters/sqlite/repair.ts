@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { damagedError, toStorageError } from '../../common/storage/errors.ts';
 import { decodeStatements, runAgain } from '../../common/storage/statements.ts';
-import { dump } from '../../services/failover/dump.ts';
+import { dump } from '../../features/failover/dump.ts';
 import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openScratch } from './database-file.ts';

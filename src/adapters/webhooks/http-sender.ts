@@ -10,7 +10,7 @@ import { connect as connectTls } from 'node:tls';
 import { harmless } from '../../../protocols/harmless-text.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
-import type { AttemptResult, WebhookMessage, WebhookSender } from '../../services/feed/webhook-sender.ts';
+import type { AttemptResult, WebhookMessage, WebhookSender } from '../../features/webhooks/webhook-sender.ts';
 import { Dialer } from '../tcp/dialer.ts';
 
 /** "Request timeouts" recommends 15 to 30 seconds. */

@@ -18,7 +18,7 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
-import { jitPurchase } from './liquidity.ts';
+import { jitPurchase } from '../../features/buying/contract.ts';
 import { history, pageEnd, paidWithin } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';

@@ -4,7 +4,7 @@ import { channelRef, count, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';
 import { SCID } from './examples.ts';
-import { journalstory } from './journal-story.ts';
+import { journalstory } from '../../features/audit/story/contract.ts';
 
 const message = z.object({
   name: z.string(),

@@ -1,6 +1,6 @@
 /** Finds what happened to a payment beside the messages: lost connections, restarts, and the channel's end on chain. */
 import { equals } from 'uint8arrays';
-import { stageIn } from '../../../machines/channel/balances.ts';
+import { stageIn } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';

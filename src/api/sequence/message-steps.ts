@@ -1,6 +1,6 @@
 /** Picks the messages of an entry that concern a payment. The HTLCs' states say which signatures and revocations do. */
 import { equals } from 'uint8arrays';
-import { commitmentSpec } from '../../../machines/channel/balances.ts';
+import { commitmentSpec } from '../../../machines/channel/commitments/balances.ts';
 import { stateAfter, stateBefore, type Side } from '../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { sumOf } from '../../../protocols/units.ts';

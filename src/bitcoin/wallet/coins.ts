@@ -1,4 +1,4 @@
-import { COINBASE_MATURITY } from '../../../machines/channel/maturity.ts';
+import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
 import type { Coin, Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance } from './types.ts';

@@ -2,7 +2,7 @@
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { timeInZone } from '../../common/local-time.ts';
 import type { Output } from '../../sdk/client/client.ts';
-import type { EntryKind } from '../../services/accounting/entry.ts';
+import type { EntryKind } from '../../features/accounting/entry.ts';
 import type { Grouping } from './options.ts';
 import type { ZonedPeriod } from './period.ts';
 

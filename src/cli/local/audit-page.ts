@@ -53,8 +53,8 @@ export const auditReportVerb: LocalVerb = {
   ],
   async run({ args, options, json: asJson, surroundings }) {
     const [{ judgeFiles }, { headlineOfAll, isFaultless }, { renderJudgement }] = await Promise.all([
-      import('../../services/audit/judge-files.ts'),
-      import('../../services/audit/report-words.ts'),
+      import('../../features/audit/judge-files.ts'),
+      import('../../features/audit/report-words.ts'),
       import('../render/audit.ts'),
     ]);
     const verify = await verifier(surroundings, asJson);
@@ -86,7 +86,7 @@ async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile
   const [{ readAll }, { readAudit }, { AuditError }] = await Promise.all([
     import('../../web/viewer/limits.ts'),
     import('../../adapters/files/audit-file.ts'),
-    import('../../services/audit/errors.ts'),
+    import('../../features/audit/errors.ts'),
   ]);
   const paths = args.filter((path) => path !== undefined);
   try {

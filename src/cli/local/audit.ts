@@ -1,9 +1,9 @@
 /** `runnel audit verify` and `runnel audit compare` check exported channels without a node. */
 import { Argument } from 'commander';
 import { json } from '../../common/text.ts';
-import type { AuditReport } from '../../services/audit/report.ts';
-import type { StreamProof } from '../../services/audit/stream-proof.ts';
-import type { VerifyOptions } from '../../services/audit/verify.ts';
+import type { AuditReport } from '../../features/audit/report.ts';
+import type { StreamProof } from '../../features/audit/stream-proof.ts';
+import type { VerifyOptions } from '../../features/audit/verify.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
 import type { Surroundings } from '../main.ts';
@@ -54,7 +54,7 @@ export const auditCompareVerb: LocalVerb = {
     if (one === undefined || other === undefined)
       throw new UsageError('expected the names of two files', compareExample);
     const [{ compareAudits }, { renderCompare }] = await Promise.all([
-      import('../../services/audit/compare.ts'),
+      import('../../features/audit/compare.ts'),
       import('../render/audit.ts'),
     ]);
     const verify = await verifier(surroundings, asJson);
@@ -72,8 +72,8 @@ export const auditCompareVerb: LocalVerb = {
 /** Checks the proof of a stream channel. Returns undefined if the file is none, also if it cannot be read. */
 async function streamProofIn(file: string): Promise<StreamProof | undefined> {
   const [{ MAX_PROOF_BYTES, verifyStreamProof }, { AuditError }, { readTextFile }, { InputError }] = await Promise.all([
-    import('../../services/audit/stream-proof.ts'),
-    import('../../services/audit/errors.ts'),
+    import('../../features/audit/stream-proof.ts'),
+    import('../../features/audit/errors.ts'),
     import('../../adapters/files/read-file.ts'),
     import('../../common/input/errors.ts'),
   ]);
@@ -93,7 +93,7 @@ type Verify = (file: string, options: VerifyOptions) => AuditReport;
 export async function verifier({ terminal }: Surroundings, asJson: boolean): Promise<Verify> {
   const [{ verifyAudit }, { AuditError }] = await Promise.all([
     import('../../adapters/files/audit-file.ts'),
-    import('../../services/audit/errors.ts'),
+    import('../../features/audit/errors.ts'),
   ]);
   const progress = createProgress(asJson ? undefined : terminal);
   return (file, options) => {

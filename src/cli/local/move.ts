@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Argument, Option } from 'commander';
 import { json } from '../../common/text.ts';
 import type { Config } from '../../daemon/config/config.ts';
-import type { Progress } from '../../services/failover/snapshots.ts';
+import type { Progress } from '../../features/failover/snapshots.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
 import { UsageError } from '../verbs.ts';

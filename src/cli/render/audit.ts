@@ -4,12 +4,12 @@ import { formatMsat } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
 import { ungrouped } from '../../common/short-amounts.ts';
 import { harmless, list, paragraph, section, table } from '../../common/text.ts';
-import type { CompareReport, ComparedRange, Divergence, Version } from '../../services/audit/compare.ts';
-import type { Judgement } from '../../services/audit/judge-files.ts';
-import { headlineOf, headlineOfAll } from '../../services/audit/report-words.ts';
-import type { AuditReport } from '../../services/audit/report.ts';
-import type { AuditedFunding } from '../../services/audit/splice-record.ts';
-import type { StreamProof } from '../../services/audit/stream-proof.ts';
+import type { CompareReport, ComparedRange, Divergence, Version } from '../../features/audit/compare.ts';
+import type { Judgement } from '../../features/audit/judge-files.ts';
+import { headlineOf, headlineOfAll } from '../../features/audit/report-words.ts';
+import type { AuditReport } from '../../features/audit/report.ts';
+import type { AuditedFunding } from '../../features/audit/splice-record.ts';
+import type { StreamProof } from '../../features/audit/stream-proof.ts';
 
 export function renderExport({ channelId, first, numEntries, headHash, numWithheld }: Output<'audit'>): string {
   const facts = list({ channel: channelId, entries: `${first} to ${first + numEntries - 1}`, 'last hash': headHash });

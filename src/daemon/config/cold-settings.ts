@@ -3,8 +3,8 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { MAX_SATOSHIS } from '../../../protocols/units.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import { feerateProblem, parseFeerate } from '../../common/feerates.ts';
-import type { ColdSettings } from '../../node/cold/settings.ts';
-import { amount, integer } from './values.ts';
+import type { ColdSettings } from '../../features/cold/settings.ts';
+import { amount, integer } from '../../api/setting-values.ts';
 
 const wrongFeerate = { error: 'expected a feerate with its unit, from "1sat/vB" to "10000sat/vB"' };
 

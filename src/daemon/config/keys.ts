@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { camelCase } from '../../common/input/field-values.ts';
 import { configSchema } from './schema.ts';
-import { file } from './values.ts';
+import { file } from '../../api/setting-values.ts';
 
 /** Keys that have no flag, since every user of the machine can read a program's flags. */
 const secretKeys = new Set([

@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { MAX_SATOSHIS, type NodeId } from '../../../protocols/units.ts';
 import { nodeId } from '../../api/fields.ts';
 import { isPeerAddress } from '../../common/input/peer-address.ts';
-import { defaultBuying } from '../../node/liquidity/buying/settings.ts';
+import { defaultBuying } from '../../features/buying/settings.ts';
 import type { NodeOptions } from '../../node/node-options.ts';
-import { amount, list } from './values.ts';
+import { amount, list } from '../../api/setting-values.ts';
 
 const sat = amount(0n, MAX_SATOSHIS);
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { MAX_NWC_RELAYS, relayUrl } from '../../api/contract/nwc.ts';
-import { integer, list } from './values.ts';
+import { MAX_NWC_RELAYS, relayUrl } from '../../features/nwc/contract.ts';
+import { integer, list } from '../../api/setting-values.ts';
 
 /** The table `[nwc]`. */
 export const nwcSettings = z

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { integer } from './values.ts';
+import { integer } from '../../api/setting-values.ts';
 
 const URL_EXPECTED = 'expected a URL such as postgres://user:password@host:5432/database';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { MAX_SATOSHIS } from '../../../protocols/units.ts';
-import { defaultSelling } from '../../node/liquidity/selling/settings.ts';
-import { amount, integer } from './values.ts';
+import { defaultSelling } from '../../features/selling/settings.ts';
+import { amount, integer } from '../../api/setting-values.ts';
 
 const sat = amount(0n, MAX_SATOSHIS);
 const capacity = amount(20_000n, MAX_SATOSHIS);

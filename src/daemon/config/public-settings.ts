@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { addressName, publicUrl } from '../../common/input/own-address.ts';
-import { list, toggle } from './values.ts';
+import { list, toggle } from '../../api/setting-values.ts';
 
 const LISTEN_ERROR = 'expected host:port such as 127.0.0.1:9780';
 

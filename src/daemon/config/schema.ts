@@ -36,7 +36,7 @@ import {
   trustAnchor,
   file,
   toggle,
-} from './values.ts';
+} from '../../api/setting-values.ts';
 
 export const networks = ['regtest', 'signet', 'testnet4', 'test', 'main'] as const;
 

@@ -8,7 +8,7 @@ import { pooledRandomBytes } from '../../adapters/process/random.ts';
 import { CopyFile } from '../../adapters/sqlite/copy-file.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
-import type { Host } from '../../services/failover/host.ts';
+import type { Host } from '../../features/failover/host.ts';
 import type { Config } from '../config/config.ts';
 import { DATABASE_FILE, PAGE_BYTES } from '../data-files.ts';
 

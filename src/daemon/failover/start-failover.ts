@@ -4,12 +4,12 @@ import { TLS_ADVICE, tlsSettingsOf } from '../../adapters/postgres/tls-settings.
 import { systemClock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
-import { TWO_STATES } from '../../services/failover/advice.ts';
-import { Failover } from '../../services/failover/failover.ts';
-import { LogError } from '../../services/failover/log-store.ts';
-import { lookIfSafe, moveToLog } from '../../services/failover/move.ts';
-import type { Lead } from '../../services/failover/term.ts';
-import { WorkingCopy } from '../../services/failover/working-copy.ts';
+import { TWO_STATES } from '../../features/failover/advice.ts';
+import { Failover } from '../../features/failover/failover.ts';
+import { LogError } from '../../features/failover/log-store.ts';
+import { lookIfSafe, moveToLog } from '../../features/failover/move.ts';
+import type { Lead } from '../../features/failover/term.ts';
+import { WorkingCopy } from '../../features/failover/working-copy.ts';
 import { connectChain } from '../chain-connection.ts';
 import { ConfigError, type Config } from '../config/config.ts';
 import { logCrypto } from '../crypto-notice.ts';

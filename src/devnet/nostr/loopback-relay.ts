@@ -7,7 +7,7 @@ import { verifyEvent, type NostrEvent } from 'nostr-tools/pure';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { z } from 'zod';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
-import { KINDS, nostrEvent } from '../../node/nwc/envelope.ts';
+import { KINDS, nostrEvent } from '../../features/nwc/envelope.ts';
 
 /** NIP-47, "Metadata": an app must get along with relays that carry no more than this. */
 const MAX_MESSAGE_BYTES = 65_536;

@@ -9,7 +9,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import { signedClosing, signedCommitment, signedSimpleClose } from './channel-wire.ts';
 import type { LiveChannel } from './live-channel.ts';
-import { signedSplice } from './splice-wire.ts';
+import { signedSplice } from './splicing/splice-wire.ts';
 
 /** Performs the effects of channels once the turn is written. These functions must not throw. */
 export interface ChannelWorld {

@@ -1,11 +1,11 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { unsignedAnnouncement } from '../../../machines/channel/announcing.ts';
-import { closingRequest } from '../../../machines/channel/closing.ts';
+import { unsignedAnnouncement } from '../../../machines/channel/announcement/announcing.ts';
+import { closingRequest } from '../../../machines/channel/closing/closing.ts';
 import { channelIdOf, fundingOf, negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, SignedClose } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
-import type { ClosingRequest, CommitmentRequest } from '../../../machines/channel/requests.ts';
-import { leadingClose, simpleClosing } from '../../../machines/channel/simple-closes.ts';
+import type { ClosingRequest, CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
+import { leadingClose, simpleClosing } from '../../../machines/channel/closing/simple-closes.ts';
 import {
   closingSighash,
   closingSignedByRemote,
@@ -17,7 +17,7 @@ import { commitmentSighash, completeCommitment, htlcSighash } from '../../../mac
 import { channelAnnouncementHash } from '../../../protocols/gossip/channel-announcement.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
 import type { ChannelSigner, NodeSigner, OutputSigner } from '../../bitcoin/keys/signer-api.ts';
-import { spliceSignaturesMessage, type SpliceKeys } from './splice-wire.ts';
+import { spliceSignaturesMessage, type SpliceKeys } from './splicing/splice-wire.ts';
 
 export interface ChannelKeys {
   readonly node: NodeSigner;

@@ -1,7 +1,7 @@
 /** Reads from a channel's state where it stands in its life. Stored channels and moments of a journal need that too. */
 import type { ChannelSnapshot, ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { isImmature } from '../../../machines/channel/maturity.ts';
+import { isImmature } from '../../../machines/channel/opening/maturity.ts';
 
 type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
   ? I

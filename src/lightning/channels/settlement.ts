@@ -1,10 +1,10 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { balancesBeside, commitmentSpec, type Version } from '../../../machines/channel/balances.ts';
+import { balancesBeside, commitmentSpec, type Version } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
-import { onSpentFunding } from '../../../machines/channel/found-splices.ts';
-import { isMutualClose } from '../../../machines/channel/spending.ts';
+import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
+import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { htlcKey, type HtlcRow, type HtlcRows } from '../../../machines/htlc/htlc-table.ts';

@@ -1,4 +1,4 @@
-import type { HtlcLoss } from '../../../machines/channel/lost-htlcs.ts';
+import type { HtlcLoss } from '../../../machines/channel/ending/lost-htlcs.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';

@@ -6,9 +6,9 @@ import { GateClosedError, type Gate } from '../../common/runtime/gate.ts';
 /** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { ConnectionTaker, TowerTransport } from '../../lightning/network/tower-transport.ts';
-import type { WebhookSender } from '../../services/feed/webhook-sender.ts';
+import type { WebhookSender } from '../../features/webhooks/webhook-sender.ts';
 import type { NodeOptions } from '../node-options.ts';
-import type { NostrTransport } from '../nwc/transport.ts';
+import type { NostrTransport } from '../../features/nwc/transport.ts';
 import { gatedNetwork } from './gated-network.ts';
 import { overriding } from './overriding.ts';
 

@@ -1,7 +1,7 @@
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import type { Msat } from '../../../protocols/units.ts';
-import { isSignedBy } from '../../services/stream-channels/voucher-signer.ts';
+import { isSignedBy } from '../../lightning/streams/voucher-signer.ts';
 import type { ClosingOptions } from './closing.ts';
 import { StreamError } from './errors.ts';
 import { readPayment, writePayment } from './payment-bytes.ts';

@@ -2,7 +2,7 @@ import { spendableMsat, type StreamTerms } from '../../../machines/stream/terms.
 import { parsePurse } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import { VoucherSigner } from '../../services/stream-channels/voucher-signer.ts';
+import { VoucherSigner } from '../../lightning/streams/voucher-signer.ts';
 import { StreamError } from './errors.ts';
 import { readPayment, writePayment } from './payment-bytes.ts';
 import { termsOfPurse } from './purse-terms.ts';

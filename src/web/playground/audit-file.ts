@@ -1,6 +1,6 @@
 /** Makes audit files in the worker, which has the code for journals already. */
 import type { Playground, PlaygroundAnswer, PlaygroundRequest } from '../../devnet/playground/contract.ts';
-import { writeAuditFile } from '../../services/audit/write-file.ts';
+import { writeAuditFile } from '../../features/audit/write-file.ts';
 import type { Output } from '../dashboard/api/types.ts';
 
 export interface AuditFile {

@@ -2,12 +2,12 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import { txidsOf } from '../../api/search/channel-txids.ts';
-import type { Verify } from '../../services/audit/compare.ts';
-import { judgeFiles, type Judgement } from '../../services/audit/judge-files.ts';
-import { linesOf } from '../../services/audit/lines.ts';
-import type { AuditReport } from '../../services/audit/report.ts';
-import { asJson, type AsJson, type BalancePlot } from '../../services/audit/story/types.ts';
-import { verifyLines } from '../../services/audit/verify.ts';
+import type { Verify } from '../../features/audit/compare.ts';
+import { judgeFiles, type Judgement } from '../../features/audit/judge-files.ts';
+import { linesOf } from '../../features/audit/lines.ts';
+import type { AuditReport } from '../../features/audit/report.ts';
+import { asJson, type AsJson, type BalancePlot } from '../../features/audit/story/types.ts';
+import { verifyLines } from '../../features/audit/verify.ts';
 import { PaymentList, type ListedPayment } from './payment-list.ts';
 
 export interface CheckedFile {

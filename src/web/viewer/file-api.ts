@@ -8,11 +8,11 @@ import type { Trace } from '../../api/sequence/trace.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
 import { PathSearch } from '../../lightning/channels/path-search.ts';
 import { Waypoints } from '../../lightning/channels/waypoints.ts';
-import { momentView } from '../../node/api/channels/moment-view.ts';
-import { entryView } from '../../node/api/channels/part-views.ts';
-import { EndingSearch } from '../../node/api/closing/ending-entries.ts';
-import { isEnding } from '../../node/api/closing/why.ts';
-import { AuditError } from '../../services/audit/errors.ts';
+import { momentView } from '../../api/answers/channels/moment-view.ts';
+import { entryView } from '../../api/answers/channels/part-views.ts';
+import { EndingSearch } from '../../api/answers/closing/ending-entries.ts';
+import { isEnding } from '../../api/answers/closing/why.ts';
+import { AuditError } from '../../features/audit/errors.ts';
 import type { FileJournal } from './file-journal.ts';
 import { withQuotedFailure } from './quoted-failure.ts';
 

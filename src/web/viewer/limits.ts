@@ -1,5 +1,5 @@
-import { AuditError } from '../../services/audit/errors.ts';
-import { MAX_UNPACKED_BYTES } from '../../services/audit/other-forms.ts';
+import { AuditError } from '../../features/audit/errors.ts';
+import { MAX_UNPACKED_BYTES } from '../../features/audit/other-forms.ts';
 
 const MAX_FILES = 64;
 /** A page holds both ends of a channel at their largest. */

@@ -1,7 +1,7 @@
 /** Fees are fifty times higher in the last 144 blocks of a stream channel, whose nodes have the main chain's margins. */
 import { describe, expect, it } from 'vitest';
 import { toMsat, type Sat } from '../../../protocols/units.ts';
-import { marginsOf } from '../../../src/services/stream-channels/margins.ts';
+import { marginsOf } from '../../../src/lightning/streams/margins.ts';
 import { complaintsOf } from '../../harness/streams/complaints.ts';
 import { FEERATE_PER_KW, FEES_SAT, kindOf } from '../../harness/streams/endings/transactions.ts';
 import { StreamPair, walletSat } from '../../harness/streams/stream-pair.ts';

@@ -1,6 +1,6 @@
 /** The nodes that a node knows, as the API's methods ask for them. */
 import { encodeAlias } from '../../../protocols/gossip/node-announcement.ts';
-import type { KnownNodes } from '../../../src/node/api/refs/find-node.ts';
+import type { KnownNodes } from '../../../src/api/answers/refs/find-node.ts';
 
 const SELF = `02${'11'.repeat(32)}`;
 

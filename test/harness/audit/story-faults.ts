@@ -4,8 +4,8 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
 import { auditLines, verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import type { AuditReport } from '../../../src/services/audit/report.ts';
-import type { Party } from '../../../src/services/audit/story/types.ts';
+import type { AuditReport } from '../../../src/features/audit/report.ts';
+import type { Party } from '../../../src/features/audit/story/types.ts';
 import { closingOf, duesOf, sweepsOf, type Facts } from '../endings/books.ts';
 import { both, other, type Who } from '../endings/table.ts';
 

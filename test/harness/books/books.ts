@@ -4,7 +4,7 @@ import type { Input, Output } from '../../../src/api/contract.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { booksApi } from '../../../src/node/api/books-api.ts';
+import { booksApi } from '../../../src/features/accounting/feature.ts';
 
 export type Summary = Output<'books'>;
 export type Entry = Output<'bookentries'>['entries'][number];

@@ -6,7 +6,7 @@ import type { Output } from '../../../src/api/contract.ts';
 import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { momentsApi } from '../../../src/node/api/channels/moments-api.ts';
+import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
 import { IN, out, SplicedChannel } from '../audit/spliced-channel.ts';
 import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell, usable } from '../endings/endings.ts';
 import { meshFor, playEnding } from '../endings/pair.ts';

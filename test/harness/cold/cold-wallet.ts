@@ -13,7 +13,7 @@ import {
   signed,
   draftOf as singleKeyDraft,
 } from '../../../src/devnet/testing/simulated/outside-wallet.ts';
-import type { ColdRule, ColdSettings } from '../../../src/node/cold/settings.ts';
+import type { ColdRule, ColdSettings } from '../../../src/features/cold/settings.ts';
 
 export { account, finished, OUTSIDE_SCRIPT, signed };
 export const OUTSIDE_COIN_SAT = 5_000_000n;

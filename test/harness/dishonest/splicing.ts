@@ -6,7 +6,7 @@ import { decodeMessage, encodeMessage, type Message } from '../../../protocols/w
 import { feeFor } from '../../../src/bitcoin/wallet/coin-selection.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { weightOf } from '../../../src/node/channels/splice-plans.ts';
+import { weightOf } from '../../../src/lightning/channels/splicing/splice-plans.ts';
 import { channelOf, quiet, tell, usable } from '../endings/endings.ts';
 
 export interface Pair {

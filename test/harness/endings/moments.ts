@@ -5,8 +5,8 @@ import type { Output } from '../../../src/api/contract.ts';
 import { auditLines, verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { channelsApi } from '../../../src/node/api/channels/channels-api.ts';
-import { momentsApi } from '../../../src/node/api/channels/moments-api.ts';
+import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
+import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
 import { closingOf, settledMsat, type Facts } from './books.ts';
 import { both, type Who } from './table.ts';
 

@@ -1,14 +1,14 @@
 /** These helpers splice the channel of two whole nodes, and take out what either could give to a miner. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { localCommitment } from '../../../machines/channel/requests.ts';
+import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { signingOf } from '../../../machines/channel/splice/transaction.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { signedCommitment } from '../../../src/lightning/channels/channel-wire.ts';
-import { signedSplice } from '../../../src/lightning/channels/splice-wire.ts';
-import type { SpliceOrder } from '../../../src/node/channels/splicer.ts';
+import { signedSplice } from '../../../src/lightning/channels/splicing/splice-wire.ts';
+import type { SpliceOrder } from '../../../src/lightning/channels/splicing/splicer.ts';
 import { channelOf, mine, quiet } from './endings.ts';
 
 export const SPLICE_IN = { kind: 'in', amountSat: 200_000n, feeratePerKw: 1_000 } as const;

@@ -1,6 +1,6 @@
 /** A model of PostgreSQL with a synchronous replica, for the simulation. It passes the same compliance suite. */
-import { isSameMark, LogError, type Head, type LogStore } from '../../../src/services/failover/log-store.ts';
-import { recordAt } from '../../../src/services/failover/record.ts';
+import { isSameMark, LogError, type Head, type LogStore } from '../../../src/features/failover/log-store.ts';
+import { recordAt } from '../../../src/features/failover/record.ts';
 
 interface Tables {
   head: Head | undefined;

@@ -8,10 +8,10 @@ import { imageOf } from '../../../src/adapters/sqlite/database-image.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
-import type { Mark } from '../../../src/services/failover/log-store.ts';
-import { LoggedDatabase } from '../../../src/services/failover/logged-database.ts';
-import { openRecord, replay, type SealedRecord } from '../../../src/services/failover/record.ts';
-import type { WorkingCopy } from '../../../src/services/failover/working-copy.ts';
+import type { Mark } from '../../../src/features/failover/log-store.ts';
+import { LoggedDatabase } from '../../../src/features/failover/logged-database.ts';
+import { openRecord, replay, type SealedRecord } from '../../../src/features/failover/record.ts';
+import type { WorkingCopy } from '../../../src/features/failover/working-copy.ts';
 
 const secrets = { cipher: signerOf('replay').log, randomBytes: (size: number) => new Uint8Array(size) };
 const START: Mark = { position: 0, hash: '' };

@@ -13,7 +13,7 @@ import type { Output } from '../../../src/api/contract.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
-import { defaultSelling, type SellingSettings } from '../../../src/node/liquidity/selling/settings.ts';
+import { defaultSelling, type SellingSettings } from '../../../src/features/selling/settings.ts';
 import { channelOf, offerByHand } from '../mesh/blinded.ts';
 import { apiOf } from '../opening/trio.ts';
 

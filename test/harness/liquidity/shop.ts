@@ -4,9 +4,9 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { Input, NodeApi, Output } from '../../../src/api/contract.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { defaultBuying, type BuyingSettings } from '../../../src/node/liquidity/buying/settings.ts';
-import { defaultSelling } from '../../../src/node/liquidity/selling/settings.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
+import { defaultBuying, type BuyingSettings } from '../../../src/features/buying/settings.ts';
+import { defaultSelling } from '../../../src/features/selling/settings.ts';
 
 export class Street {
   readonly mesh: Mesh;

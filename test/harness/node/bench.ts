@@ -19,11 +19,11 @@ import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { defaultJournalLimits, type JournalLimits } from '../../../src/lightning/channels/journal.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { Backlog } from '../../../src/lightning/peers/backlog.ts';
-import { ChainFeed } from '../../../src/node/chain/chain-feed.ts';
-import { newAlias } from '../../../src/node/channels/aliases.ts';
-import { ChannelAccepter } from '../../../src/node/channels/channel-accepter.ts';
-import { ChannelOpener } from '../../../src/node/channels/channel-opener.ts';
-import { PeerRouter } from '../../../src/node/network/peer-router.ts';
+import { ChainFeed } from '../../../src/lightning/chain/chain-feed.ts';
+import { newAlias } from '../../../src/lightning/channels/opening/aliases.ts';
+import { ChannelAccepter } from '../../../src/lightning/channels/opening/channel-accepter.ts';
+import { ChannelOpener } from '../../../src/lightning/channels/opening/channel-opener.ts';
+import { PeerRouter } from '../../../src/lightning/peers/peer-router.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { silentLog } from './node-parts.ts';
 

@@ -13,7 +13,7 @@ import { embeddedRpc } from '../../../src/devnet/regtest/in-process.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import type { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { inlineSignatures } from '../../../src/lightning/gossip/verify/signature-checker.ts';
-import { initFeatures } from '../../../src/node/network/features.ts';
+import { initFeatures } from '../../../src/lightning/peers/offered-features.ts';
 import { createNode, type Node } from '../../../src/node/node.ts';
 import { TestChain } from '../chain/fixtures.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';

@@ -3,7 +3,7 @@ import { Mesh, type MeshOptions, type OpenOptions } from '../../../src/devnet/te
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
 
 /** Carol has an announced channel with Bob, who trusts Alice. */
 export interface Trio {

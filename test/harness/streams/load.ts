@@ -13,7 +13,7 @@ import { parsePurse } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { payer } from '../../../src/sdk/pay/payer.ts';
 import { termsOfPurse } from '../../../src/sdk/stream/purse-terms.ts';
-import { VoucherSigner } from '../../../src/services/stream-channels/voucher-signer.ts';
+import { VoucherSigner } from '../../../src/lightning/streams/voucher-signer.ts';
 
 /** Buys once, and resolves with what the receipt says it cost. Rejects if it is not served. */
 export type Buy = () => Promise<Msat>;

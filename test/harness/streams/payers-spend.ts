@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { claimSighash, claimTransaction, claimWitness } from '../../../machines/onchain/claim-transaction.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import type { Stream } from '../../../src/services/stream-channels/stream.ts';
+import type { Stream } from '../../../src/lightning/streams/stream.ts';
 
 const FEE_SAT = 500n;
 

@@ -3,8 +3,8 @@ import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
-import type { StreamMargins } from '../../../src/services/stream-channels/margins.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
+import type { StreamMargins } from '../../../src/lightning/streams/margins.ts';
 import { CAPACITY_SAT, walletSat, type StreamView } from './stream-pair.ts';
 
 export type StreamPaymentEvent = Extract<NodeEvent, { type: 'streampayment' }>;

@@ -7,9 +7,9 @@ import type { Msat, Sat } from '../../../protocols/units.ts';
 import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
 import type { Node } from '../../../src/node/node.ts';
-import type { StreamMargins } from '../../../src/services/stream-channels/margins.ts';
+import type { StreamMargins } from '../../../src/lightning/streams/margins.ts';
 
 export type StreamView = Output<'closestream'>;
 

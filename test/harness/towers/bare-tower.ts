@@ -7,8 +7,8 @@ import type { Database } from '../../../src/common/storage/database.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import type { ListenOptions, TowerTransport } from '../../../src/lightning/network/tower-transport.ts';
-import type { Invitation } from '../../../src/services/watchtower/server/invitations.ts';
-import { Tower } from '../../../src/services/watchtower/server/tower.ts';
+import type { Invitation } from '../../../src/features/tower/invitations.ts';
+import { Tower } from '../../../src/features/tower/tower.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -1,8 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { FORMAT } from '../../../machines/channel/balances.ts';
+import { FORMAT } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { revokedNumberOf } from '../../../machines/channel/spending.ts';
+import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { deriveCommitmentKeys } from '../../../machines/commitment/keys.ts';
 import { p2wsh, toLocalScript } from '../../../machines/commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../../../machines/commitment/secrets.ts';

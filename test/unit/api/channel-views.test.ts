@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { localCommitment } from '../../../machines/channel/requests.ts';
+import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Output } from '../../../src/api/contract.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';

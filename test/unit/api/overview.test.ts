@@ -7,7 +7,7 @@ import { alarmAdvice } from '../../../src/common/alarms/alarm-advice.ts';
 import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FORWARDING } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
 import { ask, start, stop } from '../../harness/api/http.ts';
 
 /** What a hop of the mesh asks for an amount (BOLT 7). */

@@ -9,8 +9,8 @@ import {
   outputViews,
   type Outlook,
   type PendingOutput,
-} from '../../../src/node/api/closing/pending-view.ts';
-import { sweepFees } from '../../../src/node/api/closing/sweep-fees.ts';
+} from '../../../src/api/answers/closing/pending-view.ts';
+import { sweepFees } from '../../../src/api/answers/closing/sweep-fees.ts';
 
 const bytes = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 const COMMITMENT = bytes(0xc0);

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { contract, type NodeApi, type Output } from '../../../src/api/contract.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FORWARDING, type MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
 
 const AMOUNT = 10_000_000n;
 const feeMsat =

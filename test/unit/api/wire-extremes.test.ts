@@ -10,10 +10,10 @@ import type { Output } from '../../../src/api/contract.ts';
 import { formatMsat } from '../../../src/common/amounts.ts';
 import { decodeWire } from '../../../src/lightning/channels/decoded.ts';
 import { policyOf } from '../../../src/lightning/routing/graph/channel.ts';
-import { detailOf } from '../../../src/node/api/channels/channel-views.ts';
-import { shownLive } from '../../../src/node/api/channels/shown-channel.ts';
-import { graphApi } from '../../../src/node/api/graph-api.ts';
-import { decodeApi } from '../../../src/node/api/payments/decode-api.ts';
+import { detailOf } from '../../../src/api/answers/channels/channel-views.ts';
+import { shownLive } from '../../../src/api/answers/channels/shown-channel.ts';
+import { graphApi } from '../../../src/api/answers/graph-api.ts';
+import { decodeApi } from '../../../src/api/answers/payments/decode-api.ts';
 import { world } from '../../harness/api/channels-node.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 /**

@@ -4,7 +4,7 @@ import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { PresentTurn } from '../../../src/lightning/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
 import { Upstream } from '../../../src/lightning/payments/upstream.ts';
-import { learntView } from '../../../src/node/api/payments/learnt-view.ts';
+import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 
 const CHANNELS = ['alice bob', 'bob carol', 'carol dave', 'bob erin', 'erin dave'].map((pair) => pair.split(' '));
 

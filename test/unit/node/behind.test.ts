@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { closeChannel } from '../../../src/node/api/closing/close-api.ts';
+import { closeChannel } from '../../../src/api/answers/closing/close-api.ts';
 import {
   anchorOf,
   channelsOf,

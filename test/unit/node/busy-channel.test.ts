@@ -7,7 +7,7 @@ import type { LiveChannel } from '../../../src/lightning/channels/live-channel.t
 import { MAX_BUSY_REFUSALS } from '../../../src/lightning/payments/busy-hops.ts';
 import { ForwardQueue } from '../../../src/lightning/payments/forward-queue.ts';
 import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
 import { loseFrom } from '../../harness/endings/endings.ts';
 import { apiOf } from '../../harness/offers/offer-mesh.ts';
 

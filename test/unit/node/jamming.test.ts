@@ -4,8 +4,8 @@ import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { keepHtlcsApi } from '../../../src/node/api/payments/keep-htlcs-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
+import { keepHtlcsApi } from '../../../src/api/answers/payments/keep-htlcs-api.ts';
 import { isThorough } from '../../harness/effort.ts';
 
 const NO_LIMITS = { ...DEFAULT_PEER_SHARES, slotsPercent: 100, liquidityPercent: 100 };

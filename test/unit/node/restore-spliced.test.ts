@@ -2,15 +2,15 @@ import { opcodes, Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
 import { fundingOf, negotiated } from '../../../machines/channel/context.ts';
-import { basepointsOf } from '../../../machines/channel/spending.ts';
+import { basepointsOf } from '../../../machines/channel/ending/spending.ts';
 import { obscureCommitmentNumber } from '../../../machines/commitment/commitment-number.ts';
 import { fundingOutput, fundingWitness } from '../../../machines/commitment/funding.ts';
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { decodeBackup } from '../../../src/lightning/backup/backup-codec.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
-import { expectSigned } from '../../../src/services/audit/spend.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
+import { expectSigned } from '../../../src/features/audit/spend.ts';
 import {
   anchorOf,
   channelsOf,

@@ -3,7 +3,7 @@ import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { BackupError } from '../../../src/lightning/backup/errors.ts';
 import { rowText } from '../../../src/lightning/channels/journal.ts';
 import { replayChannel } from '../../../src/lightning/channels/replay.ts';
-import { nodeApi } from '../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../src/node/node-api.ts';
 import {
   anchorOf,
   channelsOf,

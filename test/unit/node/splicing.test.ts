@@ -4,7 +4,7 @@ import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { QUIESCENCE_MS } from '../../../src/lightning/channels/quiescence-watch.ts';
-import type { SpliceOrder } from '../../../src/node/channels/splicer.ts';
+import type { SpliceOrder } from '../../../src/lightning/channels/splicing/splicer.ts';
 import { channelsOf } from '../../harness/backup/lossy-mesh.ts';
 import { ELSEWHERE } from '../../harness/channel/splices.ts';
 import { hearFrom } from '../../harness/endings/new-key.ts';

@@ -9,7 +9,7 @@ import { readLatest } from '../../../adapters/sqlite/read-latest.ts';
 import { seedFromMnemonic } from '../../../bitcoin/keys/mnemonic.ts';
 import { createSigner } from '../../../bitcoin/keys/signer.ts';
 import { DATABASE_FILE, TOWER_DATABASE_FILE } from '../../../daemon/data-files.ts';
-import { WatchStore } from '../../../services/watchtower/server/own/watch-store.ts';
+import { WatchStore } from '../../../features/tower/own/watch-store.ts';
 import { signLatestCommitment, type KeptCommitment } from './commitment.ts';
 
 /** Signs a node's latest commitment of a channel with the node's seed. */

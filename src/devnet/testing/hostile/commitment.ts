@@ -2,7 +2,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
-import type { CommitmentRequest } from '../../../../machines/channel/requests.ts';
+import type { CommitmentRequest } from '../../../../machines/channel/commitments/requests.ts';
 import {
   buildCommitment,
   type BuiltCommitment,

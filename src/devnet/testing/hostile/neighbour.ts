@@ -3,7 +3,7 @@
  * of a node, does nothing by itself, and keeps every commitment that it ever had.
  */
 import type { Transaction } from 'bitcoinjs-lib';
-import { affordableMsat, FORMAT } from '../../../../machines/channel/balances.ts';
+import { affordableMsat, FORMAT } from '../../../../machines/channel/commitments/balances.ts';
 import {
   channelAt,
   restoreChannel,
@@ -17,7 +17,7 @@ import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/eff
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
-import { localCommitment, remoteCommitment } from '../../../../machines/channel/requests.ts';
+import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { inputsOf, type SpliceSigning } from '../../../../machines/channel/splice/transaction.ts';
@@ -31,7 +31,7 @@ import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import { wireMessage, type ChannelKeys } from '../../../lightning/channels/channel-wire.ts';
-import { signedSplice } from '../../../lightning/channels/splice-wire.ts';
+import { signedSplice } from '../../../lightning/channels/splicing/splice-wire.ts';
 import type { Network } from '../../../lightning/network/network.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { signerOf } from '../simulated/signers.ts';

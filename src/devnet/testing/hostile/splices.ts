@@ -12,7 +12,7 @@ import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { minOf, type Sat } from '../../../../protocols/units.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
-import { leastFeerateAfter, replacementOf, weightOf } from '../../../node/channels/splice-plans.ts';
+import { leastFeerateAfter, replacementOf, weightOf } from '../../../lightning/channels/splicing/splice-plans.ts';
 import type { Blocks, Mined } from './blocks.ts';
 import type { Note } from './effects.ts';
 import type { FeeMarket } from './market.ts';

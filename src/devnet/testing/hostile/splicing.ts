@@ -3,7 +3,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
 import { maxOf } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import type { SpliceOrder } from '../../../node/channels/splicer.ts';
+import type { SpliceOrder } from '../../../lightning/channels/splicing/splicer.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import { ProcessEnded } from '../simulated/process.ts';

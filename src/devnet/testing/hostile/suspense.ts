@@ -1,8 +1,8 @@
 /** Says how long a life must go on, and which of its blocks may pass together. Blocks are most of what a life costs. */
 import { equals } from 'uint8arrays';
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../../../machines/channel/commitments/deadlines.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { owedMsat } from '../../../services/stream-channels/money.ts';
+import { owedMsat } from '../../../lightning/streams/money.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import type { Blocks } from './blocks.ts';
 import type { Owner } from './owners/owner.ts';

@@ -4,7 +4,7 @@ import { ApiError, ConnectionError } from '../../../api/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { apiOf } from '../../../daemon/daemon-api.ts';
 import { noTowerApi } from '../../../daemon/tower-api.ts';
-import { nodeApi } from '../../../node/api/node-api.ts';
+import { nodeApi } from '../../../node/node-api.ts';
 import type { Node } from '../../../node/node.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';

@@ -3,7 +3,7 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { openRelaySocket } from '../../../adapters/nostr/relay-socket.ts';
 import { Dialer } from '../../../adapters/tcp/dialer.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../node/nwc/transport.ts';
+import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../features/nwc/transport.ts';
 import type { LoopbackRelay } from '../../nostr/loopback-relay.ts';
 import { todayMs, type Pace } from './pace.ts';
 

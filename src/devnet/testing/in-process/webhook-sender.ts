@@ -1,5 +1,5 @@
 import { httpSender } from '../../../adapters/webhooks/http-sender.ts';
-import type { WebhookSender } from '../../../services/feed/webhook-sender.ts';
+import type { WebhookSender } from '../../../features/webhooks/webhook-sender.ts';
 import type { Pace } from './pace.ts';
 
 const send = httpSender();

@@ -1,13 +1,13 @@
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
-import { entryLine } from '../../../services/audit/entry-line.ts';
-import { headerLine, NO_GOSSIP } from '../../../services/audit/header.ts';
-import type { Line } from '../../../services/audit/lines.ts';
-import { signedHeader } from '../../../services/audit/make-header.ts';
-import type { AuditReport } from '../../../services/audit/report.ts';
-import { verifyLines, type VerifyOptions } from '../../../services/audit/verify.ts';
-import { versionFor } from '../../../services/audit/version.ts';
+import { entryLine } from '../../../features/audit/entry-line.ts';
+import { headerLine, NO_GOSSIP } from '../../../features/audit/header.ts';
+import type { Line } from '../../../features/audit/lines.ts';
+import { signedHeader } from '../../../features/audit/make-header.ts';
+import type { AuditReport } from '../../../features/audit/report.ts';
+import { verifyLines, type VerifyOptions } from '../../../features/audit/verify.ts';
+import { versionFor } from '../../../features/audit/version.ts';
 
 /**
  * The lines of an audit file that gives out these entries of a channel, as its node would sign it: who owns the node

@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { HoldTerms } from '../../../lightning/payments/invoice-maker.ts';
-import type { StreamMargins } from '../../../services/stream-channels/margins.ts';
+import type { StreamMargins } from '../../../lightning/streams/margins.ts';
 import type { ChainBackend } from '../../cluster/choices.ts';
 import { createMemoryHub, type MemoryHub } from '../network/memory-network.ts';
 import { Seeded } from '../seeded.ts';

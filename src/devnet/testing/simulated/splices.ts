@@ -1,8 +1,8 @@
 /** Lets the owner of a simulated node ask for splices. */
 import { minOf, type Sat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import { leastFeerateAfter } from '../../../node/channels/splice-plans.ts';
-import type { SpliceOrder } from '../../../node/channels/splicer.ts';
+import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import type { SpliceOrder } from '../../../lightning/channels/splicing/splicer.ts';
 import type { Node } from '../../../node/node.ts';
 
 /** No wallet of a mesh has this script. */

@@ -6,7 +6,7 @@ import { keyProofHash, type StreamPayload } from '../../../../protocols/http402/
 import type { PurseContent } from '../../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import { VoucherSigner } from '../../../services/stream-channels/voucher-signer.ts';
+import { VoucherSigner } from '../../../lightning/streams/voucher-signer.ts';
 import { termsOfPurse } from '../../stream/purse-terms.ts';
 import { Asking } from '../asking.ts';
 import type { DayBudget } from '../day-budget.ts';

@@ -5,7 +5,7 @@ import type { StreamPayload } from '../../../../protocols/http402/stream-method.
 import { ApiError } from '../../../api/errors.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
-import { isSigned } from '../../../services/stream-channels/vouchers.ts';
+import { isSigned } from '../../../lightning/streams/vouchers.ts';
 import { Refusal } from '../admission/refusal.ts';
 import type { Seller } from '../admission/seller.ts';
 import type { StreamRecord } from '../credit/stream-account.ts';

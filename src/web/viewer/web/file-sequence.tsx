@@ -1,7 +1,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { sequenceOf } from '../../../api/sequence/sequence.ts';
 import type { Trace } from '../../../api/sequence/trace.ts';
-import { isContradiction } from '../../../services/audit/report-words.ts';
+import { isContradiction } from '../../../features/audit/report-words.ts';
 import { Loader } from '../../dashboard/api/loader.ts';
 import { harmless, shortId } from '../../dashboard/lib/text.ts';
 import { Id } from '../../dashboard/ui/id.tsx';

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import { localTime } from '../../../common/local-time.ts';
-import { isContradiction } from '../../../services/audit/report-words.ts';
+import { isContradiction } from '../../../features/audit/report-words.ts';
 import { harmless } from '../../dashboard/lib/text.ts';
 import { Sat } from '../../dashboard/ui/amount.tsx';
 import { ChannelState } from '../../dashboard/ui/badge.tsx';

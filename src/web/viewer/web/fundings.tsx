@@ -1,5 +1,5 @@
 import { toMsat } from '../../../../protocols/units.ts';
-import type { AuditedFunding } from '../../../services/audit/splice-record.ts';
+import type { AuditedFunding } from '../../../features/audit/splice-record.ts';
 import { Sat } from '../../dashboard/ui/amount.tsx';
 import { Badge, type Tone } from '../../dashboard/ui/badge.tsx';
 import { Id } from '../../dashboard/ui/id.tsx';

@@ -5,7 +5,7 @@ import {
   MAX_UNPACKED_BYTES,
   tooLargeForPage,
   tooLargeGzip,
-} from '../../../services/audit/other-forms.ts';
+} from '../../../features/audit/other-forms.ts';
 import { ApiFailure } from '../../dashboard/api/failure.ts';
 import { readAll } from '../limits.ts';
 

@@ -1,9 +1,9 @@
 /** Says whether the files are correct, what is wrong if they are not, and what they cannot prove. */
 import { Fragment, type ComponentChildren } from 'preact';
 import { localTime } from '../../../common/local-time.ts';
-import type { CompareReport, Version } from '../../../services/audit/compare.ts';
-import { headlineOf, headlineOfAll, isFaultless } from '../../../services/audit/report-words.ts';
-import type { AuditReport } from '../../../services/audit/report.ts';
+import type { CompareReport, Version } from '../../../features/audit/compare.ts';
+import { headlineOf, headlineOfAll, isFaultless } from '../../../features/audit/report-words.ts';
+import type { AuditReport } from '../../../features/audit/report.ts';
 import { counted, harmless } from '../../dashboard/lib/text.ts';
 import { Sat } from '../../dashboard/ui/amount.tsx';
 import { Id } from '../../dashboard/ui/id.tsx';

@@ -2,10 +2,10 @@
 import * as wasm from 'tiny-secp256k1';
 import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { JournalStories } from '../../../api/journal/stories.ts';
+import { JournalStories } from '../../../features/audit/story/stories.ts';
 import type { Place } from '../../../api/journal/survey.ts';
 import { readQuery } from '../../../api/search/query.ts';
-import { asJson } from '../../../services/audit/story/types.ts';
+import { asJson } from '../../../features/audit/story/types.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';
 import { FileJournal } from '../file-journal.ts';

@@ -1,6 +1,6 @@
 import type { ClosingReason } from '../../../../machines/stream/stream-payee.ts';
 import { sumOf, type Msat, type Sat } from '../../../../protocols/units.ts';
-import type { StreamMargins } from '../../../../src/services/stream-channels/margins.ts';
+import type { StreamMargins } from '../../../../src/lightning/streams/margins.ts';
 import type { StreamView } from '../stream-pair.ts';
 import type { Reorgs } from './miner.ts';
 import type { Play } from './play.ts';

@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { parsePurse, type PurseContent } from '../../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { COIN_SAT } from '../../../../src/devnet/testing/simulated/mesh.ts';
-import type { StreamMargins } from '../../../../src/services/stream-channels/margins.ts';
+import type { StreamMargins } from '../../../../src/lightning/streams/margins.ts';
 import { CAPACITY_SAT, offerOf, signatureOf, StreamPair } from '../stream-pair.ts';
 import { Miner, type Reorgs } from './miner.ts';
 import { Stage, type Crash, type Side } from './stage.ts';

@@ -7,8 +7,8 @@ import { Hangup } from '../../../../src/common/hangup.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import type { Addresses, Resolved } from '../../../../src/lightning/payments/addresses/addresses.ts';
-import { payApi } from '../../../../src/node/api/payments/pay-api.ts';
-import { payerProofApi } from '../../../../src/node/api/payments/payer-proof-api.ts';
+import { payApi } from '../../../../src/api/answers/payments/pay-api.ts';
+import { payerProofApi } from '../../../../src/api/answers/payments/payer-proof-api.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../../harness/offers/offer-mesh.ts';
 

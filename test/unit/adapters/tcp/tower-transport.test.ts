@@ -6,7 +6,7 @@ import { keyOfSecret, type StaticKey } from '../../../../protocols/noise/handsha
 import { TcpTowerTransport } from '../../../../src/adapters/tcp/tower-transport.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import type { TowerConnection, TowerListener } from '../../../../src/lightning/network/tower-transport.ts';
-import { MAX_INVITATIONS } from '../../../../src/services/watchtower/server/invitations.ts';
+import { MAX_INVITATIONS } from '../../../../src/features/tower/invitations.ts';
 
 const keyOf = (seed: number): StaticKey => keyOfSecret(sha256(Uint8Array.of(seed, seed >> 8)));
 const keys = Array.from({ length: MAX_INVITATIONS }, (_, seed) => keyOf(seed));

@@ -4,7 +4,7 @@ import { answers as schemas, fetchBlock } from '../../../../src/bitcoin/chain/an
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { WITNESS_COMMITMENT_PREFIX } from '../../../../src/bitcoin/chain/witness-commitment.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
-import { commitmentFeerate } from '../../../../src/node/fees/feerates.ts';
+import { commitmentFeerate } from '../../../../src/lightning/fees/feerates.ts';
 import { ChannelPair, fundingDepth, reachConfirming } from '../../../harness/channel/pair.ts';
 import { isThorough } from '../../../harness/effort.ts';
 

@@ -3,8 +3,8 @@ import type { BlockRef, Chain, ChainEvent } from '../../../../src/bitcoin/chain/
 import type { Dispatcher } from '../../../../src/common/runtime/dispatcher.ts';
 import type { Turn } from '../../../../src/common/runtime/turn.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import type { ChainFeed } from '../../../../src/node/chain/chain-feed.ts';
-import { ChainFollower } from '../../../../src/node/chain/chain-follower.ts';
+import type { ChainFeed } from '../../../../src/lightning/chain/chain-feed.ts';
+import { ChainFollower } from '../../../../src/lightning/chain/chain-follower.ts';
 import { settled } from '../../../harness/node/node-parts.ts';
 
 const at = (height: number): BlockRef => ({ height, hash: `block ${height}` });

@@ -5,7 +5,7 @@ import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/b
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { render } from '../../../../src/cli/render/render.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
-import { walletApi, type WalletApiParts } from '../../../../src/node/api/wallet-api.ts';
+import { walletApi, type WalletApiParts } from '../../../../src/api/answers/wallet-api.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';

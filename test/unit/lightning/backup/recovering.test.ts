@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { closingRequest } from '../../../../machines/channel/closing.ts';
+import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
-import { localCommitment, remoteCommitment } from '../../../../machines/channel/requests.ts';
+import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { claimsOf } from '../../../../machines/onchain/claims.ts';
 import { decodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
-import { whyOf } from '../../../../src/node/api/closing/why.ts';
+import { whyOf } from '../../../../src/api/answers/closing/why.ts';
 import { closesAfter, implementations } from '../../../harness/channel/implementations.ts';
 import {
   addHtlc,

@@ -1,7 +1,7 @@
 /** The path and the story of a channel whose journal is long, cut short or damaged. */
 import { describe, expect, it } from 'vitest';
-import { JournalStories } from '../../../../src/api/journal/stories.ts';
 import { StorageError } from '../../../../src/common/storage/database.ts';
+import { JournalStories } from '../../../../src/features/audit/story/stories.ts';
 import type { Journals } from '../../../../src/lightning/channels/journal.ts';
 import { replayTo } from '../../../../src/lightning/channels/moment.ts';
 import { PathSearch } from '../../../../src/lightning/channels/path-search.ts';

@@ -14,7 +14,7 @@ import type { Candidate } from '../../../../src/lightning/discovery/peer-sources
 import { NetworkError } from '../../../../src/lightning/network/errors.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../../../src/lightning/peers/peer-store.ts';
-import { initFeatures } from '../../../../src/node/network/features.ts';
+import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import { FakeNetwork, noteLog } from '../../../harness/node/node-parts.ts';
 

@@ -1,7 +1,7 @@
 import { fromString } from 'uint8arrays';
 import { beforeEach, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { Inbox, SHELF, type Arrived } from '../../../../src/services/mail/inbox.ts';
+import { Inbox, SHELF, type Arrived } from '../../../../src/features/mail/inbox.ts';
 
 let inbox: Inbox;
 let made = 0;

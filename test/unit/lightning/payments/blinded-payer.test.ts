@@ -21,7 +21,7 @@ import { MESH_FORWARDING, type MeshNode } from '../../../../src/devnet/testing/s
 import type { PayRequest } from '../../../../src/lightning/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../../src/lightning/payments/records.ts';
 import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
-import { paymentView } from '../../../../src/node/api/payments/payment-views.ts';
+import { paymentView } from '../../../../src/api/answers/payments/payment-views.ts';
 import { channelOf, linkedMesh } from '../../../harness/mesh/blinded.ts';
 
 const AMOUNT = 1_234_567n;

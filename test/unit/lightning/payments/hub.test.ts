@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { contract } from '../../../../src/api/contract.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../src/node/api/payments/payments-api.ts';
+import { paymentsApi, type PaymentsApiParts } from '../../../../src/api/answers/payments/payments-api.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
 import { DEFAULT_POLICY, FakeNet, hex } from '../../../harness/payments/fixtures.ts';
 import { after, lineOf, newNet } from '../../../harness/payments/nets.ts';

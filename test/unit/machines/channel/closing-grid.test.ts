@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { acceptableFees } from '../../../../machines/channel/closing-fees.ts';
-import { overlapOf } from '../../../../machines/channel/fee-range.ts';
-import { commitmentFeerate } from '../../../../src/node/fees/feerates.ts';
+import { acceptableFees } from '../../../../machines/channel/closing/closing-fees.ts';
+import { overlapOf } from '../../../../machines/channel/closing/fee-range.ts';
+import { commitmentFeerate } from '../../../../src/lightning/fees/feerates.ts';
 import { closingChannel, negotiate } from '../../../harness/channel/closing-negotiation.ts';
 import { closingPeers, takesFeerate } from '../../../harness/channel/closing-peers.ts';
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { prepareKeys } from '../../../../machines/channel/requests.ts';
+import { prepareKeys } from '../../../../machines/channel/commitments/requests.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { addHtlc, ChannelPair, commitmentOf, crossSign, reachNormal } from '../../../harness/channel/pair.ts';
 

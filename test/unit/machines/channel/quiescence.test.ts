@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { snapshotOf } from '../../../../machines/channel/channel.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/deadlines.ts';
-import { localCommitment } from '../../../../machines/channel/requests.ts';
+import { FULFILMENT_BLOCKS } from '../../../../machines/channel/commitments/deadlines.ts';
+import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { decodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
-import { preimagesNotGiven } from '../../../../src/services/audit/withheld.ts';
+import { preimagesNotGiven } from '../../../../src/features/audit/withheld.ts';
 import { answerTo, recover, sampleFor } from '../../../harness/channel/answers.ts';
 import { addHtlc, ChannelPair, preimageOf, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 import { close, fulfil } from '../../../harness/channel/states.ts';

@@ -6,7 +6,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { settle } from '../../../../scripts/bench/audit/channel-ends.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
-import { compareAudits } from '../../../../src/services/audit/compare.ts';
+import { compareAudits } from '../../../../src/features/audit/compare.ts';
 import { auditedChannel, linesOf, more } from '../../../harness/audit/audited-channel.ts';
 import {
   addHtlc,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { spendableMsat } from '../../../../machines/channel/balances.ts';
+import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import { addHtlc, ChannelPair, crossSign, preimageOf, reachNormal, type Party } from '../../../harness/channel/pair.ts';

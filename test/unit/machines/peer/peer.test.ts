@@ -3,7 +3,7 @@ import { createActor } from 'xstate';
 import { peerMachine, type PeerEffect, type PeerEvent } from '../../../../machines/peer/peer.machine.ts';
 import { encodeFeatureBits, encodeFeatures } from '../../../../protocols/wire/features.ts';
 import type { Message, MessageOf } from '../../../../protocols/wire/messages.ts';
-import { initFeatures } from '../../../../src/node/network/features.ts';
+import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 
 const timing = {

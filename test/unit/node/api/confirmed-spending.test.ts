@@ -4,7 +4,7 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { walletMigrations } from '../../../../src/bitcoin/wallet/schema.ts';
 import { SpendingKeys } from '../../../../src/bitcoin/wallet/spending-keys.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
-import { withSpendingKeys } from '../../../../src/node/api/spend-once.ts';
+import { withSpendingKeys } from '../../../../src/api/answers/spend-once.ts';
 
 const address = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 const start = () =>

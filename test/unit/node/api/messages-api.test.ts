@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { contract } from '../../../../src/api/contract.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
-import { messagesApi } from '../../../../src/node/api/messages-api.ts';
+import { messagesApi } from '../../../../src/api/answers/messages-api.ts';
 
 const signer = createSigner(new Uint8Array(64).fill(5), 'regtest');
 const nodeId = hexOf(signer.node.nodeId);

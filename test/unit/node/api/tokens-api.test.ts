@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Msat } from '../../../../protocols/units.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../src/node/api/payments/payments-api.ts';
-import { tokensApi } from '../../../../src/node/api/tokens-api.ts';
+import { paymentsApi, type PaymentsApiParts } from '../../../../src/api/answers/payments/payments-api.ts';
+import { tokensApi } from '../../../../src/api/answers/tokens-api.ts';
 import { FakeNet, finish, type FakeNode } from '../../../harness/payments/fixtures.ts';
 
 let net: FakeNet;

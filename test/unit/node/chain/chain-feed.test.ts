@@ -5,7 +5,7 @@ import { encodeJson } from '../../../../protocols/json.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { ChainFollower } from '../../../../src/node/chain/chain-follower.ts';
+import { ChainFollower } from '../../../../src/lightning/chain/chain-follower.ts';
 import { TestChain, spend } from '../../../harness/chain/fixtures.ts';
 import { benches, benchWith, Bench, hashAt, idOf } from '../../../harness/node/bench.ts';
 import { Remote } from '../../../harness/node/remote.ts';

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Block, Chain } from '../../../../src/bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { Alarms } from '../../../../src/common/alarms/alarms.ts';
-import { Funding } from '../../../../src/node/chain/funding.ts';
+import { Funding } from '../../../../src/lightning/chain/funding.ts';
 import { benches, benchWith } from '../../../harness/node/bench.ts';
 import { noteLog } from '../../../harness/node/node-parts.ts';
 import { Remote } from '../../../harness/node/remote.ts';

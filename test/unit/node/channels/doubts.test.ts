@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
-import { Doubts } from '../../../../src/node/channels/doubts.ts';
+import { Doubts } from '../../../../src/lightning/channels/doubts.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import {
   askToSplice,

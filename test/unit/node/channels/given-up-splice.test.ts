@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 /* The peer has signed our splice in, and is away until our node has freed the coins. */
-import type { SpliceOrder } from '../../../../src/node/channels/splicer.ts';
+import type { SpliceOrder } from '../../../../src/lightning/channels/splicing/splicer.ts';
 import { pairOf, type Pair } from '../../../harness/dishonest/splicing.ts';
 import { channelOf, isClosed, tell } from '../../../harness/endings/endings.ts';
 import { lock, REPLACEMENT, splice, SPLICE_IN } from '../../../harness/endings/splices.ts';

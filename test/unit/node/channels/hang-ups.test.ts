@@ -1,13 +1,13 @@
 /** One channel's trouble stays in that channel, however often its peer repeats a fault. */
 import { equals, fromString } from 'uint8arrays';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deadlineHeight } from '../../../../machines/channel/deadlines.ts';
+import { deadlineHeight } from '../../../../machines/channel/commitments/deadlines.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { nameOf } from '../../../../src/node/chain/endings.ts';
-import { FREE_HANG_UPS, LONGEST_LINK_MS, RECOVERY_MS } from '../../../../src/node/channels/hang-ups.ts';
+import { nameOf } from '../../../../src/lightning/chain/endings.ts';
+import { FREE_HANG_UPS, LONGEST_LINK_MS, RECOVERY_MS } from '../../../../src/lightning/channels/hang-ups.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet, tell } from '../../../harness/endings/endings.ts';
 import { apiOf } from '../../../harness/opening/trio.ts';
 

@@ -5,9 +5,9 @@ import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
-import { nodeApi } from '../../../../src/node/api/node-api.ts';
-import { FeeUpdater } from '../../../../src/node/fees/fee-updater.ts';
-import { commitmentFeerate } from '../../../../src/node/fees/feerates.ts';
+import { nodeApi } from '../../../../src/node/node-api.ts';
+import { FeeUpdater } from '../../../../src/lightning/fees/fee-updater.ts';
+import { commitmentFeerate } from '../../../../src/lightning/fees/feerates.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 
 const chainAt = (estimate: number, floor = 253) => ({

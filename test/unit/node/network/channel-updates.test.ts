@@ -6,7 +6,7 @@ import type { ChannelManager } from '../../../../src/lightning/channels/channel-
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
-import { ChannelUpdates } from '../../../../src/node/network/channel-updates.ts';
+import { ChannelUpdates } from '../../../../src/lightning/gossip/own/channel-updates.ts';
 import { CHAIN_HASH, keysOf, scid } from '../../../harness/graph/gossip.ts';
 
 const [alice, bob] = [keysOf(1), keysOf(2)];

@@ -5,7 +5,7 @@ import { contract, type Output } from '../../../../src/api/contract.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FEE_UPDATE_RATE, MESH_FORWARDING, type MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { directionOf, type EdgePolicy } from '../../../../src/lightning/routing/graph/channel.ts';
-import { nodeApi } from '../../../../src/node/api/node-api.ts';
+import { nodeApi } from '../../../../src/node/node-api.ts';
 
 const { intervalMs } = MESH_FEE_UPDATE_RATE;
 

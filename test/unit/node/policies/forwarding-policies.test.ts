@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { ForwardingPolicies, OLDER_FEES_MS } from '../../../../src/node/policies/forwarding-policies.ts';
-import { policyChanges } from '../../../../src/node/policies/policy-choice.ts';
+import { ForwardingPolicies, OLDER_FEES_MS } from '../../../../src/lightning/policies/forwarding-policies.ts';
+import { policyChanges } from '../../../../src/lightning/policies/policy-choice.ts';
 import { SettableClock } from '../../../harness/settable-clock.ts';
 
 const STANDARD = { feeBaseMsat: 1_000, feeProportionalMillionths: 100, cltvExpiryDelta: 40 };

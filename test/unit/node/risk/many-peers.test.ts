@@ -7,7 +7,7 @@ import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import type { AcceptedHtlc } from '../../../../src/lightning/payments/accepted-htlcs.ts';
 import type { NodeOptions } from '../../../../src/node/node-options.ts';
-import { RiskAccount } from '../../../../src/node/risk/risk-account.ts';
+import { RiskAccount } from '../../../../src/lightning/risk/risk-account.ts';
 
 const CONFIRMED = { confirmation: { blockHeight: 1 } };
 const ZERO_CONF = { isZeroConf: true, toLocalMsat: 5_000_000_000n };

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { renderBalance } from '../../../../src/cli/render/wallet.ts';
 import { Mesh, type MeshOptions } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import type { RiskPart } from '../../../../src/node/risk/threats.ts';
+import type { RiskPart } from '../../../../src/lightning/risk/threats.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
 import { tell } from '../../../harness/endings/endings.ts';
 import { spliceOutTo } from '../../../harness/endings/splices.ts';

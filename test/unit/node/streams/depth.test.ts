@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { networks } from '../../../../src/daemon/config/schema.ts';
-import { marginsOf } from '../../../../src/services/stream-channels/margins.ts';
+import { marginsOf } from '../../../../src/lightning/streams/margins.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';
 import { StreamPair } from '../../../harness/streams/stream-pair.ts';
 

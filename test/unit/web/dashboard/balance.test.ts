@@ -4,7 +4,7 @@ import { sumOf } from '../../../../protocols/units.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { spliceOrder } from '../../../../src/devnet/testing/simulated/splices.ts';
-import { overviewOf } from '../../../../src/node/api/overview-api.ts';
+import { overviewOf } from '../../../../src/api/answers/overview-api.ts';
 import { balanceParts } from '../../../../src/web/dashboard/views/overview/balance-parts.ts';
 import { channelsOf } from '../../../harness/backup/lossy-mesh.ts';
 

@@ -8,8 +8,8 @@ import type { Input, Output } from '../../../../api/contract.ts';
 import { ApiError } from '../../../../api/errors.ts';
 import { kindOf } from '../../../../common/input/payment-code.ts';
 import { defaultMaxFeeMsat } from '../../../../lightning/payments/fee-limit.ts';
-import { decodeApi } from '../../../../node/api/payments/decode-api.ts';
-import { onlyCandidate } from '../../../../node/api/refs/candidates.ts';
+import { decodeApi } from '../../../../api/answers/payments/decode-api.ts';
+import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 import { ForeignRefusal, type Payment, type PaymentLimits } from '../driver.ts';
 import { pageOf, type Adapter, type Methods } from './adapter.ts';
 

@@ -1,4 +1,4 @@
-import { GRACE_BLOCKS } from '../../../../../machines/channel/deadlines.ts';
+import { GRACE_BLOCKS } from '../../../../../machines/channel/commitments/deadlines.ts';
 import { toMsat } from '../../../../../protocols/units.ts';
 /** Tells of a peer that vanishes while it holds an HTLC, so that the payer needs the chain to get its money back. */
 import type { ChannelPart } from '../../dashboard-route.ts';

@@ -1,5 +1,5 @@
 /** Tells what the parties of a life could pay, by their own books. */
-import { spendableMsat } from '../../../../../machines/channel/balances.ts';
+import { spendableMsat } from '../../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../../machines/channel/context.ts';
 import { maxOf, type Msat, type NodeId } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';

@@ -5,8 +5,8 @@ import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import type { Clock } from '../../../../common/runtime/clock.ts';
-import { KINDS, secondsOf } from '../../../../node/nwc/envelope.ts';
-import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../../node/nwc/transport.ts';
+import { KINDS, secondsOf } from '../../../../features/nwc/envelope.ts';
+import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../../features/nwc/transport.ts';
 import type { Seeded } from '../../seeded.ts';
 import type { Payment } from '../payments.ts';
 import type { AppDeed } from './deeds.ts';
@@ -59,7 +59,7 @@ export class WalletApp implements NostrTransport {
 
   async connect(owner: Owner, budgetSat: number): Promise<void> {
     // Virtual time would race ahead while the node waits for this module.
-    await import('../../../../node/nwc/service.ts');
+    await import('../../../../features/nwc/service.ts');
     const limits = { name: 'app', budgetSat: BigInt(budgetSat), per: 'total' } as const;
     const { uri, walletPubkey: wallet } = await this.#stage.mesh.outcome(owner.api.createnwc(limits));
     const secret = bytesOf(uri.slice(uri.lastIndexOf('=') + 1));

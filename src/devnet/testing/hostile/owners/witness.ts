@@ -1,5 +1,5 @@
 /** Notes what becomes of payment requests, from the wire and the peers' own books. It never asks the payee what it can receive. */
-import { answersTo } from '../../../../../machines/channel/short-ids.ts';
+import { answersTo } from '../../../../../machines/channel/announcement/short-ids.ts';
 import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import type { RouteHint } from '../../../../../protocols/invoice/invoice.ts';

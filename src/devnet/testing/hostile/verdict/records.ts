@@ -6,7 +6,7 @@ import { splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../../../protocols/units.ts';
-import { WALLET } from '../../../../services/accounting/entry.ts';
+import { WALLET } from '../../../../features/accounting/entry.ts';
 import { inputsOf, keyOf, type Mined } from '../blocks.ts';
 import type { Evidence } from './evidence.ts';
 import { accountOf, netMsat } from './statement.ts';

@@ -6,8 +6,8 @@ import { hexOf } from '../../../../../protocols/hex.ts';
 import { sumOf, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import type { Output } from '../../../../api/contract.ts';
 import type { FeedEvent } from '../../../../api/contract/feed.ts';
-import type { EntryKind } from '../../../../services/accounting/entry.ts';
-import type { Stream } from '../../../../services/stream-channels/stream.ts';
+import type { EntryKind } from '../../../../features/accounting/entry.ts';
+import type { Stream } from '../../../../lightning/streams/stream.ts';
 import type { Mesh } from '../../simulated/mesh.ts';
 import type { Owner } from '../owners/owner.ts';
 

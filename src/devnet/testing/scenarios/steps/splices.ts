@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { feeratePerKw, integer } from '../../../../api/fields.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
-import type { SpliceOrder } from '../../../../node/channels/splicer.ts';
+import type { SpliceOrder } from '../../../../lightning/channels/splicing/splicer.ts';
 import type { Node } from '../../../../node/node.ts';
 import { amount, fields, nodeName } from '../../../topology/fields.ts';
 import { replacementOrder, spliceOrder, spliceWays } from '../../simulated/splices.ts';

@@ -3,7 +3,7 @@ import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { beforeLastSplice, onSplice, splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
-import { channelBalances } from '../../../../node/api/channels/channel-balances.ts';
+import { channelBalances } from '../../../../api/answers/channels/channel-balances.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { sharesOf } from './channels.ts';

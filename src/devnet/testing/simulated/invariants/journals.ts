@@ -2,7 +2,7 @@
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { rowText } from '../../../../lightning/channels/journal.ts';
 import { replayChannel } from '../../../../lightning/channels/replay.ts';
-import { compareAudits } from '../../../../services/audit/compare.ts';
+import { compareAudits } from '../../../../features/audit/compare.ts';
 import { auditLines, verifyTexts } from '../audit-lines.ts';
 import type { Mesh } from '../mesh.ts';
 import { ALL, endName, endsOf, type ChannelEnd } from './ends.ts';

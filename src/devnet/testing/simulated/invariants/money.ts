@@ -5,13 +5,13 @@
  */
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
-import { simpleCloseTxids } from '../../../../../machines/channel/simple-closes.ts';
+import { simpleCloseTxids } from '../../../../../machines/channel/closing/simple-closes.ts';
 import { onFirstFunding } from '../../../../../machines/channel/splice/fundings.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf } from '../../../../../protocols/units.ts';
 import { decodeMessage } from '../../../../../protocols/wire/messages.ts';
-import { splicedMsat } from '../../../../lightning/channels/own-splices.ts';
+import { splicedMsat } from '../../../../lightning/channels/splicing/own-splices.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { isForced, sharesOf, trimmedHtlcs } from './channels.ts';

@@ -1,7 +1,7 @@
 /** Plots what the node's books have for each day. */
 import { sumOf, type Msat } from '../../../../../protocols/units.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
-import type { EntryKind } from '../../../../services/accounting/entry.ts';
+import type { EntryKind } from '../../../../features/accounting/entry.ts';
 import { currentClient } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { firstMidnight } from '../../lib/days.ts';

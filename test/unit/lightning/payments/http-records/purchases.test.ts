@@ -4,7 +4,7 @@ import { EventHub, type NodeEvent } from '../../../../../src/api/events.ts';
 import type { Token } from '../../../../../src/api/tokens/token.ts';
 import { periodsMs } from '../../../../../src/lightning/payments/budget.ts';
 import type { PurchaseTerms } from '../../../../../src/lightning/payments/http-records/purchases.ts';
-import { purchasesApi } from '../../../../../src/node/api/trade/purchases-api.ts';
+import { purchasesApi } from '../../../../../src/api/answers/trade/purchases-api.ts';
 import { FakeNet, finish, quietly, run, type FakeNode } from '../../../../harness/payments/fixtures.ts';
 
 const CHALLENGE = 'L402 macaroon="AgEE", invoice="lnbcrt1…"';

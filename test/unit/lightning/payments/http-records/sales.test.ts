@@ -5,7 +5,7 @@ import { EventHub, type NodeEvent } from '../../../../../src/api/events.ts';
 import { systemClock } from '../../../../../src/common/runtime/clock.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';
 import { Sales } from '../../../../../src/lightning/payments/http-records/sales.ts';
-import { salesApi } from '../../../../../src/node/api/trade/sales-api.ts';
+import { salesApi } from '../../../../../src/api/answers/trade/sales-api.ts';
 
 const QUARTER = 15;
 /** A whole quarter of an hour, in minutes. */

@@ -11,7 +11,7 @@ import { writePayerProof } from '../../../../../protocols/offer/payer-proof.ts';
 import { contract } from '../../../../../src/api/contract.ts';
 import { addIsoTimes } from '../../../../../src/api/iso-times.ts';
 import { renderCode } from '../../../../../src/cli/render/codes.ts';
-import { decodeApi } from '../../../../../src/node/api/payments/decode-api.ts';
+import { decodeApi } from '../../../../../src/api/answers/payments/decode-api.ts';
 import type { Output } from '../../../../../src/sdk/client/client.ts';
 import vectors from '../../../../vectors/data/bolt11.json' with { type: 'json' };
 import * as samples from '../../../protocols/offer/samples.ts';

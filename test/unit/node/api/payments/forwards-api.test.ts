@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { forwardsApi } from '../../../../../src/node/api/payments/forwards-api.ts';
+import { forwardsApi } from '../../../../../src/api/answers/payments/forwards-api.ts';
 
 const { forwards } = forwardsApi({
   payments: {

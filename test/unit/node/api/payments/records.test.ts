@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { contract, type Output } from '../../../../../src/api/contract.ts';
 import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
 import { MAX_CUSTOM_BYTES } from '../../../../../src/lightning/payments/custom-records.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../../src/node/api/payments/payments-api.ts';
-import { paymentsEvent } from '../../../../../src/node/payments/payment-events.ts';
+import { paymentsApi, type PaymentsApiParts } from '../../../../../src/api/answers/payments/payments-api.ts';
+import { paymentsEvent } from '../../../../../src/api/answers/events/payment-events.ts';
 import { FakeNet, finish, quietly, type FakeNode } from '../../../../harness/payments/fixtures.ts';
 
 const PODCAST = 7629169;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../../src/node/api/payments/payments-api.ts';
-import { refundsApi } from '../../../../../src/node/api/payments/refunds-api.ts';
+import { paymentsApi, type PaymentsApiParts } from '../../../../../src/api/answers/payments/payments-api.ts';
+import { refundsApi } from '../../../../../src/api/answers/payments/refunds-api.ts';
 import { FakeNet, finish } from '../../../../harness/payments/fixtures.ts';
 import { after } from '../../../../harness/payments/nets.ts';
 

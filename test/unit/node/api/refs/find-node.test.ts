@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../../../protocols/hex.ts';
-import { findNode, findPayee, findPeer, type KnownNodes } from '../../../../../src/node/api/refs/find-node.ts';
+import { findNode, findPayee, findPeer, type KnownNodes } from '../../../../../src/api/answers/refs/find-node.ts';
 import { knownNodes } from '../../../../harness/api/known-nodes.ts';
 import { idOf } from '../../../../harness/node/bench.ts';
 

@@ -1,0 +1,54 @@
+/**
+ * A channel has up to three short channel ids: the real one, which is its funding's place in the chain, and an alias
+ * from each side. A side's alias names the channel in onions that this side is to forward (BOLT 2, "The channel_ready
+ * Message"). The functions here say which id serves for what.
+ */
+import { hasVariation } from '../channel-type.ts';
+import type { ChannelData } from '../data.ts';
+
+type Ids = Pick<
+  ChannelData,
+  'shortChannelId' | 'localAlias' | 'remoteAlias' | 'channelType' | 'isZeroConf' | 'confirmation' | 'formerFundings'
+>;
+
+/**
+ * Returns the real id, if other nodes may use it. A channel of the type `option_scid_alias` hides it. A zero-conf
+ * channel outlives a reorg, but the place that its funding had does not.
+ */
+function openId(data: Ids): bigint | undefined {
+  if (hasVariation(data, 'option_scid_alias')) return undefined;
+  return data.isZeroConf === true && data.confirmation === undefined ? undefined : data.shortChannelId;
+}
+
+/** Returns the id under which this node routes over the channel. No other channel of this node has it. */
+export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.localAlias;
+
+/** Returns the real ids from before the channel's splices, which payers and invoices may still have. */
+export const formerIdsOf = ({ formerFundings = [] }: Pick<Ids, 'formerFundings'>): bigint[] =>
+  formerFundings.flatMap(({ shortChannelId }) => shortChannelId ?? []);
+
+/** Tells whether an onion may name the channel by this id. */
+export const answersTo = (data: Ids, id: bigint): boolean =>
+  id === data.localAlias ||
+  id === openId(data) ||
+  (data.formerFundings !== undefined && openId(data) !== undefined && formerIdsOf(data).includes(id));
+
+/**
+ * Returns the id under which the peer knows the channel, if it knows one. Its alias comes first, since the peer may not
+ * have seen the funding's block yet. Two peers may give the same alias.
+ */
+export const peersIdOf = (data: Ids): bigint | undefined => data.remoteAlias ?? openId(data);
+
+/** Returns the id by which the peer forwards to us over the channel, for route hints and blinded paths. */
+export const inboundIdOf = (channel: {
+  readonly data: Ids;
+  readonly value: { readonly announcement: string };
+}): bigint | undefined =>
+  channel.value.announcement === 'announced' ? channel.data.shortChannelId : peersIdOf(channel.data);
+
+/**
+ * Returns the real ids and our alias, which no other channel has. The peer's alias is not among them: the peer may
+ * choose any number, also the id of another channel.
+ */
+export const uniqueIdsOf = (data: Ids): bigint[] =>
+  [data.shortChannelId, data.localAlias, ...formerIdsOf(data)].filter((id) => id !== undefined);

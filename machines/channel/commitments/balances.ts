@@ -1,0 +1,235 @@
+import { minOf, toMsat, type Msat } from '../../../protocols/units.ts';
+import { openerCost } from '../../commitment/fees.ts';
+import type { CommitmentHtlc, CommitmentSpec } from '../../commitment/spec.ts';
+import { signingStep, stageOf, stateAfter, stateBefore, type Side } from '../../htlc/htlc-states.ts';
+import { HtlcTable, type HtlcRows } from '../../htlc/htlc-table.ts';
+import { HtlcTally, type StateSums } from '../../htlc/htlc-tally.ts';
+import type { HtlcState } from '../../htlc/htlc.machine.ts';
+import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import { onEachFunding } from '../splice/fundings.ts';
+
+/** All channels have this format (see `channelTypeViolation`). */
+export const FORMAT = 'anchors';
+
+/**
+ * A side's commitment has these versions:
+ * - `previous` is the one before the latest;
+ * - `latest` is the latest that is signed;
+ * - `next` will have every update that is due to be signed;
+ * - `all` has every HTLC that was proposed and no removal, so the commitment can never have to carry more.
+ */
+export type Version = 'previous' | 'latest' | 'next' | 'all';
+
+interface Totals {
+  readonly localMsat: Msat;
+  readonly remoteMsat: Msat;
+  readonly standing: readonly Readonly<StateSums>[];
+}
+
+/** Tells whether an update in `state` is before, in or gone from that version of the commitment. */
+export function stageIn(state: HtlcState, side: Side, version: Version): 'before' | 'in' | 'gone' {
+  if (version === 'latest') return stageOf(state, side);
+  if (version === 'previous') return stageOf(stateBefore(state, signingStep(side)), side);
+  if (version === 'next') return stageOf(stateAfter(state, signingStep(side)), side);
+  const stage = stageOf(state, side);
+  return stage === 'before' ? 'in' : stage;
+}
+
+/**
+ * Returns the sums of the HTLCs by state, for one side's commitment. With anchors, the side's dust limit alone decides
+ * which HTLCs have no output (BOLT 3, "Trimmed Outputs").
+ */
+export function htlcSums(data: ChannelData, htlcs: HtlcRows, side: Side): Iterable<Readonly<StateSums>> {
+  const dustLimitMsat = toMsat(data[side]?.dustLimitSatoshis ?? 0n);
+  return (htlcs instanceof HtlcTable ? htlcs.tally(dustLimitMsat) : new HtlcTally(dustLimitMsat, htlcs.rows())).sums();
+}
+
+/**
+ * Computes the balances from the HTLCs. An HTLC in the commitment belongs to neither side. One that is gone belongs to
+ * the receiver if it was fulfilled, otherwise to the offerer.
+ */
+function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): Totals {
+  let { toLocalMsat: localMsat, toRemoteMsat: remoteMsat } = data;
+  const standing: StateSums[] = [];
+  for (const sums of htlcSums(data, htlcs, side)) {
+    const { direction, state } = sums;
+    const stage = stageIn(state, side, version);
+    if (stage === 'before') continue;
+    const amountMsat = stage === 'in' ? sums.amountMsat : sums.fulfilledMsat;
+    if (direction === 'offered') localMsat -= amountMsat;
+    else remoteMsat -= amountMsat;
+    if (stage === 'in') standing.push(sums);
+    else if (direction === 'offered') remoteMsat += amountMsat;
+    else localMsat += amountMsat;
+  }
+  return { localMsat, remoteMsat, standing };
+}
+
+/** Returns each side's balance without the pending HTLCs, and the sums of those by who offered them. */
+export function balancesBeside(
+  data: ChannelData,
+  htlcs: HtlcRows,
+): {
+  readonly localMsat: Msat;
+  readonly remoteMsat: Msat;
+  readonly offeredMsat: Msat;
+  readonly receivedMsat: Msat;
+} {
+  let offeredMsat = 0n;
+  let receivedMsat = 0n;
+  for (const { direction, amountMsat } of htlcSums(data, htlcs, 'local')) {
+    if (direction === 'offered') offeredMsat += amountMsat;
+    else receivedMsat += amountMsat;
+  }
+  return {
+    localMsat: data.toLocalMsat - offeredMsat,
+    remoteMsat: data.toRemoteMsat - receivedMsat,
+    offeredMsat,
+    receivedMsat,
+  };
+}
+
+/**
+ * Returns the feerate of that version. It is that of the last update in the commitment, or the one that both sides have
+ * agreed on.
+ */
+export function feerateOf(data: ChannelData, side: Side, version: Version): number {
+  let { feeratePerKw } = data;
+  for (const update of data.feeUpdates) {
+    if (stageIn(update.state, side, version) === 'in') feeratePerKw = update.feeratePerKw;
+  }
+  return feeratePerKw;
+}
+
+/** Returns the content of a side's commitment, seen from its owner. */
+export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): CommitmentSpec {
+  const { localMsat, remoteMsat } = totals(data, htlcs, side, version);
+  const standing = [...htlcs.rows()].filter(({ state }) => stageIn(state, side, version) === 'in');
+  const isLocal = side === 'local';
+  return {
+    feeratePerKw: feerateOf(data, side, version),
+    toLocalMsat: isLocal ? localMsat : remoteMsat,
+    toRemoteMsat: isLocal ? remoteMsat : localMsat,
+    htlcs: standing.map(({ details }): CommitmentHtlc => ({
+      direction: (details.direction === 'offered') === isLocal ? 'offered' : 'received',
+      id: details.id,
+      amountMsat: details.amountMsat,
+      paymentHash: details.paymentHash,
+      cltvExpiry: details.cltvExpiry,
+    })),
+  };
+}
+
+/** These figures describe a commitment after one more HTLC from `offerer`. */
+export interface Affordability {
+  readonly localMsat: Msat;
+  readonly remoteMsat: Msat;
+  /** The opener pays this for the fee and both anchors. */
+  readonly openerCostMsat: Msat;
+  /** The commitment has this many HTLCs from `offerer`, the new one included. */
+  readonly offeredCount: number;
+  readonly offeredMsat: Msat;
+  /** The HTLCs that are too small for an output add up to this. */
+  readonly dustMsat: Msat;
+}
+
+export interface AffordabilityOptions {
+  /** The default is the feerate of the commitment in question. */
+  readonly feeratePerKw?: number;
+  /** The commitment must have room for this many more outputs. */
+  readonly spareHtlcs?: number;
+  /** The opener need not pay for the outputs of these HTLCs. */
+  readonly isFree?: (htlcs: Readonly<StateSums>) => boolean;
+}
+
+/**
+ * Describes a side's commitment after `offerer` adds an HTLC of `addedMsat`. With an amount of 0, describes it without
+ * a new HTLC.
+ */
+export function affordability(
+  channel: NegotiatedChannel,
+  htlcs: HtlcRows,
+  side: Side,
+  version: Version,
+  offerer: Side,
+  addedMsat: Msat,
+  options: AffordabilityOptions = {},
+): Affordability {
+  const { localMsat, remoteMsat, standing } = totals(channel, htlcs, side, version);
+  const feeratePerKw = options.feeratePerKw ?? feerateOf(channel, side, version);
+  const offered = offerer === 'local' ? 'offered' : 'received';
+  let untrimmed = options.spareHtlcs ?? 0;
+  let offeredCount = 0;
+  let offeredMsat = 0n;
+  let dustMsat = 0n;
+  for (const sums of standing) {
+    dustMsat += sums.dustMsat;
+    if (options.isFree?.(sums) !== true) untrimmed += sums.count - sums.dustCount;
+    if (sums.direction !== offered) continue;
+    offeredCount += sums.count;
+    offeredMsat += sums.amountMsat;
+  }
+  if (addedMsat > 0n) {
+    if (addedMsat < toMsat(channel[side].dustLimitSatoshis)) dustMsat += addedMsat;
+    else untrimmed += 1;
+    offeredCount += 1;
+    offeredMsat += addedMsat;
+  }
+  return {
+    localMsat: offerer === 'local' ? localMsat - addedMsat : localMsat,
+    remoteMsat: offerer === 'remote' ? remoteMsat - addedMsat : remoteMsat,
+    openerCostMsat: toMsat(openerCost(FORMAT, feeratePerKw, untrimmed)),
+    offeredCount,
+    offeredMsat,
+    dustMsat,
+  };
+}
+
+/** Returns the largest HTLC that `side` can offer now, in msat, or 0. */
+export const spendableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
+  isFull(channel, htlcs, side) ? 0n : affordableMsat(channel, htlcs, side);
+
+/** Tells whether `side` has offered as many HTLCs as the other's `max_accepted_htlcs` allows. */
+export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): boolean {
+  const other: Side = side === 'local' ? 'remote' : 'local';
+  const offered = side === 'local' ? 'offered' : 'received';
+  let theirs = 0;
+  let own = 0;
+  for (const { direction, state, count } of htlcSums(channel, htlcs, side)) {
+    if (direction !== offered) continue;
+    if (stageIn(state, other, 'next') === 'in') theirs += count;
+    if (stageIn(state, side, 'all') === 'in') own += count;
+  }
+  return Math.max(theirs, own) >= channel[other].maxAcceptedHtlcs;
+}
+
+/**
+ * Returns the largest HTLC that `side` can offer if the channel is not full, in msat, or 0. That is its balance less the
+ * reserve and, for the opener, the cost with one more output at twice the feerate, as `offerViolation` demands. The
+ * limit on the amount in flight applies as well. While a splice is pending, the least of all fundings counts.
+ */
+export const affordableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
+  onEachFunding(channel)
+    .map((each) => affordableOn(each, htlcs, side))
+    .reduce(minOf);
+
+function affordableOn(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat {
+  const other: Side = side === 'local' ? 'remote' : 'local';
+  const limits = channel[other];
+  const isOpener = (side === 'local') === channel.isOpener;
+  const feeratePerKw = 2 * channel.feeratePerKw;
+  const views = [
+    affordability(channel, htlcs, other, 'next', side, 0n, { feeratePerKw, spareHtlcs: 2 }),
+    affordability(channel, htlcs, side, 'all', side, 0n, { feeratePerKw, spareHtlcs: 2 }),
+  ];
+  const costMsat = isOpener
+    ? views.reduce((most, { openerCostMsat }) => (openerCostMsat > most ? openerCostMsat : most), 0n)
+    : 0n;
+  const free = views.map(
+    ({ localMsat, remoteMsat }) =>
+      (side === 'local' ? localMsat : remoteMsat) - toMsat(limits.channelReserveSatoshis) - costMsat,
+  );
+  const inFlight = views.map(({ offeredMsat }) => limits.maxHtlcValueInFlightMsat - offeredMsat);
+  const least = [...free, ...inFlight].reduce((lowest, value) => (value < lowest ? value : lowest));
+  return least < limits.htlcMinimumMsat ? 0n : least;
+}

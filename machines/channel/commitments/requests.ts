@@ -1,0 +1,118 @@
+import type { Sat } from '../../../protocols/units.ts';
+import type { ClosingParameters } from '../../commitment/closing-transaction.ts';
+import type { CommitmentParameters } from '../../commitment/commitment-transaction.ts';
+import { deriveCommitmentKeys, type Basepoints, type CommitmentKeys } from '../../commitment/keys.ts';
+import type { CommitmentSpec } from '../../commitment/spec.ts';
+import type { Side } from '../../htlc/htlc-states.ts';
+import type { HtlcRows } from '../../htlc/htlc-table.ts';
+import { commitmentSpec, FORMAT, type Version } from './balances.ts';
+import { fundingOf } from '../context.ts';
+import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import type { PerCommitmentPoint } from '../connection/reestablish.ts';
+import { ChannelViolation } from '../violation.ts';
+
+/**
+ * A request holds all that building one commitment transaction needs, as plain data. The machine verifies the peer's
+ * signatures with it, and the signer signs it.
+ */
+export interface CommitmentRequest {
+  readonly parameters: CommitmentParameters;
+  readonly commitmentNumber: number;
+  /** The point belongs to the commitment's owner, whose HTLC keys derive from it. */
+  readonly perCommitmentPoint: Uint8Array;
+  readonly keys: CommitmentKeys;
+  readonly spec: CommitmentSpec;
+}
+
+export interface ClosingRequest {
+  readonly parameters: ClosingParameters;
+  readonly feeSatoshis: Sat;
+}
+
+/** Returns the peer's commitment that we signed last, or are about to sign. */
+export function remoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): CommitmentRequest {
+  const awaiting = channel.remoteCommitmentNumber > channel.remoteRevocations;
+  const point = awaiting ? channel.remoteNextPoint : channel.remoteCurrentPoint;
+  if (point === undefined)
+    throw new ChannelViolation('point_unknown', "expected the peer's next per-commitment point to be known");
+  return request(channel, htlcs, 'remote', channel.remoteCommitmentNumber, point, 'latest');
+}
+
+/** Returns the peer's commitment before the one that we signed last. It is valid until the peer revokes it. */
+export function previousRemoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): CommitmentRequest {
+  const { remoteRevocations, remoteCurrentPoint: point } = channel;
+  if (point === undefined)
+    throw new ChannelViolation('point_unknown', "expected the peer's current per-commitment point to be known");
+  return request(channel, htlcs, 'remote', remoteRevocations, point, 'previous');
+}
+
+/** Returns our latest commitment, or the next one, which the peer's next commitment_signed is for. */
+export function localCommitment(
+  channel: NegotiatedChannel,
+  htlcs: HtlcRows,
+  localPoint: PerCommitmentPoint,
+  version: 'latest' | 'next',
+): CommitmentRequest {
+  const number = channel.localCommitmentNumber + (version === 'next' ? 1 : 0);
+  return request(channel, htlcs, 'local', number, localPoint(number), version);
+}
+
+/** Derives the keys of the next commitment of each side, so that signing and verifying it need not wait for that. */
+export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint): void {
+  const { local, remote } = channel;
+  if (remote === undefined) return;
+  keysAt(localPoint(channel.localCommitmentNumber + 1), local, remote);
+  // The next `revoke_and_ack` carries this point.
+  localPoint(channel.localCommitmentNumber + 2);
+  if (channel.remoteNextPoint !== undefined) keysAt(channel.remoteNextPoint, remote, local);
+}
+
+/** The keys of a commitment are kept for as long as its point is. */
+const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basepoints; keys: CommitmentKeys }>();
+
+function keysAt(point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
+  const known = derived.get(point);
+  // The fundings of a channel have parameters of their own, and share the basepoints in them.
+  if (
+    known?.owner.htlcBasepoint === owner.htlcBasepoint &&
+    known.counterparty.htlcBasepoint === counterparty.htlcBasepoint
+  )
+    return known.keys;
+  const keys = deriveCommitmentKeys(FORMAT, point, owner, counterparty);
+  derived.set(point, { owner, counterparty, keys });
+  return keys;
+}
+
+function request(
+  channel: NegotiatedChannel,
+  htlcs: HtlcRows,
+  owner: Side,
+  commitmentNumber: number,
+  perCommitmentPoint: Uint8Array,
+  version: Version,
+): CommitmentRequest {
+  const mine = channel[owner];
+  const theirs = channel[owner === 'local' ? 'remote' : 'local'];
+  const ownerIsOpener = (owner === 'local') === channel.isOpener;
+  const funding = fundingOf(channel);
+  return {
+    parameters: {
+      format: FORMAT,
+      fundingTxid: funding.txid,
+      fundingOutputIndex: funding.outputIndex,
+      fundingSatoshis: channel.fundingSatoshis,
+      localFundingPubkey: mine.fundingPubkey,
+      remoteFundingPubkey: theirs.fundingPubkey,
+      localIsOpener: ownerIsOpener,
+      dustLimitSatoshis: mine.dustLimitSatoshis,
+      // Each side sets the delay of the other's own outputs (BOLT 2, "The open_channel Message").
+      toSelfDelay: theirs.toSelfDelay,
+      openerPaymentBasepoint: (ownerIsOpener ? mine : theirs).paymentBasepoint,
+      accepterPaymentBasepoint: (ownerIsOpener ? theirs : mine).paymentBasepoint,
+    },
+    commitmentNumber,
+    perCommitmentPoint,
+    keys: keysAt(perCommitmentPoint, mine, theirs),
+    spec: commitmentSpec(channel, htlcs, owner, version),
+  };
+}

@@ -1,0 +1,73 @@
+import { channelIdOfFunding } from '../channel-id.ts';
+import { newChannelData } from '../channel.ts';
+import type { ChannelData, ChannelFailure, Funding, SideParameters } from '../data.ts';
+import type { ChannelPolicy } from '../policy.ts';
+import { onFirstFunding } from '../splice/fundings.ts';
+
+/**
+ * These facts about a funded channel never change and are no secret. With the seed they are enough to find the peer's
+ * commitment in the chain and to take its `to_remote`, whatever the state of the channel was.
+ */
+export interface StaticChannel extends Pick<
+  ChannelData,
+  | 'channelIndex'
+  | 'isOpener'
+  | 'openedAtHeight'
+  | 'remoteNodeId'
+  | 'announce'
+  | 'fundingSatoshis'
+  | 'shortChannelId'
+  | 'local'
+  | 'localShutdownScript'
+> {
+  readonly funding: Funding;
+  readonly remote: SideParameters;
+}
+
+/** Returns undefined for a channel without a funding outpoint. A splice changes nothing here. */
+export function staticChannelOf(channel: ChannelData): StaticChannel | undefined {
+  const data = onFirstFunding(channel);
+  const { funding, remote } = data;
+  if (funding === undefined || remote === undefined) return undefined;
+  return {
+    channelIndex: data.channelIndex,
+    isOpener: data.isOpener,
+    openedAtHeight: data.openedAtHeight,
+    remoteNodeId: data.remoteNodeId,
+    announce: data.announce,
+    fundingSatoshis: data.fundingSatoshis,
+    shortChannelId: data.shortChannelId,
+    local: data.local,
+    localShutdownScript: data.localShutdownScript,
+    funding,
+    remote,
+  };
+}
+
+/** This error asks the peer to fail the channel (BOLT 2, "Message Retransmission"). */
+const recovered: ChannelFailure = {
+  code: 'data_lost',
+  reason: 'this node has lost the state of the channel, and asks for it to be closed with your latest commitment',
+  by: 'local',
+};
+
+/**
+ * Returns the data of a channel that was rebuilt from a backup. The first event must be `recover`. Its balances and
+ * commitments are unknown, so this node has nothing to broadcast.
+ */
+export function recoveredChannelData(
+  { local, remote, funding, shortChannelId, localShutdownScript, ...channel }: StaticChannel,
+  node: { readonly localNodeId: Uint8Array; readonly chainHash: Uint8Array; readonly policy: ChannelPolicy },
+): ChannelData {
+  const channelId = channelIdOfFunding(funding.txid, funding.outputIndex);
+  const fresh = newChannelData({
+    ...channel,
+    ...node,
+    temporaryChannelId: channelId,
+    feeratePerKw: 0,
+    openingFeeratePerKw: 0,
+    publicKeys: local,
+    shutdownScript: localShutdownScript,
+  });
+  return { ...fresh, isRecovered: true, channelId, local, remote, funding, shortChannelId, failure: recovered };
+}

@@ -1,0 +1,221 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import { deriveCommitmentKeys } from '../../commitment/keys.ts';
+import { toLocalScript } from '../../commitment/scripts.ts';
+import type { HtlcRow } from '../../htlc/htlc-table.ts';
+import type { HtlcRemoval } from '../../htlc/htlc.machine.ts';
+import { secondStage } from '../../onchain/ending-outputs.ts';
+import type { OutputEffect, OutputEvent, OutputRow } from '../../onchain/output.ts';
+import { resolve } from '../../onchain/resolver.ts';
+import { inputSpending, isOpenOffer, preimageIn, spenderOf } from '../../onchain/spend.ts';
+import { FORMAT, stageIn } from '../commitments/balances.ts';
+import { negotiated, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelData, EndingCommitment } from '../data.ts';
+import type { ChannelEffect } from '../effects.ts';
+import type { BlockConnected, FundingSpent } from '../events.ts';
+import { endingOf } from './spending.ts';
+
+/**
+ * Begins to watch the outputs of the transaction that ended the channel. If a reorg had removed that transaction, its
+ * outputs go on from their old states.
+ */
+export function watchOutputs(context: ChannelContext, event: FundingSpent): Step {
+  const found = endingOf(context, event);
+  if (found === undefined) return { data: { ending: undefined, outputs: [] } };
+  const { ending, outputs } = context.data;
+  if (ending === undefined || !equals(ending.txid, found.ending.txid)) return { data: found };
+  const confirmed: OutputEvent = { type: 'confirmed', height: event.blockHeight };
+  return takeAll(context, outputs, (row) => (isOf(row, ending) ? confirmed : undefined));
+}
+
+/** Tells whether a block, or its removal, changes any watched output. If not, the journal gets no entry. */
+export const concernsOutputs = (
+  context: ChannelContext,
+  event: BlockConnected | { type: 'blockDisconnected'; height: number },
+): boolean => stepOutputs(context, event).data !== undefined;
+
+/** Takes each watched output through a block: first through the transactions that spend it, then to the new height. */
+export function stepOutputs(
+  context: ChannelContext,
+  event: BlockConnected | { type: 'blockDisconnected'; height: number },
+): Step {
+  if (event.type === 'blockDisconnected') return takeAll(context, context.data.outputs, () => event);
+  const effects: ChannelEffect[] = [];
+  let { outputs } = context.data;
+  for (const bytes of event.transactions) {
+    const step = takeTransaction(context, outputs, Transaction.fromBuffer(bytes), event.height);
+    outputs = step.outputs;
+    effects.push(...step.effects);
+  }
+  const deeper: OutputEvent = { type: 'blockConnected', height: event.height };
+  const last = takeAll(context, outputs, () => deeper);
+  const after = last.data?.outputs ?? outputs;
+  if (after === context.data.outputs) return {};
+  return { data: { outputs: after }, effects: [...effects, ...(last.effects ?? [])] };
+}
+
+/** Lets a received HTLC's output be claimed, since its preimage came after the channel had ended. */
+export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimage: Uint8Array): Step {
+  const isIt = ({ kind, htlc }: OutputRow): boolean =>
+    kind === 'htlc' && htlc?.direction === 'received' && htlc.id === id;
+  return takeAll(context, context.data.outputs, (row) =>
+    isIt(row) ? { type: 'preimageKnown', paymentPreimage } : undefined,
+  );
+}
+
+/**
+ * Takes a preimage from a transaction that no block holds yet. A peer can keep its claim out of blocks until the HTLC
+ * upstream has expired (BOLT 5, "HTLC Output Handling").
+ */
+export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Array): Step {
+  const isIt = (row: OutputRow): boolean =>
+    isOpenOffer(row) && row.paymentPreimage === undefined && preimageIn(row, [paymentPreimage]) !== undefined;
+  return takeAll(context, context.data.outputs, (row) =>
+    isIt(row) ? { type: 'preimageSeen', paymentPreimage } : undefined,
+  );
+}
+
+/** Tells whether every output is irrevocably resolved (BOLT 5, "General Nomenclature"). */
+export function isIrrevocablyResolved(context: ChannelContext, event: BlockConnected): boolean {
+  const { data, environment } = context;
+  const depth = data.fundingSpend === undefined ? 0 : event.height - data.fundingSpend.blockHeight + 1;
+  if (depth < environment.policy.irrevocableDepth) return false;
+  const outputs = stepOutputs(context, event).data?.outputs ?? data.outputs;
+  return outputs.every(({ state }) => state === 'resolved');
+}
+
+/**
+ * Repeats after a restart what the chain decided, since some actors may not have heard it. To hear it twice does no
+ * harm.
+ */
+export function repeatOutcomes(context: ChannelContext): Step {
+  const effects = context.data.outputs.flatMap((row): ChannelEffect[] => {
+    const { state, htlc, paymentPreimage, kind } = row;
+    if (htlc === undefined || kind === 'second_stage' || kind.startsWith('revoked')) return [];
+    const learnt = htlc.direction === 'offered' && paymentPreimage !== undefined;
+    return [
+      ...(learnt ? noticesOf(context, row, { type: 'fulfilled', paymentPreimage }) : []),
+      ...(isOver(row) ? noticesOf(context, row, { type: 'ended', to: state === 'claimBuried' ? 'us' : 'peer' }) : []),
+    ];
+  });
+  return { effects };
+}
+
+/** Tells whether the fate of the output's HTLC is buried. */
+const isOver = ({ state }: OutputRow): boolean =>
+  state === 'claimBuried' || state === 'takeBuried' || state === 'buried';
+
+function takeTransaction(
+  context: ChannelContext,
+  outputs: readonly OutputRow[],
+  transaction: Transaction,
+  blockHeight: number,
+): { readonly outputs: readonly OutputRow[]; readonly effects: readonly ChannelEffect[] } {
+  const { ending } = context.data;
+  const effects: ChannelEffect[] = [];
+  if (ending === undefined) return { outputs, effects };
+  const txid = transaction.getHash();
+  let after = outputs;
+  for (const row of outputs) {
+    const inputIndex = inputSpending(row, transaction);
+    if (inputIndex === undefined) continue;
+    const witness = transaction.ins[inputIndex]?.witness ?? [];
+    const by = spenderOf(row, ending.owner, witness);
+    const step = resolve(
+      row,
+      { type: 'spent', spend: { txid, blockHeight, by }, paymentPreimage: preimageIn(row, witness) },
+      context.environment.policy,
+    );
+    // An output of an HTLC transaction that a reorg removed is no longer watched, since another transaction has taken
+    // its place.
+    after = after
+      .map((other) => (other === row ? step.row : other))
+      .filter(({ parent, outpoint }) => !isSame(parent, row.outpoint) || equals(outpoint?.txid ?? txid, txid));
+    effects.push(...step.effects.flatMap((effect) => noticesOf(context, row, effect)));
+    after = withSecondStage(context, after, row, by, transaction, inputIndex, blockHeight);
+  }
+  return { outputs: after, effects };
+}
+
+/**
+ * Watches the output of an HTLC transaction as well, whether it is ours or that of a peer who broadcast a revoked
+ * commitment (BOLT 5, "HTLC Output Handling").
+ */
+function withSecondStage(
+  context: ChannelContext,
+  outputs: readonly OutputRow[],
+  row: OutputRow,
+  by: 'us' | 'peer',
+  transaction: Transaction,
+  inputIndex: number,
+  blockHeight: number,
+): readonly OutputRow[] {
+  const { ending } = context.data;
+  const isOurs = row.kind === 'htlc' && ending?.owner === 'local' && by === 'us';
+  const isCheaters = row.kind === 'revoked_htlc' && by === 'peer';
+  if ((!isOurs && !isCheaters) || ending?.perCommitmentPoint === undefined) return outputs;
+  const { local, remote } = negotiated(context.data);
+  const [owner, other] = isOurs ? [local, remote] : [remote, local];
+  const keys = deriveCommitmentKeys(FORMAT, ending.perCommitmentPoint, owner, other);
+  const delay = other.toSelfDelay;
+  const made = secondStage(row, transaction, inputIndex, toLocalScript(keys, delay), isOurs ? delay : 0, blockHeight);
+  if (made === undefined) return outputs;
+  const known = outputs.find(({ outpoint }) => isSame(outpoint, made.outpoint));
+  if (known === undefined) return [...outputs, made];
+  const again = resolve(known, { type: 'confirmed', height: blockHeight }, context.environment.policy).row;
+  return outputs.map((other) => (other === known ? again : other));
+}
+
+function takeAll(
+  context: ChannelContext,
+  outputs: readonly OutputRow[],
+  eventFor: (row: OutputRow) => OutputEvent | undefined,
+): Step {
+  const effects: ChannelEffect[] = [];
+  const after = outputs.map((row) => {
+    const event = eventFor(row);
+    if (event === undefined) return row;
+    const step = resolve(row, event, context.environment.policy);
+    effects.push(...step.effects.flatMap((effect) => noticesOf(context, step.row, effect)));
+    return step.row;
+  });
+  const isSameAsBefore = after.every((row, index) => row === outputs[index]);
+  return isSameAsBefore ? {} : { data: { outputs: after }, effects };
+}
+
+/** Turns what an output's chart reports into notices for the actors that pay, get paid and forward. */
+function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: OutputEffect): ChannelEffect[] {
+  const found = row.htlc && htlcs.get(row.htlc.direction, row.htlc.id);
+  if (found === undefined) return [];
+  const { details: htlc, removal } = found;
+  if (htlc.direction === 'offered') {
+    if (effect.type === 'fulfilled') return [{ type: 'htlcFulfilled', htlc, paymentPreimage: effect.paymentPreimage }];
+    const isPaid = removal?.kind === 'fulfilled' || row.paymentPreimage !== undefined;
+    return isPaid ? [] : [{ type: 'htlcReturned', htlc, code: 'permanent_channel_failure' }];
+  }
+  if (effect.type === 'fulfilled') return [];
+  const isPaid = row.kind === 'no_output' ? isPaidWithoutOutput(data, found) : effect.to === 'us';
+  // Our decision to fulfill the HTLC is not enough: the chain may have given it back to the peer.
+  const end: HtlcRemoval =
+    isPaid && row.paymentPreimage !== undefined
+      ? { kind: 'fulfilled', paymentPreimage: row.paymentPreimage }
+      : { kind: 'failed', reason: new Uint8Array() };
+  return [{ type: 'htlcEnded', htlc, removal: end }];
+}
+
+/**
+ * Tells whether we got the amount of a fulfilled HTLC that has no output. If it was too small for one, the amount is
+ * lost. If the commitment no longer had it, the commitment's balance has paid us (BOLT 5, "HTLC Output Handling"). A
+ * revoked commitment pays us everything. For one that we cannot rebuild, we assume that it paid.
+ */
+function isPaidWithoutOutput({ ending, remoteCommitmentNumber }: ChannelData, { state }: HtlcRow): boolean {
+  if (ending?.perCommitmentPoint === undefined || ending.perCommitmentSecret !== undefined) return true;
+  const isPrevious = ending.owner === 'remote' && ending.commitmentNumber < remoteCommitmentNumber;
+  return stageIn(state, ending.owner, isPrevious ? 'previous' : 'latest') === 'gone';
+}
+
+const isOf = ({ outpoint, kind }: OutputRow, { txid }: EndingCommitment): boolean =>
+  kind === 'no_output' || (outpoint !== undefined && equals(outpoint.txid, txid));
+
+const isSame = (a: OutputRow['outpoint'], b: OutputRow['outpoint']): boolean =>
+  a !== undefined && b !== undefined && a.outputIndex === b.outputIndex && equals(a.txid, b.txid);

@@ -1,0 +1,79 @@
+import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
+import type { HtlcState } from '../../htlc/htlc.machine.ts';
+import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
+import type { HeldRemoval } from '../data.ts';
+import { hasNegotiated } from '../features.ts';
+import { decideRemoval } from '../commitments/updates.ts';
+import { must, type Verdict } from '../violation.ts';
+
+/** An update is pending in these states: its sender has sent it, and it is not yet irrevocable in both commitments. */
+const pendingStates = {
+  local: [
+    'SENT_ADD_HTLC',
+    'SENT_ADD_COMMIT',
+    'RCVD_ADD_REVOCATION',
+    'SENT_REMOVE_HTLC',
+    'SENT_REMOVE_COMMIT',
+    'RCVD_REMOVE_REVOCATION',
+  ],
+  remote: [
+    'RCVD_ADD_HTLC',
+    'SENT_ADD_REVOCATION',
+    'SENT_ADD_ACK_COMMIT',
+    'RCVD_REMOVE_HTLC',
+    'SENT_REMOVE_REVOCATION',
+    'SENT_REMOVE_ACK_COMMIT',
+  ],
+} as const satisfies Record<string, readonly HtlcState[]>;
+
+/** Counts the additions, removals and feerates of one side that are pending. That side must not send stfu meanwhile. */
+export function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof typeof pendingStates): number {
+  const feerates = data.isOpener === (sender === 'local') ? data.feeUpdates.length : 0;
+  return pendingStates[sender].reduce((sum, state) => sum + htlcs.inState(state).length, feerates);
+}
+
+/** Core Lightning offers at most so many HTLCs at a time on mainnet, by default. */
+const MAX_HELD_FOR_GAP = 30;
+
+/**
+ * Tells whether our stfu for a splice waits for the peer's updates too. Core Lightning hangs up if one of its own is
+ * pending (`handle_stfu` in channeld/channeld.c). The wait ends anyway once a steady stream has left many HTLCs held.
+ */
+export const awaitsGap = (context: ChannelContext): boolean =>
+  context.data.spliceRequest !== undefined &&
+  pendingUpdates(context, 'remote') > 0 &&
+  (context.data.heldRemovals?.length ?? 0) < MAX_HELD_FOR_GAP;
+
+/** Checks the peer's stfu (BOLT 2, "Channel Quiescence"). A breach costs the connection, which ends the quiescence. */
+export function stfuViolation(context: ChannelContext, { initiator }: MessageOf<'stfu'>): Verdict {
+  const pending = pendingUpdates(context, 'remote');
+  return (
+    must(hasNegotiated(context.data, 'option_quiesce'), 'stfu_not_negotiated', 'option_quiesce in init', 'stfu') ??
+    must(initiator <= 1, 'stfu_initiator', 'an initiator of 0 or 1', initiator) ??
+    must(pending === 0, 'stfu_while_pending', 'no pending update of the sender of stfu', pending)
+  );
+}
+
+/** Tells whether a message is an update, which must not follow its sender's stfu. */
+export const isUpdate = ({ type }: Message): boolean => type.startsWith('update_');
+
+export const sendStfu = ({ data }: ChannelContext, initiator: 0 | 1): Step => ({
+  effects: [{ type: 'send', message: { type: 'stfu', channelId: channelIdOf(data), initiator } }],
+});
+
+/**
+ * Keeps the decision about a received HTLC until the quiescence ends. The HTLC's own chart must not have it yet: our
+ * next commitment_signed, which the peer's last updates may still need, would cover a removal that was never sent.
+ */
+export function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemoval): Step {
+  const held = data.heldRemovals ?? [];
+  const isDecided =
+    htlcs.get('received', id)?.state !== 'RCVD_ADD_ACK_REVOCATION' || held.some((each) => each.id === id);
+  return isDecided ? {} : { data: { heldRemovals: [...held, { id, removal }] } };
+}
+
+/** Gives the held decisions to their HTLCs. The next connection sends them, or the chain settles them. */
+export function releaseRemovals(context: ChannelContext): Step {
+  for (const { id, removal } of context.data.heldRemovals ?? []) decideRemoval(context, id, removal, false);
+  return { data: { heldRemovals: undefined } };
+}

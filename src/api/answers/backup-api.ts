@@ -1,0 +1,46 @@
+import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import type { NodeApi } from '../contract.ts';
+import type { Backups } from '../../lightning/backup/backups.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+/** The parts of a node that these methods use. */
+export interface BackupApiParts {
+  readonly backups: Pick<Backups, 'current' | 'verify'>;
+  readonly options: Pick<NodeOptions, 'chainName'>;
+}
+
+/** The API's methods for the channel backup. */
+export function backupApi({ backups, options }: BackupApiParts): Pick<NodeApi, 'exportbackup' | 'verifybackup'> {
+  return {
+    exportbackup: async () => {
+      const { text, numChannels } = backups.current();
+      return { backup: text, numChannels };
+    },
+    verifybackup: async ({ backup }) => {
+      const { content, plan } = backups.verify(backup);
+      return {
+        createdAt: Math.floor(content.createdAtMs / 1_000),
+        nodeId: hexOf(content.nodeId),
+        network: options.chainName,
+        scanFromHeight: content.scanFromHeight,
+        numRestorable: plan.restored.length,
+        channels: content.channels.map((channel) => {
+          const { funding, shortChannelId } = channel;
+          return {
+            channelId: hexOf(channelIdOfFunding(funding.txid, funding.outputIndex)),
+            ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+            nodeId: hexOf(channel.remoteNodeId),
+            addresses: [...channel.addresses],
+            fundingOutpoint: `${displayTxid(funding.txid)}:${funding.outputIndex}`,
+            capacitySat: channel.fundingSatoshis,
+            opener: channel.isOpener ? 'local' : 'remote',
+            openedAtHeight: channel.openedAtHeight,
+            known: plan.refused.includes(channel),
+          };
+        }),
+      };
+    },
+  };
+}

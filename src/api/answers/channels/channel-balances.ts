@@ -1,0 +1,99 @@
+import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
+import { simpleCloseTxids } from '../../../../machines/channel/closing/simple-closes.ts';
+import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { toMsat, type Msat } from '../../../../protocols/units.ts';
+import type { Output } from '../../contract.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { hereOf, pendingOf } from '../closing/pending-api.ts';
+import type { PendingOutput } from '../closing/pending-view.ts';
+import type { EndingParts } from '../reads.ts';
+import { shownLive } from './shown-channel.ts';
+
+type ChannelBalances = Output<'balance'>['channels'];
+
+/** The parts of a node that the sums are made of. */
+export interface ChannelMoney extends EndingParts {
+  readonly wallet: Pick<Wallet, 'expects' | 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
+}
+
+/**
+ * The money in the channels, without the wallet's. On chain an HTLC is an output like others. It counts as closing if
+ * it is certainly ours, as an HTLC if the peer may still take it, and otherwise not at all.
+ */
+export function channelBalances(node: ChannelMoney): ChannelBalances {
+  const total = {
+    localMsat: 0n,
+    remoteMsat: 0n,
+    offeredHtlcsMsat: 0n,
+    receivedHtlcsMsat: 0n,
+    openingMsat: 0n,
+    closingMsat: 0n,
+  };
+  const here = hereOf(node);
+  for (const channel of node.channels.all()) {
+    const splicingMsat = splicingOf(node, channel);
+    if (isOnChain(channel)) {
+      if (isCloseInWallet(node, channel)) continue;
+      const { outputs, totals } = pendingOf(node, shownLive(node, channel), here).view;
+      total.closingMsat += toMsat(totals.limboSat) + splicingMsat;
+      for (const output of outputs.filter(({ account }) => account === 'limbo')) {
+        const amountMsat = toMsat(output.amountSat);
+        const contested = contestedIn(output);
+        if (contested !== undefined || isInWallet(channel, output)) total.closingMsat -= amountMsat;
+        if (contested !== undefined && !isInWallet(channel, output)) total[contested] += amountMsat;
+      }
+      continue;
+    }
+    const { data, lifecycle, htlcs } = channel;
+    const { localMsat, remoteMsat, offeredMsat, receivedMsat } = balancesBeside(data, htlcs);
+    total.offeredHtlcsMsat += offeredMsat;
+    total.receivedHtlcsMsat += receivedMsat;
+    // Until the funding is signed, the wallet still counts the coins for it.
+    if (lifecycle === 'opening') continue;
+    if (lifecycle === 'confirming') total.openingMsat += localMsat;
+    else if (lifecycle !== 'normal') total.closingMsat += localMsat + splicingMsat;
+    else {
+      total.localMsat += localMsat;
+      // What a splice takes out cannot be spent from the start, and what it adds not before its lock.
+      total[splicingMsat < 0n ? 'localMsat' : 'openingMsat'] += splicingMsat;
+      total.remoteMsat += remoteMsat;
+    }
+  }
+  return total;
+}
+
+/**
+ * Returns what a splice that is not locked changes in our balance. It counts as soon as the wallet counts its coins or a
+ * block holds it, so that its money is in exactly one place.
+ */
+function splicingOf({ wallet }: ChannelMoney, { data }: LiveChannel): Msat {
+  const splice =
+    confirmedSplice(data) ?? splicesOf(data).find(({ funding }) => wallet.expects(displayTxid(funding.txid)));
+  return toMsat(splice?.contribution.amountSat ?? 0n);
+}
+
+/** Whether a transaction ends the channel: one that exists, or our commitment that waits for a block. */
+const isOnChain = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'failed' || lifecycle === 'closing';
+
+/**
+ * Whether the wallet already counts a mutual close that waits for a block. It does once the fee of the close was
+ * raised by a child, also if the peer has replaced that close since.
+ */
+const isCloseInWallet = ({ wallet }: ChannelMoney, { waitingClose, data }: LiveChannel): boolean =>
+  waitingClose !== undefined &&
+  [waitingClose.transaction.getId(), ...simpleCloseTxids(data)].some((txid) => wallet.expects(txid));
+
+/** The sum to which an output belongs that the peer may take before us. */
+function contestedIn({ isContested, htlc }: PendingOutput): 'offeredHtlcsMsat' | 'receivedHtlcsMsat' | undefined {
+  if (isContested !== true || htlc === undefined) return undefined;
+  return htlc.direction === 'offered' ? 'offeredHtlcsMsat' : 'receivedHtlcsMsat';
+}
+
+/**
+ * Whether our transaction that takes the output waits for a block and the wallet already counts its money. An HTLC
+ * transaction brings the wallet nothing yet.
+ */
+const isInWallet = ({ data }: LiveChannel, { kind, transaction }: PendingOutput): boolean =>
+  transaction !== undefined && (kind !== 'htlc' || data.ending?.owner !== 'local');

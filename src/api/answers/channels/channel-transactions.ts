@@ -1,0 +1,83 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
+import type { OutputRow } from '../../../../machines/onchain/output.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
+import type { Output } from '../../contract.ts';
+import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { unseenChildOf } from '../../../lightning/channels/anchor-child.ts';
+import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
+import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
+import type { OwnChannels } from '../reads.ts';
+import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
+
+type WalletTransaction = Output<'transactions'>['transactions'][number];
+
+/**
+ * A transaction can have one of these purposes for a channel. `fee`: it raised the fee of the commitment by spending
+ * our anchor.
+ */
+export type ChannelRole = 'channelOpen' | 'spliceIn' | 'spliceOut' | 'channelClose' | 'sweep' | 'fee';
+
+/** The transactions of a channel on chain, as far as they are known. */
+export interface ChannelTransactions {
+  readonly channel: WalletTransaction['channels'][number];
+  readonly roles: ReadonlyMap<DisplayTxid, ChannelRole>;
+  readonly outputs: readonly OutputRow[];
+  /** This node paid so much of the fees of the channel's splices and its close. The wallet cannot know that. */
+  readonly feesSat: ReadonlyMap<DisplayTxid, Sat>;
+}
+
+export interface TransactionParts extends OwnChannels {
+  readonly sweeper: Pick<Sweeper, 'status'>;
+  readonly wallet: Pick<Wallet, 'history'>;
+}
+
+/** Returns a function that lists the transactions of all channels. Channels that are over are read once. */
+export function transactionsOfChannels(node: TransactionParts): () => ChannelTransactions[] {
+  const over = new Map<number, ChannelTransactions>();
+  return () => {
+    const indexes = node.channelStore.indexes('ended');
+    if (indexes.some((index) => !over.has(index))) {
+      for (const shown of shownEnded(node)) over.set(shown.snapshot.data.channelIndex, transactionsOf(node, shown));
+    }
+    const live = [...node.channels.all()].map((channel) => transactionsOf(node, shownLive(node, channel)));
+    return [...live, ...indexes.flatMap((index) => over.get(index) ?? [])];
+  };
+}
+
+export function transactionsOf(node: TransactionParts, { snapshot, live }: ShownChannel): ChannelTransactions {
+  const { data } = snapshot;
+  const { fundingSpend, outputs = [], shortChannelId } = data;
+  const { funding } = onFirstFunding(data);
+  const feesSat = new Map<DisplayTxid, Sat>();
+  const roles = new Map<DisplayTxid, ChannelRole>();
+  for (const row of outputs) {
+    const { kind, spend, outpoint } = row;
+    const waiting = spend === undefined && outpoint !== undefined ? node.sweeper.status(outpoint)?.txid : undefined;
+    const txid = spend?.by === 'us' ? displayTxid(spend.txid) : (waiting ?? unseenChildOf(row, node.wallet.history));
+    if (txid !== undefined && roles.get(txid) !== 'sweep') roles.set(txid, kind === 'anchor' ? 'fee' : 'sweep');
+  }
+  const close =
+    fundingSpend === undefined ? live?.waitingClose?.transaction : Transaction.fromBuffer(fundingSpend.transaction);
+  if (close !== undefined) roles.set(close.getId(), 'channelClose');
+  if (funding !== undefined) roles.set(displayTxid(funding.txid), 'channelOpen');
+  const ownFeeSat = close === undefined ? 0n : ownFeeOf(data, close);
+  if (close !== undefined && ownFeeSat > 0n) feesSat.set(close.getId(), ownFeeSat);
+  for (const { txid, kind, feeSat } of ownSplicesOf(data)) {
+    roles.set(txid, kind);
+    feesSat.set(txid, feeSat);
+  }
+  return {
+    channel: {
+      channelId: hexOf(channelIdOf(data)),
+      ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+    },
+    roles,
+    outputs,
+    feesSat,
+  };
+}

@@ -1,0 +1,213 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
+import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
+import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
+import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
+import { receivableMsat as receivableOf } from '../../../../machines/channel/splice/peer-reserve.ts';
+import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { minOf, toMsat } from '../../../../protocols/units.ts';
+import type { Output } from '../../contract.ts';
+import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
+import { failureWords } from '../../../lightning/channels/entry-words.ts';
+import { isFunded, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import { settlementOf } from '../../../lightning/channels/settlement.ts';
+import type { Towers } from '../../../lightning/towers/towers.ts';
+import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
+import type { ChannelUpdates } from '../../../lightning/gossip/own/channel-updates.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
+import type { ForwardingPolicies } from '../../../lightning/policies/forwarding-policies.ts';
+import { closingTree } from '../closing/closing-tree.ts';
+import type { EndingEntries } from '../closing/ending-entries.ts';
+import { hereOf, pendingOf, subjectOf } from '../closing/pending-api.ts';
+import { whyOf } from '../closing/why.ts';
+import type { EndingParts, OwnChannels } from '../reads.ts';
+import { channelCover } from './channel-cover.ts';
+import { commitmentsOf } from './commitment-views.ts';
+import { aliasesView, termsView } from './opening-views.ts';
+import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
+import { aliasOf, type ShownChannel } from './shown-channel.ts';
+import { formerFundingsView, spliceView } from './splice-views.ts';
+
+export type ChannelSummary = Output<'channels'>['channels'][number];
+export type ChannelDetail = Output<'channel'>;
+type JournalEntryView = Output<'journal'>['entries'][number];
+
+/** The parts of a node that the views of forwarding policies use. */
+export interface ChannelPolicies {
+  readonly channels: Pick<ChannelManager, 'get'>;
+  readonly policies: Pick<ForwardingPolicies, 'of' | 'stepOf'>;
+  readonly balanceFees: Pick<BalanceFees, 'waiting'>;
+}
+
+/** The parts of a node that the view of one channel uses. */
+export interface ChannelDetails extends EndingParts, ChannelPolicies {
+  readonly channels: OwnChannels['channels'];
+  readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer' | 'chainName'>;
+  readonly towers: Pick<Towers, 'list'>;
+  readonly updates: Pick<ChannelUpdates, 'theirs'>;
+}
+
+/** The states in which a transaction that ends the channel exists, or may exist. */
+const ENDING: ReadonlySet<string> = new Set([
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+  'failed',
+  'fallenBehind',
+  'closing',
+  'closed',
+]);
+
+export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(node)): ChannelSummary {
+  const { snapshot, htlcs, committed, error } = shown;
+  const { data, value } = snapshot;
+  const pending = ENDING.has(lifecycleOf(value)) ? pendingOf(node, shown, here).view : undefined;
+  const nodeId = hexOf(data.remoteNodeId);
+  const isNormal = data.remote !== undefined && lifecycleOf(value) === 'normal';
+  const lacksFunding = isNormal && !isFunded(snapshot);
+  const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
+  const alias = aliasOf(node, nodeId);
+  const splice = spliceView(node, snapshot);
+  const receivableMsat =
+    isNormal && !lacksFunding ? receivableOf(negotiated(data), htlcs, node.options.channelPolicy) : 0n;
+  const doubt = shown.live === undefined ? 'trusted' : node.doubts.stateOf(shown.live);
+  const reason = data.failure === undefined ? error : failureWords(data.failure);
+  return {
+    channelId: hexOf(channelIdOf(data)),
+    ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+    ...aliasesView(snapshot),
+    nodeId,
+    ...(alias !== undefined && { alias }),
+    ...(data.funding && { fundingOutpoint: `${displayTxid(data.funding.txid)}:${data.funding.outputIndex}` }),
+    state: lifecycleOf(value),
+    stateValue: wholeValue(value),
+    connection: value.connection,
+    ...((quiescenceOf(value) !== undefined || lacksFunding) && { paused: true }),
+    ...(lacksFunding && { waitsForFunding: true }),
+    ...(doubt !== 'trusted' && { doubt }),
+    opener: data.isOpener ? 'local' : 'remote',
+    announced: data.announce,
+    capacitySat: data.fundingSatoshis,
+    localMsat,
+    remoteMsat,
+    spendableMsat: isNormal && !lacksFunding ? spendableMsat(negotiated(data), htlcs, 'local') : 0n,
+    receivableMsat: awaitsSplice(data) ? minOf(receivableMsat, toMsat(node.reserve.maxUnbackedSat)) : receivableMsat,
+    numHtlcs: unsettled.length,
+    ...(splice && { splice }),
+    ...(reason !== undefined && { error: reason }),
+    ...(pending && { ...(pending.closing && { closing: pending.closing }), limboSat: pending.totals.limboSat }),
+  };
+}
+
+/** `ended` are the journal entries about the channel's end, if it has begun to end. */
+export function detailOf(
+  node: ChannelDetails,
+  shown: ShownChannel,
+  journalTail: readonly JournalEntryView[],
+  ended: EndingEntries | undefined,
+): ChannelDetail {
+  const { data, value } = shown.snapshot;
+  const { committed, live } = shown;
+  const here = hereOf(node);
+  const pending = isPendingIn(value) ? pendingOf(node, shown, here).view : undefined;
+  const tree = pending && closingTree(subjectOf(node, shown), here, pending);
+  const why = ended && whyOf(shown.snapshot, ended);
+  const commitments = commitmentsOf(data, committed, (number) => keysOf(node, data, live).perCommitmentPoint(number));
+  return {
+    ...summaryOf(node, shown, here),
+    feeratePerKw: data.feeratePerKw,
+    fundingConfirmations: confirmationsOf(data, node.height),
+    ...formerFundingsView(data),
+    minimumDepth: depthNeeded(data),
+    ...termsView(data, node.options.chainName),
+    ...(commitments && { commitments }),
+    limits: { local: limitsOf(data.local), ...(data.remote && { remote: limitsOf(data.remote) }) },
+    policies: policiesOf(node, data, value),
+    htlcs: htlcViews(settlementOf(shown.snapshot, committed).pending),
+    ...(live && data.fundingSpend === undefined && { cover: channelCover(node.towers.list(), live) }),
+    ...(data.fundingSpend && { closingTxid: txidOf(data.fundingSpend.transaction) }),
+    ...(pending && { pending }),
+    ...(why && { why }),
+    ...(tree && { closingTree: tree }),
+    journalTail: [...journalTail],
+  };
+}
+
+/** The channel's keys. Those of a channel that is over are not in memory, and are derived again. */
+const keysOf = (node: ChannelDetails, { channelIndex }: ChannelData, live: ShownChannel['live']) =>
+  live?.keys.channel ?? node.options.signer.channel(channelIndex);
+
+const limitsOf = (side: SideParameters) => ({
+  dustLimitSat: side.dustLimitSatoshis,
+  channelReserveSat: side.channelReserveSatoshis,
+  maxHtlcValueInFlightMsat: side.maxHtlcValueInFlightMsat,
+  htlcMinimumMsat: side.htlcMinimumMsat,
+  maxAcceptedHtlcs: side.maxAcceptedHtlcs,
+  toSelfDelay: side.toSelfDelay,
+});
+
+function policiesOf(
+  node: ChannelDetails,
+  data: ChannelData,
+  value: ChannelSnapshot['value'],
+): ChannelDetail['policies'] {
+  const theirs = node.updates.theirs({ data, nodeId: hexOf(data.remoteNodeId) });
+  return {
+    local: localPolicy(node, data, value.connection !== 'online'),
+    ...(theirs && {
+      remote: {
+        feeBaseMsat: BigInt(theirs.feeBaseMsat),
+        feeProportionalMillionths: theirs.feeProportionalMillionths,
+        cltvExpiryDelta: theirs.cltvExpiryDelta,
+        htlcMinimumMsat: BigInt(theirs.htlcMinimumMsat),
+        htlcMaximumMsat: BigInt(theirs.htlcMaximumMsat),
+        disabled: theirs.disabled,
+      },
+    }),
+  };
+}
+
+export function localPolicy(
+  node: ChannelPolicies,
+  data: ChannelData,
+  disabled: boolean,
+): ChannelDetail['policies']['local'] {
+  const { feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta } = node.policies.of(data.channelIndex);
+  const followsBalance = followingOf(node, data);
+  const capacityMsat = toMsat(data.fundingSatoshis);
+  const allowedMsat = data.remote?.maxHtlcValueInFlightMsat ?? 0n;
+  return {
+    feeBaseMsat: BigInt(feeBaseMsat),
+    feeProportionalMillionths,
+    cltvExpiryDelta,
+    htlcMinimumMsat: data.remote?.htlcMinimumMsat ?? 0n,
+    htlcMaximumMsat: allowedMsat < capacityMsat ? allowedMsat : capacityMsat,
+    disabled,
+    ...(followsBalance && { followsBalance }),
+  };
+}
+
+/** Describes how the channel's fee follows its balance; undefined if it does not. Steps are counted from 1. */
+function followingOf(
+  { policies, balanceFees, channels }: ChannelPolicies,
+  { channelIndex }: ChannelData,
+): ChannelDetail['policies']['local']['followsBalance'] {
+  const { follow } = policies.of(channelIndex);
+  if (follow === undefined) return undefined;
+  const now = policies.stepOf(channelIndex);
+  if (now === undefined) return undefined;
+  const live = channels.get(channelIndex);
+  const waits = live && balanceFees.waiting(live);
+  return {
+    ...follow,
+    step: now.step + 1,
+    numSteps: STEPS,
+    ...(waits && { wantedStep: waits.step + 1, nextChangeAt: Math.ceil(waits.untilMs / 1_000) }),
+  };
+}
+
+const txidOf = (transaction: Uint8Array): string => Transaction.fromBuffer(transaction).getId();

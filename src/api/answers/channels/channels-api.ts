@@ -1,0 +1,115 @@
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import type { NodeApi } from '../../contract.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { type ChannelStore } from '../../../lightning/channels/channel-store.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
+import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
+import { closeChannel, type CloseParts } from '../closing/close-api.ts';
+import { EndingSearch } from '../closing/ending-entries.ts';
+import { hereOf } from '../closing/pending-api.ts';
+import { isEnding } from '../closing/why.ts';
+import { defined } from '../payments/payment-views.ts';
+import type { OwnChannels } from '../reads.ts';
+import { findChannel, findLiveChannel } from '../refs/find-channel.ts';
+import { findNode, type KnownNodes } from '../refs/find-node.ts';
+import { type ChannelDetails, detailOf, localPolicy, summaryOf } from './channel-views.ts';
+import { entryView } from './part-views.ts';
+import { shownEnded, shownLive } from './shown-channel.ts';
+
+const JOURNAL_TAIL = 10;
+const JOURNAL_PAGE = 100;
+
+type Methods = Pick<NodeApi, 'channels' | 'channel' | 'journal' | 'setpolicy' | 'close'>;
+
+/** The parts of a node that these methods use. */
+export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes {
+  readonly channels: OwnChannels['channels'];
+  readonly channelStore: ChannelStore;
+  readonly options: CloseParts['options'] &
+    Pick<NodeOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };
+  readonly doubts: CloseParts['doubts'];
+  readonly sweeper: CloseParts['sweeper'];
+  readonly towers: ChannelDetails['towers'] & CloseParts['towers'];
+  readonly wallet: CloseParts['wallet'];
+  readonly reserve: CloseParts['reserve'];
+  readonly peers: KnownNodes['peers'] & CloseParts['peers'];
+  readonly balanceFees: Pick<BalanceFees, 'choose' | 'policyChanged' | 'waiting'>;
+}
+
+/** The API's methods for channels. */
+export function channelsApi(node: ChannelsApiParts): Methods {
+  const endings = new EndingSearch();
+
+  return {
+    async channels({ nodeId: ref, state, closed }) {
+      const nodeId = ref === undefined ? undefined : findNode(node, ref);
+      const live = [...node.channels.all()].map((channel) => shownLive(node, channel));
+      const all = closed === true ? [...live, ...shownEnded(node)] : live;
+      const here = hereOf(node);
+      const channels = all.map((shown) => summaryOf(node, shown, here));
+      return {
+        channels: channels.filter(
+          (channel) => (nodeId ?? channel.nodeId) === channel.nodeId && (state ?? channel.state) === channel.state,
+        ),
+      };
+    },
+
+    async channel({ channel: ref }) {
+      const {
+        value,
+        data: { channelIndex: index },
+      } = findChannel(node, ref).snapshot;
+      const ended = isEnding(value.lifecycle) ? await endings.of(node.channelStore, index) : undefined;
+      // The channel is looked up again, since it may have changed during the search.
+      const shown = findChannel(node, ref);
+      const length = node.channelStore.journalHead(index)?.length ?? 0;
+      const tail = node.channelStore.journal(index, Math.max(0, length - JOURNAL_TAIL), JOURNAL_TAIL);
+      return detailOf(
+        node,
+        shown,
+        tail.map((entry) => entryView(entry)),
+        ended,
+      );
+    },
+
+    async journal({ channel: ref, from, limit, decode }) {
+      const { data } = findChannel(node, ref).snapshot;
+      const entries = node.channelStore.journal(data.channelIndex, from ?? 0, limit ?? JOURNAL_PAGE);
+      const total = node.channelStore.journalHead(data.channelIndex)?.length ?? 0;
+      const first = node.channelStore.journalStart(data.channelIndex) ?? 0;
+      return {
+        channelId: hexOf(channelIdOf(data)),
+        first,
+        total,
+        entries: entries.map((entry) => entryView(entry, decode)),
+      };
+    },
+
+    async setpolicy({ channel: ref, feeBaseMsat, ...changes }) {
+      const chosen = ref === undefined ? [...node.channels.all()] : [findLiveChannel(node, ref)];
+      const choice = defined({
+        ...changes,
+        ...(feeBaseMsat !== undefined && { feeBaseMsat: Number(feeBaseMsat) }),
+      }) as PolicyChoice;
+      await node.dispatcher.inTurn(() => {
+        const plan = chosen.map((channel) => ({
+          channel,
+          changes: policyChanges(node.policies.of(channel.index), choice),
+        }));
+        for (const each of plan) node.balanceFees.choose(each.channel, each.changes);
+      });
+      for (const channel of chosen) node.balanceFees.policyChanged(channel);
+      const channels = chosen.map(({ data, isUsable }) => ({
+        channelId: hexOf(channelIdOf(data)),
+        ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+        policy: localPolicy(node, data, !isUsable),
+      }));
+      return { channels };
+    },
+
+    close: ({ channel: ref, ...options }) => closeChannel(node, findLiveChannel(node, ref), options),
+  };
+}

@@ -1,0 +1,64 @@
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import type { NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
+import { replayTo } from '../../../lightning/channels/moment.ts';
+import { PathSearch } from '../../../lightning/channels/path-search.ts';
+import { Waypoints } from '../../../lightning/channels/waypoints.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import { EndingSearch } from '../closing/ending-entries.ts';
+import { hereOf } from '../closing/pending-api.ts';
+import { isEnding } from '../closing/why.ts';
+import type { EndingParts } from '../reads.ts';
+import { findChannel } from '../refs/find-channel.ts';
+import { momentView } from './moment-view.ts';
+import { aliasOf } from './shown-channel.ts';
+
+/** The parts of a node that `moment` uses. */
+export interface MomentsApiParts extends EndingParts {
+  readonly channelStore: ChannelStore;
+  readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer'>;
+}
+
+/** The API's view of a channel at an earlier moment. */
+export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
+  const { channelStore: store, options } = node;
+  const endings = new EndingSearch();
+  const waypoints = new Waypoints();
+  const paths = new PathSearch(store, waypoints);
+  return {
+    moment: async ({ channel: ref, sequence }) => {
+      const { data } = findChannel(node, ref).snapshot;
+      const index = data.channelIndex;
+      const moment = await replayTo(store, index, sequence, waypoints);
+      const first = store.journalStart(index) ?? 0;
+      const total = store.journalHead(index)?.length ?? 0;
+      if (moment === undefined) {
+        const message = `expected an entry from ${first} to ${total - 1}, got ${sequence}`;
+        throw new ApiError('notFound', 'moment_not_found', message, {
+          hint: first > 0 ? 'earlier entries were dropped, which journal.keep_entries decides' : 'see `runnel journal`',
+        });
+      }
+      const keys = options.signer.channel(index);
+      const localPoint: PerCommitmentPoint = (number) =>
+        moment.channel.localPoint(number) ?? keys.perCommitmentPoint(number);
+      const ended = isEnding(moment.channel.snapshot.value.lifecycle) ? await endings.of(store, index) : undefined;
+      const path = await paths.of(index, moment);
+      return {
+        // The view has the final channel id, since nobody knows the channel by its temporary one.
+        channelId: hexOf(channelIdOf(data)),
+        first,
+        total,
+        ...momentView(moment, {
+          localPoint,
+          wallet: hereOf(node),
+          alias: aliasOf(node, hexOf(data.remoteNodeId)),
+          ended,
+          path,
+        }),
+      };
+    },
+  };
+}

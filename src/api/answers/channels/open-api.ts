@@ -1,0 +1,110 @@
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { isValidShutdownScript } from '../../../../machines/commitment/closing-transaction.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import { hasFeature } from '../../../../protocols/wire/features.ts';
+import type { Input, NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
+import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
+import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
+import type { ChannelOpener, OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
+import { commitmentFeerate } from '../../../lightning/fees/feerates.ts';
+import { findPayee, type KnownNodes } from '../refs/find-node.ts';
+
+/** The number of blocks within which a funding transaction should confirm if the user names no feerate. */
+export const FUNDING_TARGET_BLOCKS = 6;
+
+/** The parts of a node that these methods use. */
+export interface OpenApiParts extends KnownNodes {
+  readonly opener: Pick<ChannelOpener, 'open'>;
+  readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features' | 'connect'>;
+  readonly options: {
+    readonly chainName: string;
+    readonly opensPrivately?: boolean;
+    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
+  };
+}
+
+/** The API's methods that open channels. */
+export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> {
+  const openmany = async (input: Input<'openmany'>) => {
+    const opened = await node.opener.open(await openRequests(node, input));
+    const [fundingTxid = ''] = opened.flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : []));
+    return {
+      fundingTxid,
+      channels: opened.map(({ nodeId, data }) => ({
+        nodeId,
+        channelId: hexOf(channelIdOf(data)),
+        fundingOutpoint: `${fundingTxid}:${data.funding?.outputIndex ?? 0}`,
+      })),
+    };
+  };
+
+  return {
+    openmany,
+    async open({ nodeId, amountSat, ...more }) {
+      const { fundingTxid, channels } = await openmany({ channels: [{ nodeId, amountSat }], ...more });
+      const [{ channelId, fundingOutpoint } = { channelId: '', fundingOutpoint: '' }] = channels;
+      return { channelId, fundingTxid, fundingOutpoint };
+    },
+  };
+}
+
+/** Checks what the owner asks for, connects to the peers, and returns a request for each channel, in their order. */
+export async function openRequests(
+  node: OpenApiParts,
+  { channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>,
+): Promise<OpenRequest[]> {
+  const { chain, opensPrivately = false } = node.options;
+  if (common.public === true && common.private === true)
+    throw new ApiError('invalid', 'private_and_public', 'a channel is either private or public: choose one');
+  const arePrivate = common.private ?? (opensPrivately && common.public !== true);
+  const wanted = channels.map((channel) => ({ ...channel, nodeId: findPayee(node, channel.nodeId) }));
+  const peers = wanted.map(({ nodeId }) => nodeId);
+  const twice = peers.find((nodeId, place) => peers.indexOf(nodeId) !== place);
+  if (twice !== undefined)
+    throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
+  await checkRelayed(chain, feeratePerKw);
+  // The opener names the peers that could not be reached.
+  await Promise.allSettled(
+    peers.filter((nodeId) => !isKeptApart(node, nodeId)).map((nodeId) => node.peers.connect(nodeId)),
+  );
+  const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
+  const feerates = {
+    fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
+    feeratePerKw: await commitmentFeerate(chain, feeratePerKw),
+  };
+  return wanted.map(({ nodeId, amountSat, pushMsat = common.pushMsat, private: isPrivate = arePrivate }) => ({
+    nodeId,
+    amountSat,
+    pushMsat: pushMsat ?? 0n,
+    announce: !isPrivate,
+    isZeroConf: zeroConf === true,
+    ...promise,
+    ...feerates,
+  }));
+}
+
+const isKeptApart = ({ peers }: OpenApiParts, nodeId: NodeId): boolean =>
+  peers.list().some((peer) => peer.nodeId === nodeId && peer.isApart);
+
+/** Returns the address's script, if a `shutdown` to these peers may name it (BOLT 2, "Closing Initiation: shutdown"). */
+function promisedScript({ options, peers }: OpenApiParts, address: string, nodeIds: readonly NodeId[]): Uint8Array {
+  const script = addressToScript(address, bitcoinNetwork(options.chainName));
+  if (!isValidShutdownScript(script, { anySegwit: true }))
+    throw new ApiError(
+      'invalid',
+      'invalid_address',
+      `expected a segwit address to close to, got the older kind ${address}`,
+    );
+  const isRefusedBy = (nodeId: NodeId): boolean =>
+    peers.isUp(nodeId) &&
+    !isValidShutdownScript(script, { anySegwit: hasFeature(peers.features(nodeId), 'option_shutdown_anysegwit') });
+  const refusing = nodeIds.find(isRefusedBy);
+  if (refusing === undefined) return script;
+  throw new ApiError('refused', 'open_failed', `${refusing} does not offer option_shutdown_anysegwit`, {
+    hint: 'close to an address of segwit version 0, which has a q after its first 1',
+  });
+}

@@ -1,0 +1,105 @@
+/** Raises the fee of a splice. That needs the peer, so neither the wallet nor the sweeper may try it. */
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { feeOf, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { signingOf } from '../../../../machines/channel/splice/transaction.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../../protocols/units.ts';
+import type { Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
+import { perVbyte } from '../../../common/feerates.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { signedSplice } from '../../../lightning/channels/splicing/splice-wire.ts';
+import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
+import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { leadingSplice, whyNotReplaceable } from '../events/splice-progress.ts';
+import type { SpliceOrder, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
+import { BUMP_TARGET_BLOCKS } from '../closing/raise-fee.ts';
+import type { OwnChannels } from '../reads.ts';
+import { spliced } from './splice-api.ts';
+
+/** The parts of a node that are needed to replace a splice. */
+export interface ReplaceSpliceParts {
+  readonly splicer: Pick<Splicer, 'splice'>;
+  readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
+  readonly options: { readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'> };
+}
+
+/** Finds the channel of which the transaction is a splice: an attempt that is pending, or one that was locked. */
+export const channelSplicedBy = (node: Pick<OwnChannels, 'channels'>, txid: DisplayTxid): LiveChannel | undefined =>
+  [...node.channels.all()].find(({ data }) => isAttempt(data, txid) || isLocked(data, txid));
+
+const isAttempt = (data: ChannelData, txid: DisplayTxid): boolean =>
+  splicesOf(data).some(({ funding }) => displayTxid(funding.txid) === txid);
+
+const isLocked = ({ funding, formerFundings }: ChannelData, txid: DisplayTxid): boolean =>
+  formerFundings !== undefined &&
+  [...formerFundings.slice(1), { funding }].some((each) => each.funding && displayTxid(each.funding.txid) === txid);
+
+/** Replaces the last attempt, whichever one is named. Throws the reason if that cannot be done. */
+export async function replaceSplice(
+  node: ReplaceSpliceParts,
+  channel: LiveChannel,
+  txid: DisplayTxid,
+  feeratePerKw: number | undefined,
+): Promise<Output<'bumpfee'>> {
+  const { chain } = node.options;
+  await checkRelayed(chain, feeratePerKw);
+  const { order, bumpedTxid } = replacing(
+    node.peers,
+    channel,
+    txid,
+    feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS)),
+  );
+  const { data } = channel;
+  const { splice, ...warned } = await spliced(node.splicer, channel, order);
+  const signed = splice.remoteSignatures && signedSplice(signingOf(data, splice), channel.keys);
+  return {
+    txid: displayTxid(splice.funding.txid),
+    kind: 'replacement',
+    bumpedTxid,
+    feeSat: feeOf(splice.contribution),
+    rawTransaction: signed?.toHex() ?? hexOf(splice.transaction),
+    ...warned,
+  };
+}
+
+/** Says what a replacement would cost, and the amount that the splice moves. Throws as `replaceSplice` does. */
+export function estimateReplacement(
+  { splicer, peers }: Pick<ReplaceSpliceParts, 'peers'> & { readonly splicer: Pick<Splicer, 'preview'> },
+  channel: LiveChannel,
+  txid: DisplayTxid,
+  feeratePerKw: number,
+): Output<'estimatefee'> {
+  const { contribution, feeSat } = splicer.preview(channel, replacing(peers, channel, txid, feeratePerKw).order);
+  const { amountSat, inputs } = contribution;
+  const movedSat = inputs.length === 0 ? -amountSat - feeSat : amountSat;
+  return { feeSat, amountSat: movedSat > 0n ? movedSat : 0n };
+}
+
+function replacing(
+  peers: ReplaceSpliceParts['peers'],
+  channel: LiveChannel,
+  txid: DisplayTxid,
+  feeratePerKw: number,
+): { readonly order: SpliceOrder; readonly bumpedTxid: DisplayTxid } {
+  const refusal = (why: string): ApiError =>
+    new ApiError('refused', 'not_bumpable', `the splice ${txid} cannot be replaced: ${why}`, {
+      details: { txid },
+      hint: '`runnel channel <channel>` shows what the channel waits for',
+    });
+  if (!isAttempt(channel.data, txid)) throw refusal('a block has taken it already');
+  const splice = leadingSplice(channel.data);
+  if (splice === undefined) throw refusal('a block has closed the channel');
+  const why = whyNotReplaceable(channel, splice, peers);
+  if (why !== undefined) throw refusal(why);
+  const bumpedTxid = displayTxid(splice.funding.txid);
+  const leastFeeratePerKw = leastFeerateAfter(splice);
+  if (feeratePerKw >= leastFeeratePerKw) return { order: { kind: 'replace', feeratePerKw }, bumpedTxid };
+  const message = `${bumpedTxid} pays ${perVbyte(splice.feeratePerKw)} already: expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
+  throw new ApiError('refused', 'fee_too_low', message, {
+    details: { txid: bumpedTxid, leastFeeratePerKw },
+    hint: `name a higher one, such as --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`,
+  });
+}

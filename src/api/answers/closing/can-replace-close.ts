@@ -1,0 +1,19 @@
+import { isStuck, leadingClose } from '../../../../machines/channel/closing/simple-closes.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { ownCommitment } from './pending-api.ts';
+
+/**
+ * Whether our commitment may replace a mutual close that no block holds. A commitment costs more and pays later, so
+ * this is allowed only where no child can get the close into a block, and the commitment has an anchor of ours.
+ */
+export function canReplaceClose(
+  { wallet, height }: { readonly wallet: Pick<Wallet, 'isPaidBy'>; readonly height: number },
+  channel: LiveChannel,
+): boolean {
+  const { waitingClose, data } = channel;
+  if (waitingClose === undefined) return false;
+  const leading = leadingClose(data);
+  if (wallet.isPaidBy(waitingClose.transaction) && !(leading && isStuck(data, leading, height))) return false;
+  return ownCommitment(channel)?.outputs.some(({ kind }) => kind === 'local_anchor') === true;
+}

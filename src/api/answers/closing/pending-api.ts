@@ -1,0 +1,247 @@
+import { FORMAT } from '../../../../machines/channel/commitments/balances.ts';
+import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
+import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { buildCommitment, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
+import { openerCost } from '../../../../machines/commitment/fees.ts';
+import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
+import type { OutputRow } from '../../../../machines/onchain/output.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { once } from '../../../../protocols/once.ts';
+import { sumOf, type Sat } from '../../../../protocols/units.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
+import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
+import { pendingSplices } from '../channels/splice-views.ts';
+import type { EndingParts, OwnChannels, RaisedAlarms } from '../reads.ts';
+import { streamTransactions, type StreamTransactionParts } from '../trade/stream-transactions.ts';
+import { streamView } from '../trade/stream-views.ts';
+import type { Here, PendingSubject } from './closing-view.ts';
+import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
+import { blocks, blocksUntil, nameOf } from './pending-view.ts';
+import { punisherOf } from './punisher.ts';
+import { feeShares, sweepFees } from './sweep-fees.ts';
+import { ALL_TRANSACTIONS, waitingOfWallet } from './wallet-transactions.ts';
+
+type Pending = Output<'pending'>;
+type AlarmView = Pending['alarms'][number];
+type Deadline = Pending['deadlines'][number];
+
+/** An HTLC of an open channel is listed if it expires within so many blocks. */
+const NEAR_BLOCKS = 24;
+/** The number of journal entries that are searched for the channel's last change of state. */
+const JOURNAL_SEARCH = 500;
+
+/** The states of a channel that is closing or must close. */
+const CLOSING: ReadonlySet<string> = new Set([
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+  'failed',
+  'fallenBehind',
+  'closing',
+]);
+
+/** The API's view of everything that waits for the chain. */
+export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionParts): Pick<NodeApi, 'pending'> {
+  return {
+    pending: async () => {
+      const all = [...node.channels.all()];
+      const here = hereOf(node);
+      const pending = all.filter(({ lifecycle }) => lifecycle !== 'normal');
+      const views = pending.map((channel) => pendingOf(node, shownLive(node, channel), here));
+      const channels = views.map(({ view }) => view);
+      const fees = new Map(views.flatMap((view) => [...view.fees]));
+      const feesSat = sumOf([...fees.values()]);
+      return {
+        blockHeight: node.height,
+        channels,
+        splices: pendingSplices(node),
+        deadlines: all.flatMap((channel) => deadlinesOf(channel, node.height)),
+        waitingHtlcs: all.flatMap((channel) => waitingHtlcsOf(channel, node.height)),
+        transactions: otherTransactions(node, channels),
+        streams: node.streams
+          .all()
+          .filter(({ state }) => state !== 'open')
+          .map((stream) => streamView(node, stream)),
+        alarms: alarmsOf(node),
+        totals: totalsOf(channels, feesSat),
+      };
+    },
+  };
+}
+
+/** The wallet's transactions that wait for a block, without splices and those that a pending channel shows. */
+function otherTransactions(
+  node: EndingParts & StreamTransactionParts,
+  channels: Pending['channels'],
+): Pending['transactions'] {
+  const shown = new Set([
+    ...streamTransactions(node, []).keys(),
+    ...[...node.channels.all()].flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : [])),
+    ...[...node.channels.all()].flatMap(({ data }) => ownSplicesOf(data).map(({ txid }) => txid)),
+    ...channels.flatMap(({ closing, outputs }) => [
+      closing?.txid,
+      closing?.bump?.txid,
+      ...outputs.map(({ transaction }) => transaction?.txid),
+    ]),
+  ]);
+  return waitingOfWallet(node.wallet)
+    .filter(({ txid }) => !shown.has(txid))
+    .map(({ txid, netSat, feeSat }) => ({
+      txid,
+      kind: netSat < 0n ? 'withdrawal' : 'deposit',
+      amountSat: netSat < 0n ? -netSat - (feeSat ?? 0n) : netSat,
+      ...(feeSat !== undefined && { feeSat }),
+    }));
+}
+
+export const isClosing = ({ lifecycle }: LiveChannel): boolean => CLOSING.has(lifecycle);
+
+/** The alarms that are raised now, each with advice. */
+export function alarmsOf(node: RaisedAlarms): AlarmView[] {
+  return node.alarms.list().map(({ code, message, channelIndex, sinceMs, isMild, advice = alarmAdvice[code] }) => {
+    const channel = channelIndex === undefined ? undefined : node.channels.get(channelIndex);
+    return {
+      code,
+      message,
+      ...(channel && { channelId: hexOf(channelIdOf(channel.data)) }),
+      sinceMs,
+      advice,
+      ...(isMild === true && { mild: isMild }),
+    };
+  });
+}
+
+/** Everything of one channel that waits for the chain. */
+export const pendingOf = (node: EndingParts, shown: ShownChannel, here: Here = hereOf(node)): PendingView =>
+  pendingView(subjectOf(node, shown), here);
+
+/**
+ * The node's state as all views of one answer use it. Costly values are computed once, and only if a view needs them.
+ */
+export function hereOf(node: EndingParts): Here {
+  const colds = once(() => node.wallet.history.paidToCold());
+  const nets = once(() => walletNets(node, colds()));
+  const rows = once(() => allOutputs(node));
+  const fees = once(() => sweepFees(rows(), nets()));
+  const shares = once(() => feeShares(rows()));
+  return {
+    height: node.height,
+    depths: node.options.channelPolicy,
+    sweepOf: (outpoint) => node.sweeper.status(outpoint),
+    isPostponed: (outpoint) => node.sweeper.isPostponed(outpoint),
+    punisherOf: (row) => punisherOf(row, node.wallet.history),
+    gainOf: (txid) => nets().get(txid),
+    feeOf: (txid) => fees().get(txid),
+    shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
+    childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
+    paysCold: (txid) => colds().has(txid),
+    isPeerUp: (nodeId) => node.peers.isUp(nodeId),
+    isWalletScript: (script) => node.wallet.owns(script),
+  };
+}
+
+/** The net amount that each transaction brought to the wallet and to cold storage. */
+function walletNets({ wallet }: Pick<EndingParts, 'wallet'>, colds: ReadonlyMap<string, bigint>): Map<string, bigint> {
+  const standing = wallet.listTransactions(ALL_TRANSACTIONS).filter(({ conflicted }) => !conflicted);
+  return new Map([...colds, ...standing.map(({ txid, netSat }) => [txid, netSat + (colds.get(txid) ?? 0n)] as const)]);
+}
+
+const allOutputs = (node: OwnChannels): OutputRow[] => [
+  ...[...node.channels.all()].flatMap(({ data }) => data.outputs),
+  ...shownEnded(node).flatMap(({ snapshot }) => snapshot.data.outputs ?? []),
+];
+
+export function subjectOf(node: EndingParts, { snapshot, htlcs, live, error }: ShownChannel): PendingSubject {
+  return {
+    snapshot,
+    htlcs,
+    own: live && ownCommitment(live),
+    isInDoubt: live !== undefined && node.doubts.stateOf(live) !== 'trusted',
+    sinceMs: () => lastMove(node, snapshot.data.channelIndex),
+    alias: aliasOf(node, hexOf(snapshot.data.remoteNodeId)),
+    error,
+  };
+}
+
+/**
+ * Our latest commitment transaction, unsigned: the one that a forced close broadcasts. Undefined if the peer has never
+ * signed one.
+ */
+export function ownCommitment({ data, htlcs, keys }: LiveChannel): BuiltCommitment | undefined {
+  if (data.localSignatures === undefined) return undefined;
+  const own = localCommitment(negotiated(data), htlcs, (number) => keys.channel.perCommitmentPoint(number), 'latest');
+  return buildCommitment(own.parameters, own.commitmentNumber, own.keys, own.spec);
+}
+
+/**
+ * The cost of a forced close: the blocks for which our money must wait, and our fee for the commitment with its
+ * anchors.
+ */
+export function forcedCost({ data }: LiveChannel, own: BuiltCommitment): { delayBlocks: number; feeSat: Sat } {
+  const feeSat = data.isOpener ? openerCost(FORMAT, data.feeratePerKw, own.htlcs.length) : 0n;
+  return { delayBlocks: own.parameters.toSelfDelay, feeSat };
+}
+
+/** The HTLCs that expire soon, of a channel that is not on chain yet. */
+export function deadlinesOf(channel: Pick<LiveChannel, 'data' | 'value' | 'htlcs'>, height: number): Deadline[] {
+  const { data, value, htlcs } = channel;
+  const lifecycle = lifecycleOf(value);
+  if (lifecycle !== 'normal' && lifecycle !== 'shuttingDown') return [];
+  const { shortChannelId } = data;
+  return [...htlcs.rows()]
+    .filter(({ details }) => details.cltvExpiry - height <= NEAR_BLOCKS)
+    .sort((a, b) => a.details.cltvExpiry - b.details.cltvExpiry)
+    .map((row) => ({
+      channelId: hexOf(channelIdOf(data)),
+      ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+      ...deadlineOf(row, height),
+    }));
+}
+
+/** Sums up the HTLCs of an open channel, which may have a thousand. Returns nothing for one without any. */
+function waitingHtlcsOf(
+  { data, lifecycle, value, htlcs }: LiveChannel,
+  height: number,
+): NonNullable<Pending['waitingHtlcs']> {
+  if (lifecycle !== 'normal' || htlcs.size === 0) return [];
+  const all = [...htlcs.rows()].map(({ details }) => details);
+  const cltvExpiry = Math.min(...all.map((each) => each.cltvExpiry));
+  return [
+    {
+      channelId: hexOf(channelIdOf(data)),
+      ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+      numHtlcs: all.length,
+      amountMsat: sumOf(all.map(({ amountMsat }) => amountMsat)),
+      peerOnline: value.connection === 'online',
+      cltvExpiry,
+      blocksLeft: blocksUntil(cltvExpiry, height),
+    },
+  ];
+}
+
+function deadlineOf({ details }: HtlcRow, height: number): Omit<Deadline, 'channelId' | 'shortChannelId'> {
+  const { id, direction, amountMsat, paymentHash, cltvExpiry } = details;
+  const at = `at height ${cltvExpiry}`;
+  const when = cltvExpiry <= height ? `expired ${at}` : `expires in ${blocks(cltvExpiry - height)}, ${at}`;
+  return {
+    htlcId: id,
+    direction,
+    amountMsat,
+    paymentHash: hexOf(paymentHash),
+    cltvExpiry,
+    blocksLeft: blocksUntil(cltvExpiry, height),
+    text: `${nameOf(details)} ${when}`,
+  };
+}
+
+/** The time of the channel's last change of state, from its journal. */
+function lastMove({ channelStore }: OwnChannels, channelIndex: number): number | undefined {
+  const length = channelStore.journalHead(channelIndex)?.length ?? 0;
+  const tail = channelStore.journal(channelIndex, Math.max(0, length - JOURNAL_SEARCH), JOURNAL_SEARCH);
+  return tail.findLast(({ entry }) => 'lifecycle' in entry.transitions)?.entry.time;
+}

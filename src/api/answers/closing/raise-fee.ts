@@ -1,0 +1,151 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../../protocols/units.ts';
+import type { Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
+import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
+import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
+import { type FeeBump, type Wallet, WalletError } from '../../../bitcoin/wallet/wallet.ts';
+import { RAISE_FEE_ADVICE } from '../../../features/cold/outside-fundings.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import { shownLive } from '../channels/shown-channel.ts';
+import type { EndingParts } from '../reads.ts';
+import { broadcastBooked, type BroadcastParts } from './broadcast-booked.ts';
+import { canReplaceClose } from './can-replace-close.ts';
+import { hereOf, pendingOf } from './pending-api.ts';
+import { replaceClose, type ReplaceCloseParts } from './replace-close.ts';
+
+/** The number of blocks within which a raised fee should have its transaction confirmed if the user names no feerate. */
+export const BUMP_TARGET_BLOCKS = 2;
+
+/** The parts of a node that are needed to raise the fee of a transaction. */
+export interface RaiseFeeParts extends EndingParts, BroadcastParts {
+  readonly options: Pick<NodeOptions, 'channelPolicy' | 'logger' | 'clock' | 'events'> & {
+    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
+  };
+  readonly dispatcher: ReplaceCloseParts['dispatcher'];
+  readonly sweeper: Pick<Sweeper, 'raiseFee' | 'status' | 'isPostponed'>;
+  readonly wallet: Pick<
+    Wallet,
+    'bumpTransaction' | 'undoBump' | 'expects' | 'isPaidBy' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
+  >;
+}
+
+/**
+ * Raises the fee of a transaction that waits for a block. The sweeper does it for its own transactions and for
+ * commitments, and goes on raising it. A simple close is replaced together with the peer. The wallet does it for its
+ * own transactions, and for a mutual close that cannot be replaced. Throws the reason if the fee cannot be raised, with
+ * what helps.
+ */
+export async function raiseFee(
+  node: RaiseFeeParts,
+  txid: DisplayTxid,
+  feeratePerKw?: number,
+): Promise<Output<'bumpfee'>> {
+  const feerate = feeratePerKw ?? (await node.options.chain.feeratePerKw(BUMP_TARGET_BLOCKS));
+  checkFeerate(feerate);
+  await checkRelayed(node.options.chain, feeratePerKw);
+  const raised = await node.sweeper.raiseFee(txid, feerate);
+  if (raised !== undefined) {
+    const {
+      sweep: { txid: paying, feeSat, transaction },
+      replaced,
+      refusal,
+    } = raised;
+    const warning = refusal && `the chain refused ${paying}; the node sends it again with each block: ${refusal}`;
+    const kind = replaced === undefined ? 'child' : 'replacement';
+    return {
+      txid: paying,
+      kind,
+      bumpedTxid: replaced?.txid ?? txid,
+      feeSat,
+      rawTransaction: transaction.toHex(),
+      ...(warning && { warning }),
+    };
+  }
+  const replacement = await replaceClose(node, txid, feerate);
+  if (replacement !== undefined) return replacement;
+  checkBumpable(node, txid);
+  const bump = bumpedByWallet(node, txid, feerate);
+  const { kind, bumpedTxid, feeSat, transaction } = bump;
+  const more = await broadcastBooked(node, transaction, () => node.wallet.undoBump(bump));
+  return { txid: bump.txid, kind, bumpedTxid, feeSat, rawTransaction: transaction.toHex(), ...more };
+}
+
+function bumpedByWallet({ wallet, channels }: RaiseFeeParts, txid: DisplayTxid, feeratePerKw: number): FeeBump {
+  try {
+    return wallet.bumpTransaction(txid, feeratePerKw);
+  } catch (error) {
+    const isFunding = [...channels.all()].some(
+      ({ data: { funding } }) => funding !== undefined && displayTxid(funding.txid) === txid,
+    );
+    if (!isFunding || !wallet.expects(txid) || !(error instanceof WalletError) || error.code !== 'not_bumpable')
+      throw error;
+    const why = 'funds a channel, so it cannot be replaced, and it has no unspent change that could pay a higher fee';
+    throw notBumpable(txid, why, 'wait until feerates fall: it is offered to the chain with each block');
+  }
+}
+
+/**
+ * Throws the reason if the transaction is one that a channel waits for but that neither the sweeper nor the wallet can
+ * pay for.
+ */
+function checkBumpable(node: RaiseFeeParts, txid: DisplayTxid): void {
+  const here = hereOf(node);
+  for (const channel of node.channels.all()) {
+    const {
+      isConfirmed,
+      data: { funding, isOpener, fundingTransaction },
+    } = channel;
+    if (funding === undefined) continue;
+    const fundingTxid = displayTxid(funding.txid);
+    if (fundingTxid === txid && !isOpener && !isConfirmed) {
+      throw notBumpable(
+        txid,
+        'is the funding of a channel that the peer opened and pays for',
+        'wait, or ask the peer to raise its fee',
+      );
+    }
+    if (
+      fundingTxid === txid &&
+      !isConfirmed &&
+      fundingTransaction &&
+      !Transaction.fromBuffer(fundingTransaction).hasWitnesses()
+    )
+      throw notBumpable(txid, 'is the funding of a channel that an outside wallet pays for', RAISE_FEE_ADVICE);
+    const { closing } = pendingOf(node, shownLive(node, channel), here).view;
+    if (closing?.txid !== txid || closing.confirmations > 0) continue;
+    if (!isConfirmed) {
+      throw notBumpable(
+        txid,
+        `spends the funding ${fundingTxid}, which waits for a block itself`,
+        `raise its fee first: \`runnel bumpfee ${fundingTxid}\``,
+      );
+    }
+    if (
+      closing.kind === 'mutual' &&
+      channel.waitingClose !== undefined &&
+      node.wallet.isPaidBy(channel.waitingClose.transaction)
+    )
+      continue;
+    if (channel.bump?.anchor !== undefined) {
+      throw new ApiError(
+        'unavailable',
+        'not_ready',
+        `the chain has not told the node yet which feerate ${txid} needs`,
+        {
+          hint: 'try again in a moment',
+        },
+      );
+    }
+    const help = canReplaceClose(node, channel)
+      ? 'spend what it pays you with a higher fee, or end the channel with our commitment, whose fee can be raised: `runnel close <channel> --force`'
+      : 'wait: only the peer can raise its fee, since all of its outputs belong to the peer';
+    throw notBumpable(txid, 'pays nothing to this wallet that could pay a higher fee', help);
+  }
+}
+
+const notBumpable = (txid: DisplayTxid, why: string, hint: string): ApiError =>
+  new ApiError('refused', 'not_bumpable', `${txid} ${why}`, { details: { txid }, hint });

@@ -1,0 +1,172 @@
+import { Transaction } from 'bitcoinjs-lib';
+import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { decodeMessage } from '../../../../protocols/wire/messages.ts';
+import { printableText } from '../../../../protocols/wire/text.ts';
+import type { Output } from '../../contract.ts';
+import { peersWords } from '../../../lightning/channels/entry-words.ts';
+import type { JournalEntry } from '../../../lightning/channels/journal.ts';
+import { hasLostRace, isOwnRevoked } from '../../../lightning/channels/lifecycle.ts';
+import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
+import type { EndingEntries } from './ending-entries.ts';
+
+export type Why = NonNullable<Output<'channel'>['why']>;
+type Evidence = Why['evidence'][number];
+
+/** The states of the lifecycle in which the channel ends. */
+const ENDING: ReadonlySet<string> = new Set([
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+  'failed',
+  'fallenBehind',
+  'closing',
+  'closed',
+  'abandoned',
+]);
+
+/** Explains why a channel failed, closes or is closed, with the journal entries that show it. */
+export function whyOf(snapshot: PendingSubject['snapshot'], { moves, revocations }: EndingEntries): Why | undefined {
+  if (!isEnding(snapshot.value.lifecycle)) return undefined;
+  return {
+    text: `${sentence(snapshot, moves)}.`,
+    evidence: [...revocationIn(snapshot.data, revocations), ...moves.map((entry) => evidenceOf(entry, snapshot))],
+  };
+}
+
+export const isEnding = (lifecycle: unknown): boolean => ENDING.has(stateOf(lifecycle));
+
+/** The outermost state of the lifecycle. */
+function stateOf(lifecycle: unknown): string {
+  if (typeof lifecycle === 'string') return lifecycle;
+  return typeof lifecycle === 'object' && lifecycle !== null ? (Object.keys(lifecycle)[0] ?? '') : '';
+}
+
+function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalEntry[]): string {
+  const { data } = snapshot;
+  const { failure, ending } = data;
+  const kind = closingKindOf(snapshot);
+  if (kind === 'revoked' && isOwnRevoked(data))
+    return `A block holds commitment ${ending?.commitmentNumber ?? ''} of this node, which it had revoked. The peer may take all of the money`;
+  if (kind === 'revoked') {
+    return `The peer cheated: it broadcast its commitment ${ending?.commitmentNumber ?? ''}, which it had revoked. This node takes all of the money`;
+  }
+  const race = hasLostRace(data) ? ". Both sides broadcast their commitments, and the peer's confirmed" : '';
+  if (failure !== undefined) return `${failureSentence(data, failure, kind)}${race}`;
+  // A later `close` only raises the fee.
+  const isAsked = moves[0]?.event.type === 'close';
+  const isSigned = [data.agreedClosing, data.simpleClose?.signed, data.fundingSpend].some((each) => each !== undefined);
+  const rest = isSigned
+    ? 'both signed a transaction that closes it'
+    : 'it closes as soon as its HTLCs are settled and both have signed';
+  if (isAsked) return `This node was told to close the channel cooperatively, and ${rest}`;
+  return moves.some(({ event }) => event.type === 'message' && event.name === 'shutdown')
+    ? `The peer asked to close the channel, and ${rest}`
+    : `Both sides close the channel cooperatively: ${rest}`;
+}
+
+function failureSentence(
+  { localSignatures }: ChannelData,
+  { code, reason, by }: ChannelFailure,
+  kind: ReturnType<typeof closingKindOf>,
+): string {
+  const rest = kind === undefined ? 'the peer has to close it' : 'its close is on the chain';
+  switch (code) {
+    case 'force_close':
+      return 'This node was told to close the channel without its peer';
+    case 'peer_error':
+      return `The peer ended the channel with an error, saying: ${reason === '' ? 'nothing' : peersWords(reason)}`;
+    case 'htlc_timed_out':
+    case 'fulfilment_deadline':
+      return `An HTLC had to be brought to the chain in time: ${reason}`;
+    case 'fallen_behind':
+      return `This node has lost state of the channel, and ${rest}`;
+    case 'data_lost':
+      // Both kinds need a signature that a restored channel never gives.
+      return kind === 'mutual' || kind === 'local'
+        ? 'The channel came back from a backup, and had been closed before the restore'
+        : `The channel came back from a backup, without its state, and ${rest}`;
+    case 'funding_spent':
+      return `The channel was ended on chain without an agreement, by ${closingText[kind ?? 'unknown']}`;
+    case 'wrong_funding':
+      return `The funding is not what was agreed on: ${reason}`;
+    case 'opening_timed_out':
+    case 'funding_timed_out':
+    case 'funding_double_spent':
+    case 'funding_unavailable':
+    case 'connection_lost':
+      return `The channel was given up while it opened: ${reason}`;
+    default:
+      if (by === 'remote') return `The peer ended the channel: ${reason}`;
+      return localSignatures === undefined
+        ? `The channel was given up while it opened: ${reason}`
+        : `The peer broke a rule of the protocol (${code}): ${reason}`;
+  }
+}
+
+/** One step of the channel's end, as an entry of its journal shows it. */
+function evidenceOf(
+  { sequence, event, wire, transitions }: JournalEntry,
+  { data }: PendingSubject['snapshot'],
+): Evidence {
+  const state = stateOf(transitions.lifecycle);
+  switch (event.type) {
+    case 'message':
+      return { text: messageText(event.name, wire, state, data), sequence };
+    case 'close':
+      return { text: 'this node was told to close the channel cooperatively', sequence };
+    case 'forceClose':
+      return { text: 'this node was told to close the channel without its peer', sequence };
+    case 'fundingSpent': {
+      const txid = Transaction.fromBuffer(event.transaction).getId();
+      const what =
+        event.depth === 0
+          ? 'a reorg took this transaction out of its block'
+          : `block ${event.blockHeight} holds the transaction that spends the funding`;
+      return { text: what, sequence, txid };
+    }
+    case 'blockConnected':
+      return {
+        text:
+          state === 'closed'
+            ? `at height ${event.height} all of it is final`
+            : `at height ${event.height}: ${data.failure?.reason ?? 'a deadline passed'}`,
+        sequence,
+      };
+    case 'answerOverdue':
+      return { text: 'the peer proposed no closing transaction, so this node did', sequence };
+    case 'outdated':
+      return { text: 'a tower of this node or the peer knew a later state of the channel than the disk', sequence };
+    case 'spliceFound':
+      return { text: `block ${event.blockHeight} holds a splice that this node does not remember`, sequence };
+    case 'recover':
+      return { text: 'the channel came back from a backup', sequence };
+    default:
+      return { text: `${event.type}: the channel is ${state}`, sequence };
+  }
+}
+
+function messageText(name: string, wire: Uint8Array | undefined, state: string, data: ChannelData): string {
+  const message = wire === undefined ? undefined : decodeMessage(wire);
+  if (message?.type === 'error') return `the peer sent an error: ${peersWords(printableText(message.data))}`;
+  if (name === 'shutdown') return 'the peer sent shutdown';
+  if (name === 'closing_complete') return 'the peer proposed a closing transaction whose fee it pays, and we signed it';
+  if (name === 'closing_sig') return 'the peer signed a closing transaction whose fee we pay';
+  if (name === 'channel_reestablish' && data.failure === undefined) return 'the peer came back, and the close went on';
+  if (state === 'negotiatingClose' || state === 'signingClose')
+    return `the last HTLC was settled, with the peer's ${name}`;
+  if (name === 'closing_signed') return 'the peer signed the closing transaction, as we did';
+  if (state === 'fallenBehind') return "the peer's message shows that this node has lost state";
+  return `the peer's ${name}: ${data.failure?.reason ?? `the channel is ${state}`}`;
+}
+
+/** The `revoke_and_ack` by which a cheater had revoked the commitment that it broadcast. */
+function revocationIn(data: ChannelData, revocations: EndingEntries['revocations']): Evidence[] {
+  const { ending } = data;
+  const secret = isOwnRevoked(data) ? undefined : ending?.perCommitmentSecret;
+  const sequence = secret === undefined ? undefined : revocations.get(hexOf(secret));
+  if (sequence === undefined) return [];
+  return [
+    { text: `the peer's revoke_and_ack gave the secret of its commitment ${ending?.commitmentNumber ?? ''}`, sequence },
+  ];
+}

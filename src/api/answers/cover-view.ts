@@ -1,0 +1,106 @@
+import { sumOf, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
+import type { Output } from '../contract.ts';
+import { ago } from '../../common/ago.ts';
+import { listed } from '../../common/listed.ts';
+import { localTime } from '../../common/local-time.ts';
+import { counted } from '../../common/text.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { owedMsat } from '../../lightning/streams/money.ts';
+import type { Streams } from '../../lightning/streams/streams.ts';
+import { hasLostState } from '../../lightning/towers/tower-link.ts';
+import type { Towers, TowerStanding } from '../../lightning/towers/towers.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+type Cover = Output<'towers'>['cover'];
+
+/** These parts of a node say whether it may be away. */
+export interface CoverParts {
+  readonly towers: Pick<Towers, 'list'>;
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly streams: Pick<Streams, 'all' | 'steps'>;
+  readonly options: Pick<NodeOptions, 'clock'>;
+}
+
+const DAY_MS = 86_400_000;
+
+/** Returns the channels in which a peer could still broadcast a revoked commitment. */
+export const exposedChannels = ({ channels }: Pick<CoverParts, 'channels'>): LiveChannel[] =>
+  [...channels.all()].filter(
+    (channel) =>
+      channel.data.fundingSpend === undefined && (channel.data.remoteRevocations > 0 || hasLostState(channel)),
+  );
+
+export const totalOf = (channels: readonly LiveChannel[]): Cover['uncovered'] => ({
+  numChannels: channels.length,
+  balanceSat: toSatFloor(sumOf(channels.map(({ data }) => data.toLocalMsat))),
+});
+
+/** A tower that is not reached does not count, whatever it had: it may be down. */
+export const isWorking = ({ state, lag, lastCheck }: TowerStanding): boolean =>
+  state === 'covering' && !lag && !lastCheck?.failure;
+
+export function coverOf(node: CoverParts): Cover {
+  const towers = node.towers.list();
+  const working = towers.filter(isWorking);
+  const exposed = exposedChannels(node);
+  const unwatched = exposed.filter((channel) => !working.some(({ covers }) => covers(channel)));
+  const uncovered = totalOf(unwatched);
+  const streams = streamEarnings(node);
+  if (working.length === 0 || unwatched.length > 0) {
+    const text = exposedText(towers, unwatched);
+    return {
+      covered: false,
+      uncovered,
+      ...(streams && { streams }),
+      text: streams ? `${text}. ${beBack(streams)}` : text,
+    };
+  }
+  const by = watchedBy(working, exposed, node.options.clock.now());
+  if (streams === undefined) return { covered: true, uncovered, text: `Covered while you are away ${by}` };
+  return { covered: false, uncovered, streams, text: `${beBack(streams)}. Lightning channels are watched ${by}` };
+}
+
+/** Only the node can take what it has earned in stream channels, and it must do so before their payers can. */
+function streamEarnings({ streams }: CoverParts): Cover['streams'] {
+  const earning = streams.all().filter((stream) => owedMsat(stream) > 0n);
+  if (earning.length === 0) return undefined;
+  const firstExpiry = Math.min(...earning.map(({ terms }) => terms.expiryHeight));
+  return {
+    numChannels: earning.length,
+    earnedSat: sumOf(earning.map((stream) => toSatCeil(owedMsat(stream)))),
+    onlineFromHeight: firstExpiry - streams.steps.margins.closingBlocks,
+  };
+}
+
+const beBack = ({ numChannels, earnedSat, onlineFromHeight }: NonNullable<Cover['streams']>): string =>
+  `Be online from block ${onlineFromHeight} on: no tower can take the ${earnedSat} sat earned in ${counted(numChannels, 'stream channel')}`;
+
+function watchedBy(working: readonly TowerStanding[], exposed: readonly LiveChannel[], nowMs: number): string {
+  // Only a tower of the owner can take the HTLCs of a revoked commitment.
+  const own = working.filter(({ isOwn }) => isOwn);
+  const coversHtlcs = own.length > 0 && exposed.every((channel) => own.some(({ covers }) => covers(channel)));
+  const covering = working.filter(({ covers }) => exposed.length === 0 || exposed.some(covers));
+  const names = listed(covering.map(({ name }) => name));
+  const coveredAtMs = Math.max(...covering.map((tower) => tower.coveredAtMs ?? 0));
+  const checkedAtMs = Math.max(...covering.map(({ lastCheck }) => lastCheck?.atMs ?? 0));
+  const checked =
+    checkedAtMs === 0
+      ? 'not checked yet'
+      : `checked ${nowMs - checkedAtMs <= DAY_MS ? dayOf(checkedAtMs, nowMs) : ago(nowMs - checkedAtMs)}`;
+  return `by ${names}${coversHtlcs ? '' : ', but for HTLCs'}, ${ago(nowMs - coveredAtMs)}; ${checked}`;
+}
+
+const dayOf = (atMs: number, nowMs: number): string =>
+  new Date(atMs).getDate() === new Date(nowMs).getDate() ? 'today' : 'yesterday';
+
+function exposedText(towers: readonly TowerStanding[], unwatched: readonly LiveChannel[]): string {
+  const { numChannels, balanceSat } = totalOf(unwatched);
+  if (towers.length === 0)
+    return 'No tower watches while you are away: keep this node online, or see `runnel tower --help`';
+  const balance = unwatched.some(hasLostState) ? 'an unknown balance' : `${balanceSat} sat`;
+  const channels = numChannels === 0 ? 'for this node' : `${counted(numChannels, 'channel')} with ${balance} of ours`;
+  const times = towers.flatMap(({ awaySinceMs }) => awaySinceMs ?? []);
+  const since = times.length === towers.length ? `Since ${localTime(Math.max(...times))} no` : 'No';
+  return `${since} tower is known to watch ${channels}: keep this node online`;
+}

@@ -1,0 +1,85 @@
+/** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
+import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
+import type { FeedEvent, FeedType } from '../../contract/feed.ts';
+import type { BlockMovement } from '../../../bitcoin/wallet/wallet.ts';
+import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
+import { CHANNEL_LOST, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
+import { invoiceView, paymentView, seconds } from '../payments/payment-views.ts';
+import type { NodeNames } from '../reads.ts';
+import { transactionViews, type TransactionsApiParts } from '../transactions-api.ts';
+
+type PaymentParts = NodeNames & {
+  readonly payments: Pick<PaymentHub, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat'>;
+};
+export type FeedEventParts = PaymentParts & TransactionsApiParts;
+
+/**
+ * Nearly all entries are of paid invoices and successful payments, whose rows stay, so they need no copy. A failed
+ * payment is replaced when it is tried again, and a hold invoice moves on.
+ */
+export function paymentEntry(
+  node: PaymentParts,
+  { type, paymentHash: subject, tokenId, amountMsat }: MoneyChange,
+): NewEntry {
+  if (type === 'invoice.paid' || type === 'payment.succeeded') return { type, subject, tokenId, amountMsat };
+  const { payments } = node;
+  const view =
+    type === 'payment.failed'
+      ? paymentView(payments.getPayment(subject), node)
+      : invoiceView(payments.getInvoice(subject));
+  const snapshot = encodeJson(type === 'invoice.reversed' ? { reversedMsat: amountMsat, ...view } : view);
+  return { type, subject, tokenId, snapshot };
+}
+
+export function lostChannelEntry(data: ChannelData & { readonly funding: Funding }): NewEntry {
+  const fundingTxid = displayTxid(data.funding.txid);
+  const lost = {
+    channelId: hexOf(channelIdOf(data)),
+    nodeId: hexOf(data.remoteNodeId),
+    fundingTxid,
+    lostMsat: data.toLocalMsat,
+  };
+  return { type: CHANNEL_LOST, subject: bytesOf(fundingTxid), snapshot: encodeJson(lost) };
+}
+
+export function walletEntry(movement: BlockMovement, isReversed: boolean): NewEntry {
+  const { txid, receivedSat, spentSat } = movement;
+  const type: FeedType = isReversed ? 'onchain.reversed' : spentSat > receivedSat ? 'onchain.sent' : 'onchain.received';
+  return { type, subject: bytesOf(txid), snapshot: encodeJson(movement) };
+}
+
+/** Returns the function that shows entries. It takes many at once, since transactions need a look at all channels. */
+export function feedEvents(node: FeedEventParts): (entries: readonly FeedEntry[]) => FeedEvent[] {
+  const viewsOf = transactionViews(node);
+  return (entries) => {
+    const onchain = entries.filter(({ type }) => type.startsWith('onchain.'));
+    const movements = onchain.map(({ snapshot = '' }) => decodeJson(snapshot) as BlockMovement);
+    const views = movements.length === 0 ? [] : viewsOf(movements);
+    const transactions = new Map(onchain.map(({ id }, at) => [id, { outputs: movements[at]?.outputs, ...views[at] }]));
+    return entries.map((entry) => {
+      const { id, type, timeMs } = entry;
+      const data = transactions.get(id) ?? paymentData(node, entry);
+      return { id, type, timestamp: new Date(timeMs).toISOString(), data } as FeedEvent;
+    });
+  };
+}
+
+function paymentData(node: PaymentParts, { type, subject, snapshot, amountMsat, timeMs }: FeedEntry): unknown {
+  if (snapshot !== undefined) return withPaid(decodeJson(snapshot) as ReceivedAmounts);
+  if (type === 'payment.succeeded') return paymentView(node.payments.getPayment(subject), node);
+  // The chain may have taken the payment back since. That is an event of its own, and must not count twice.
+  const view = invoiceView(node.payments.getInvoice(subject));
+  const liquidityFeeMsat = node.payments.liquidityFeeMsat(subject);
+  const amounts = { receivedMsat: amountMsat, ...(liquidityFeeMsat > 0n && { liquidityFeeMsat }) };
+  return withPaid({ ...view, ...amounts, status: 'paid', paidAt: view.paidAt ?? seconds(timeMs) });
+}
+
+/** Adds what the payer had paid at the time of an event. The copies that earlier versions stored lack it. */
+function withPaid<Data extends ReceivedAmounts>(data: Data): Data {
+  return data.receivedMsat === undefined ? data : { ...data, paidMsat: paidMsatOf(data) };
+}

@@ -1,0 +1,62 @@
+import { matchesState } from 'xstate';
+import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { NodeEvent } from '../../events.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
+import { mayLackReplacements } from '../../../lightning/channels/splicing/splice-plans.ts';
+
+export type SpliceProgress = NonNullable<Extract<NodeEvent, { type: 'channel' }>['splice']>;
+
+type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
+
+/**
+ * Returns the attempt that a block holds, or else the last one. There is none once a block has spent the funding
+ * otherwise, although the row keeps the attempts for the case of a reorg.
+ */
+export const leadingSplice = (data: ChannelData): Splice | undefined =>
+  data.fundingSpend === undefined ? (confirmedSplice(data) ?? data.splices?.at(-1)) : undefined;
+
+/** Says how far a channel's pending splice has come, if it has one. */
+export function spliceProgress(channel: Channel): SpliceProgress | undefined {
+  const splice = leadingSplice(channel.data);
+  if (splice === undefined) return undefined;
+  return {
+    state: stateOf(channel, splice),
+    txid: displayTxid(splice.funding.txid),
+    initiator: splice.isInitiator ? 'local' : 'remote',
+    capacitySat: capacityAfter(channel.data, splice),
+    localChangeSat: splice.contribution.amountSat,
+    remoteChangeSat: splice.remoteContributionSat,
+    ownFeeSat: feeOf(splice.contribution),
+    confirmations: splice.confirmation?.depth ?? 0,
+  };
+}
+
+function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice): SpliceProgress['state'] {
+  if (confirmation !== undefined) return isLockedLocally === true ? 'locking' : 'confirming';
+  return matchesState('signing', value.funding ?? 'single') ? 'signing' : 'unconfirmed';
+}
+
+/** Returns why this node cannot replace the pending splice, even with the peer online. */
+export function whyNotReplaceable(
+  channel: Channel,
+  splice: Splice,
+  peers: Pick<PeerManager, 'features'>,
+): string | undefined {
+  const { data, value } = channel;
+  const { splices = [] } = data;
+  if (splice.confirmation !== undefined) return `block ${splice.confirmation.blockHeight} holds it already`;
+  if (!splice.isInitiator) return 'the peer began it, so only the peer can raise its fee';
+  if (lifecycleOf(value) !== 'normal') return 'the channel is being closed';
+  if (stateOf(channel, splice) === 'signing') return 'its last attempt is not signed yet';
+  if (data.isZeroConf === true) return 'BOLT 2 forbids that in a zero-conf channel';
+  if (mayLackReplacements(data, splice, peers.features(hexOf(data.remoteNodeId))))
+    return 'the peer seems to run LDK, whose version 0.2 answers a replacement with an error that closes the channel';
+  if (splices.some((each) => each.isLockedLocally || each.isLockedRemotely)) return 'one side has locked it';
+  return splices.length > MAX_REPLACEMENTS ? `it has had the ${MAX_REPLACEMENTS} replacements allowed` : undefined;
+}

@@ -1,0 +1,25 @@
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { NodeApi } from '../contract.ts';
+import { ApiError } from '../errors.ts';
+import type { Doubts } from '../../lightning/channels/doubts.ts';
+import { findLiveChannel } from './refs/find-channel.ts';
+
+export function failoverApi(
+  node: Parameters<typeof findLiveChannel>[0] & { readonly doubts: Doubts },
+): Pick<NodeApi, 'handover' | 'confirmstate'> {
+  return {
+    // The daemon of a node with a log answers this itself.
+    handover: async () => {
+      const hint = '`runnel move-to-postgres` moves it to PostgreSQL, where a standby can follow it';
+      throw new ApiError('refused', 'no_standby', 'this node runs on SQLite alone, so it has no standby', { hint });
+    },
+    async confirmstate({ channel }) {
+      const confirmed = node.doubts.end(
+        'ownerConfirms',
+        channel === undefined ? undefined : [findLiveChannel(node, channel)],
+      );
+      return { channelIds: confirmed.map(({ data }) => hexOf(channelIdOf(data))) };
+    },
+  };
+}

@@ -1,0 +1,83 @@
+import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
+import { knownNode } from '../../lightning/gossip/known-node.ts';
+import type { GossipStore } from '../../lightning/gossip/store.ts';
+import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
+import type { EdgePolicy } from '../../lightning/routing/graph/channel.ts';
+import type { NodeNames } from './reads.ts';
+import { findNode, type KnownNodes } from './refs/find-node.ts';
+
+type GraphNode = Output<'graph'>['nodes'][number];
+type GraphChannel = Output<'graph'>['channels'][number];
+
+/** The parts of a node that `graph` uses. */
+export interface GraphApiParts extends KnownNodes {
+  readonly graph: Pick<ChannelGraph, 'channel' | 'channelsOf' | 'nodeIds' | 'policy' | 'shortChannelIds'>;
+  readonly gossip: NodeNames['gossip'] & { readonly store: Pick<GossipStore, 'nodeAnnouncement'> };
+}
+
+/** The API's view of the network as gossip describes it. */
+export function graphApi(node: GraphApiParts): Pick<NodeApi, 'graph'> {
+  const { graph } = node;
+  return {
+    graph: async ({ nodeId: ref }) => {
+      const nodeId = ref === undefined ? undefined : findNode(node, ref);
+      const scids = nodeId === undefined ? [...graph.shortChannelIds()] : graph.channelsOf(nodeId);
+      const channels = scids.flatMap((scid) => channelView(node, scid));
+      const ids =
+        nodeId === undefined
+          ? graph.nodeIds()
+          : new Set([nodeId, ...channels.flatMap(({ node1, node2 }) => [node1, node2])]);
+      return { nodes: [...ids].map((id) => nodeView(node, id)), channels };
+    },
+  };
+}
+
+function channelView({ graph }: GraphApiParts, scid: bigint): GraphChannel[] {
+  const channel = graph.channel(scid);
+  if (channel === undefined) return [];
+  const [policy1, policy2] = [graph.policy(scid, 0), graph.policy(scid, 1)].map(
+    (policy) => policy && policyView(policy),
+  );
+  return [
+    {
+      shortChannelId: formatScid(scid),
+      node1: channel.nodeId1,
+      node2: channel.nodeId2,
+      capacitySat: toSatFloor(channel.capacityMsat),
+      ...(channel.maybeSpliced === true && { spent: true as const }),
+      ...(policy1 && { policy1 }),
+      ...(policy2 && { policy2 }),
+    },
+  ];
+}
+
+function policyView(policy: EdgePolicy): NonNullable<GraphChannel['policy1']> {
+  return {
+    feeBaseMsat: BigInt(policy.feeBaseMsat),
+    feeProportionalMillionths: policy.feeProportionalMillionths,
+    cltvExpiryDelta: policy.cltvExpiryDelta,
+    htlcMinimumMsat: BigInt(policy.htlcMinimumMsat),
+    htlcMaximumMsat: BigInt(policy.htlcMaximumMsat),
+    disabled: policy.disabled,
+    updatedAt: policy.timestamp,
+  };
+}
+
+function nodeView(node: Pick<GraphApiParts, 'gossip'>, nodeId: NodeId): GraphNode {
+  const gossip = knownNode(node.gossip.store, nodeId);
+  if (gossip === undefined) return { nodeId, addresses: [] };
+  const { alias, rgbColor, features, timestamp } = gossip.message;
+  return {
+    nodeId,
+    ...(decodeAlias(alias) !== '' && { alias: decodeAlias(alias) }),
+    color: `#${hexOf(rgbColor)}`,
+    addresses: announcedAddresses(node.gossip.store, nodeId),
+    features: hexOf(features),
+    updatedAt: timestamp,
+  };
+}

@@ -1,0 +1,111 @@
+import { hexOf } from '../../../../protocols/hex.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import { isAllowed } from '../../rights.ts';
+import type { Token } from '../../tokens/token.ts';
+import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import type { Buyer } from '../../../features/buying/buyer.ts';
+import type { OwnChannels } from '../reads.ts';
+import { findCode } from '../refs/find-code.ts';
+import { findHash } from '../refs/find-hash.ts';
+import { findPayee, type KnownNodes } from '../refs/find-node.ts';
+import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
+import { pageOf } from './list-query.ts';
+import { layerView } from './onion-view.ts';
+import { keyOf } from './pay-api.ts';
+import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
+import { readRecord } from './record-views.ts';
+
+type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'onion' | 'label'>;
+type PaymentView = Output<'payment'>;
+
+/** A token that may pay or refund, and not read, sees only the payments that it made. */
+const seesAll = (caller: Token | undefined): boolean => isAllowed(caller, ['read']);
+
+const notOwn = (paymentHash: string): ApiError =>
+  new ApiError('notFound', 'payment_unknown', `this token made no payment with the payment hash ${paymentHash}`);
+
+/** The parts of a node that these methods use. */
+export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts {
+  readonly channels: OwnChannels['channels'];
+  readonly buyer: Pick<Buyer, 'inbound'>;
+  readonly offers: Pick<OfferHub, 'offers'>;
+  readonly payments: Pick<
+    PaymentHub,
+    | 'getInvoice'
+    | 'getPayment'
+    | 'onionPayloads'
+    | 'keysend'
+    | 'listInvoices'
+    | 'listPayments'
+    | 'invoiceLabelled'
+    | 'setLabel'
+    | 'searchHashes'
+  >;
+}
+
+/** The API's methods for invoices and payments. */
+export function paymentsApi(node: PaymentsApiParts): Methods {
+  const { payments } = node;
+  const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
+  const find = (paymentHash: string, caller: Token | undefined): PaymentRecord => {
+    const own = seesAll(caller) ? undefined : caller?.id;
+    const payment = payments.getPayment(findHash(payments, 'payment', paymentHash, own));
+    if (!seesAll(caller) && payment.tokenId !== caller?.id) throw notOwn(paymentHash);
+    return payment;
+  };
+  return {
+    invoice: async (input, caller) => {
+      const terms = await invoiceTermsOf(node, input);
+      const isTemporary = input.temporary === true;
+      return newInvoiceView(
+        await node.buyer.inbound.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })),
+      );
+    },
+    invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
+      if (label !== undefined) {
+        const invoice = payments.invoiceLabelled(label);
+        return invoice === undefined ? { total: 0, invoices: [] } : { total: 1, invoices: [invoiceView(invoice)] };
+      }
+      if (paymentHash !== undefined)
+        return { total: 1, invoices: [invoiceView(payments.getInvoice(findHash(payments, 'invoice', paymentHash)))] };
+      const { total, invoices, next } = payments.listInvoices({
+        ...pageOf(node, query, caller),
+        ...(status && { status }),
+        ...(offer !== undefined && { offerId: findCode(node.offers.offers.store, 'offer', offer).id }),
+      });
+      return { total, invoices: invoices.map(invoiceView), ...(next !== undefined && { next }) };
+    },
+    label: async ({ paymentHash: digits, label }) => {
+      const found = findHash(payments, ['payment', 'invoice'], digits);
+      await payments.setLabel(found, label === '' ? undefined : label);
+      return { paymentHash: hexOf(found), ...(label !== '' && { label }) };
+    },
+    keysend: async ({ nodeId, records = [], idempotencyKey, ...input }, caller) => {
+      const request = { ...defined(input), nodeId: findPayee(node, nodeId), customRecords: records.map(readRecord) };
+      const terms = { invoice: [request.nodeId, input.preimage, ...records].join(), amountMsat: input.amountMsat };
+      const once = idempotencyKey === undefined ? {} : { key: keyOf(idempotencyKey, terms, caller?.id) };
+      return view(await payments.keysend({ ...once, ...request }, caller?.id));
+    },
+    payments: async ({ status, ...query }, caller) => {
+      const own = seesAll(caller) ? undefined : caller?.id;
+      const asked = { ...pageOf(node, query, caller), ...defined({ status, tokenId: own }) };
+      const { total, payments: list, next } = payments.listPayments(asked);
+      return { total, payments: list.map(view), ...(next !== undefined && { next }) };
+    },
+    payment: async ({ paymentHash }, caller) => view(find(paymentHash, caller)),
+    onion: async ({ paymentHash: digits, attempt }, caller) => {
+      const { paymentHash, attempts } = find(digits, caller);
+      if (attempt >= attempts.length) {
+        const expected =
+          attempts.length === 0
+            ? 'the payment made no attempt'
+            : `expected an attempt from 0 to ${attempts.length - 1}, got ${attempt}`;
+        throw new ApiError('notFound', 'attempt_unknown', expected);
+      }
+      return { layers: payments.onionPayloads(paymentHash, attempt).map(layerView) };
+    },
+  };
+}

@@ -1,0 +1,112 @@
+import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { ProbeRequest } from '../../../lightning/payments/probe.ts';
+import type { ProbeAttemptRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
+import { nodeName } from '../channels/shown-channel.ts';
+import type { NodeNames } from '../reads.ts';
+import { findHash } from '../refs/find-hash.ts';
+import { findNode, type KnownNodes } from '../refs/find-node.ts';
+import { attemptFailureText } from './failure-text.ts';
+import { learntView, type NodeName } from './learnt-view.ts';
+import { defined, failedHopOf, failureView, paymentFacts, routeView } from './payment-views.ts';
+import { attemptText } from './probe-words.ts';
+
+type Methods = Pick<NodeApi, 'probe' | 'probes'>;
+type ProbeView = Output<'probe'>;
+type Held = NonNullable<ProbeView['held']>;
+
+/** Every invoice is longer than a node id, and no alias is. */
+const LONGEST_NODE_REF = 66;
+
+/** The parts of a node that these methods use. */
+export interface ProbesApiParts extends KnownNodes {
+  readonly height: number;
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly payments: Pick<PaymentHub, 'probe' | 'getProbe' | 'listProbes' | 'searchHashes'>;
+}
+
+/** The API's methods for probes. */
+export function probesApi(node: ProbesApiParts): Methods {
+  const { payments } = node;
+  const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
+  const view = (probe: ProbeRecord): ProbeView => probeView(probe, node, (attempt) => heldOf(node, attempt, nameOf));
+  return {
+    probe: async ({ target, ...input }, caller) => {
+      const payee = target.length > LONGEST_NODE_REF ? target : findNode(node, target);
+      const request = { ...(defined(input) as Omit<ProbeRequest, 'target'>), target: payee };
+      return view(await payments.probe(request, caller?.id));
+    },
+    probes: async ({ paymentHash, ...query }) => {
+      if (paymentHash !== undefined)
+        return { total: 1, probes: [view(payments.getProbe(findHash(payments, 'probe', paymentHash)))] };
+      const { total, probes } = payments.listProbes(defined(query));
+      return { total, probes: probes.map(view) };
+    },
+  };
+}
+
+function probeView(
+  probe: ProbeRecord,
+  node: NodeNames,
+  held: (attempt: ProbeAttemptRecord) => Held | undefined,
+): ProbeView {
+  const { status, attempts } = probe;
+  const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
+  const arrived = attempts.find((attempt) => attempt.status === 'arrived')?.route;
+  const last = attempts.at(-1);
+  const stuck = last?.status === 'inFlight' ? held(last) : undefined;
+  return {
+    ...paymentFacts(probe, node),
+    status,
+    ...(arrived && {
+      feeMsat: arrived.totalFeeMsat,
+      cltvExpiryDelta: arrived.totalCltvDelta,
+      route: routeView(arrived),
+    }),
+    ...(stuck && { held: stuck }),
+    attempts: attempts.map((attempt) => {
+      const failedHop = failedHopOf(attempt.route, attempt.failure);
+      return {
+        status: attempt.status,
+        route: routeView(attempt.route),
+        ...(attempt.failure && {
+          failure: failureView(attempt.failure, attemptFailureText(attempt.route, attempt.failure, nameOf)),
+        }),
+        ...(failedHop !== undefined && { failedHop }),
+        text: attemptText(attempt, nameOf),
+        learnt: attempt.learnt.map((lesson) => learntView(lesson, nameOf)),
+      };
+    }),
+  };
+}
+
+/**
+ * Says who holds an HTLC that has not come back: our own channel, or a node beyond it. No message of BOLT 2 tells which
+ * one.
+ */
+function heldOf(
+  { channels, height }: ProbesApiParts,
+  { route, htlc }: ProbeAttemptRecord,
+  nameOf: NodeName,
+): Held | undefined {
+  const [first] = route.hops;
+  const row = htlc && channels.get(htlc.channelIndex)?.htlcs.get('offered', htlc.id);
+  if (row === undefined || first === undefined) return undefined;
+  const { nodeId } = first;
+  const {
+    state,
+    details: { amountMsat, cltvExpiry },
+  } = row;
+  const shortChannelId = formatScid(first.shortChannelId);
+  const isWithPeer = stageOf(state, 'local') !== 'before';
+  const blocksLeft = Math.max(0, cltvExpiry - height);
+  const where = isWithPeer
+    ? `${nameOf(nodeId)}, or a node behind it on the route, holds the HTLC, which left through our channel ${shortChannelId}. This node cannot know which of them`
+    : `the HTLC waits in our own channel ${shortChannelId}: ${nameOf(nodeId)} has not taken it yet`;
+  const until = `It comes back by height ${cltvExpiry} (in ${blocksLeft} blocks), or the node recovers it on chain; until then ${formatMsat(amountMsat)} sat are locked`;
+  return { shortChannelId, nodeId, amountMsat, cltvExpiry, blocksLeft, isWithPeer, text: `${where}. ${until}` };
+}

@@ -1,0 +1,74 @@
+import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { OffersError } from '../../../lightning/offers/errors.ts';
+import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
+import type { OwnOffer } from '../../../lightning/offers/offers.ts';
+
+const RECORD_TTL_SECONDS = 3_600;
+
+/** The API's methods for links and DNS records. They build on the other methods, and so have their checks and warnings. */
+export function receiveApi(
+  { offers: { offers } }: { readonly offers: Pick<OfferHub, 'offers'> },
+  api: () => Pick<NodeApi, 'invoice' | 'newaddress'>,
+): Pick<NodeApi, 'receive' | 'dnsrecord'> {
+  /** The offer asks for the invoice's amount, not for its price, so that every way of the link costs the same. */
+  async function offerFor(invoice: Output<'invoice'>): Promise<Pick<Output<'receive'>, 'offer' | 'offerProblem'>> {
+    const { amountMsat, description, label, createdAt, expiresAt } = invoice;
+    const expirySeconds = expiresAt && expiresAt - createdAt;
+    try {
+      // BOLT 12, "Requirements For Offers": an amount needs a description.
+      const terms = { amountMsat, description: description?.toWellFormed() || 'Payment', label, expirySeconds };
+      return { offer: (await offers.create({ isSingleUse: true, ...terms })).text };
+    } catch (error) {
+      // A node without channels can still be paid on chain.
+      if (error instanceof OffersError && error.code === 'cannot_hide') return { offerProblem: error.message };
+      throw error;
+    }
+  }
+
+  /** An offer of a token with limits does not count: that token could refund to anybody what the address receives. */
+  const offerLabelled = (label: string): OwnOffer | undefined =>
+    offers.store.where("state = 'active' AND label = ? AND token_id IS NULL ORDER BY rowid LIMIT 1", label)[0];
+
+  return {
+    receive: async ({ withoutOffer, ...terms }) => {
+      const invoice = await api().invoice(terms);
+      const offered = withoutOffer === true ? {} : await offerFor(invoice);
+      const ways = { address: (await api().newaddress({})).address, ...offered, ...invoice };
+      return { uri: uriOf(ways), ...ways };
+    },
+    dnsrecord: async ({ address: given, public: isPublic }) => {
+      const address = given.replace('₿', '');
+      const label = `₿${address}`;
+      const found =
+        offerLabelled(label) ??
+        (await offers.create({ description: address, label, ...(isPublic && { isBlinded: false }) }));
+      // Two calls at once may each make an offer. Both then answer with the first.
+      const offer = offerLabelled(label) ?? found;
+      // BIP 353, "Records". The link has no on-chain address, which every payer would use again ("Address Reuse").
+      const name = `${address.replace('@', '.user._bitcoin-payment.')}.`;
+      const text = `bitcoin:?lno=${offer.text}`;
+      // RFC 1035, 3.3: a string has at most 255 bytes.
+      const strings = text.replace(/.{1,255}/g, ' "$&"');
+      return { record: `${name} ${RECORD_TTL_SECONDS} IN TXT${strings}`, name, text, offerId: offer.id };
+    },
+  };
+}
+
+/** Writes the link of BIP 321. Its keys are in lower case, since wallets of BIP 21 know no others. */
+function uriOf({ address, amountMsat, description, invoice, offer }: Omit<Output<'receive'>, 'uri'>): string {
+  const amount = amountMsat === undefined ? undefined : inBitcoin(amountMsat);
+  const parameters = Object.entries({ amount, message: description, lightning: invoice, lno: offer }).flatMap(
+    ([key, value]) => (value ? `${key}=${escaped(value)}` : []),
+  );
+  return `bitcoin:${address}?${parameters.join('&')}`;
+}
+
+/** People put a link between apostrophes in a shell, so it must hold none. */
+const escaped = (text: string): string => encodeURIComponent(text.toWellFormed()).replaceAll("'", '%27');
+
+/** The chain knows no fractions of a satoshi, so the amount is rounded up. */
+function inBitcoin(amountMsat: Msat): string {
+  const digits = toSatCeil(amountMsat).toString().padStart(9, '0');
+  return `${digits.slice(0, -8)}.${digits.slice(-8)}`.replace(/\.?0+$/, '');
+}

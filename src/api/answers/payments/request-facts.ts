@@ -1,0 +1,27 @@
+import { hexOf } from '../../../../protocols/hex.ts';
+import { isRefund, requestId } from '../../../../protocols/offer/invoice-request.ts';
+import { invoiceForm } from '../../../../protocols/offer/invoice.ts';
+import { offerId } from '../../../../protocols/offer/offer.ts';
+import { fromText } from '../../../../protocols/offer/text.ts';
+import type { Output } from '../../contract.ts';
+import type { requestFacts } from '../../contract/offer-fields.ts';
+import { isBolt12 } from '../../../lightning/payments/desk.ts';
+
+type RequestFacts = Pick<Output<'settleinvoice'>, keyof typeof requestFacts>;
+
+/**
+ * Returns what an invoice of BOLT 12 repeats of its request, and nothing for any other. This node has made or checked
+ * the invoice before, so its signature is not checked again.
+ */
+export function requestFactsOf(text: string | undefined): RequestFacts {
+  if (!isBolt12(text)) return {};
+  const request = invoiceForm.having(invoiceForm.decode(fromText('lni', text)), 'invreqMetadata', 'invreqPayerId');
+  const { offerIssuer: issuer, invreqPayerNote: payerNote, invreqQuantity: quantity } = request;
+  return {
+    ...(isRefund(request) ? { payoutId: hexOf(requestId(request)) } : { offerId: hexOf(offerId(request)) }),
+    ...(issuer !== undefined && { issuer }),
+    payerKey: hexOf(request.invreqPayerId),
+    ...(payerNote !== undefined && { payerNote }),
+    ...(quantity !== undefined && { quantity }),
+  };
+}

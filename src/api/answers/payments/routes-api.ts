@@ -1,0 +1,105 @@
+import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
+import type { Route } from '../../../../machines/payment/route.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { FindRouteRequest } from '../../../lightning/payments/payment-request.ts';
+import type { NoRoute } from '../../../lightning/routing/no-route.ts';
+import type { Router } from '../../../lightning/routing/router.ts';
+import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
+import { localChannels } from '../../../lightning/channels/local-channels.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import type { OwnChannels } from '../reads.ts';
+import { findChannel } from '../refs/find-channel.ts';
+import { findNode, type KnownNodes } from '../refs/find-node.ts';
+import { defined, paymentView, routeView } from './payment-views.ts';
+
+type Methods = Pick<NodeApi, 'route' | 'rebalance'>;
+type Shown = Output<'route'>['routes'][number];
+
+/** The parts of a node that these methods use. */
+export interface RoutesApiParts extends OwnChannels, KnownNodes {
+  readonly channels: OwnChannels['channels'];
+  readonly router: Pick<Router, 'findParts' | 'findRoutes' | 'explain'>;
+  readonly payments: Pick<PaymentHub, 'routeQuestion' | 'rebalance'>;
+  readonly options: Pick<NodeOptions, 'weights'>;
+}
+
+/** The API's methods that find routes, and rebalance channels over circular ones. */
+export function routesApi(node: RoutesApiParts): Methods {
+  const { payments, router } = node;
+  return {
+    route: async ({ count = 1, maxParts = 1, why, attemptCostMsat, attemptCostPpm, timeValuePpb, ...question }) => {
+      const standard = node.options.weights ?? DEFAULT_WEIGHTS;
+      const weights: Weights = {
+        attemptCostMsat: attemptCostMsat === undefined ? standard.attemptCostMsat : Number(attemptCostMsat),
+        attemptCostPpm: attemptCostPpm ?? standard.attemptCostPpm,
+        timeValuePpb: timeValuePpb ?? standard.timeValuePpb,
+      };
+      const request = payments.routeQuestion({
+        ...(defined(question) as FindRouteRequest),
+        nodeId: findNode(node, question.nodeId),
+        weights,
+      });
+      const routes =
+        maxParts > 1 ? partsOf(router.findParts(request, maxParts)) : bestOf(router.findRoutes(request, count));
+      return {
+        weights: { ...weights, attemptCostMsat: BigInt(weights.attemptCostMsat) },
+        parts: maxParts > 1,
+        routes: routes.map((route) => weighed(node, route, weights, why === true)),
+      };
+    },
+    rebalance: async ({ from, to, ...request }, caller) => {
+      const scidOf = (ref: string | undefined): bigint | undefined => {
+        if (ref === undefined) return undefined;
+        const { data } = findChannel(node, ref).snapshot;
+        const shortChannelId = ownIdOf(data);
+        if (shortChannelId === undefined || !data.localReady)
+          throw new ApiError(
+            'refused',
+            'channel_not_usable',
+            'expected a channel that is open, got one that is not yet',
+          );
+        return shortChannelId;
+      };
+      const circle = { from: scidOf(from), to: scidOf(to) };
+      const payment = await payments.rebalance(
+        { ...defined(request), ...defined(circle) },
+        { self: node.nodeId, channels: localChannels(node.channels) },
+        caller?.id,
+      );
+      return paymentView(payment, node);
+    },
+  };
+}
+
+function partsOf(result: ReturnType<Router['findParts']>): readonly Route[] {
+  return result.found ? result.parts.map(({ route }) => route) : refuse(result);
+}
+
+function bestOf(result: ReturnType<Router['findRoutes']>): readonly Route[] {
+  return 'found' in result ? refuse(result) : result.map(({ route }) => route);
+}
+
+function refuse({ cause, message: why, reason, examined, ruledOut, sendable, least }: NoRoute): never {
+  throw new ApiError('refused', 'no_route', `no route: ${cause}`, {
+    details: { reason, why, examined, ruledOut, ...defined({ sendable, least }) },
+  });
+}
+
+function weighed({ router }: RoutesApiParts, route: Route, weights: Weights, withReasons: boolean): Shown {
+  const { hops, chancePpm, costMsat } = router.explain(route, weights);
+  return {
+    ...routeView(route),
+    costMsat,
+    chancePpm,
+    ...(withReasons && {
+      reasons: hops.map(({ shortChannelId, isLearned, ...reason }) => ({
+        ...reason,
+        shortChannelId: formatScid(shortChannelId),
+        learned: isLearned,
+      })),
+    }),
+  };
+}

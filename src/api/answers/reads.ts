@@ -1,0 +1,42 @@
+/**
+ * Interfaces for what the API's methods read of a node. Each method asks for no more than it uses, so that a test can
+ * give it just that. A `Node` offers all of it.
+ */
+import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import type { GossipStore } from '../../lightning/gossip/store.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import type { Doubts } from '../../lightning/channels/doubts.ts';
+import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+/** The names that other nodes give themselves. */
+export interface NodeNames {
+  readonly gossip: { readonly store: Pick<GossipStore, 'alias'> };
+}
+
+/** The node's channels, both live ones and those that are over. */
+export interface OwnChannels {
+  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
+  readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
+}
+
+/** These parts know how far the endings of channels have come on chain, and what they cost. */
+export interface EndingParts extends OwnChannels, NodeNames {
+  readonly height: number;
+  readonly options: Pick<NodeOptions, 'channelPolicy'>;
+  readonly doubts: Pick<Doubts, 'stateOf'>;
+  readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
+  readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
+  readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;
+  readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
+}
+
+/** The alarms that are raised now. */
+export interface RaisedAlarms {
+  readonly alarms: Pick<Alarms, 'list'>;
+  readonly channels: Pick<ChannelManager, 'get'>;
+}

@@ -1,0 +1,95 @@
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import { ApiError } from '../../errors.ts';
+import { parseChannelRef, type ChannelRef } from '../../fields.ts';
+import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { nodeName, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
+import type { NodeNames, OwnChannels } from '../reads.ts';
+import { onlyCandidate } from './candidates.ts';
+import { nodesCalled } from './find-node.ts';
+
+type Parts = OwnChannels & NodeNames;
+
+/**
+ * Finds the one channel that a person means, which may be over. A channel's own names come first: its peer's alias or
+ * id counts only where no channel has that name. Throws `ApiError` if there is no such channel, or more than one.
+ */
+export function findChannel(node: Parts, ref: string): ShownChannel {
+  const word = ref.trim();
+  const matches = matchesOf(node, word);
+  const found = onlyCandidate(
+    'channel',
+    word,
+    matches.map((shown) => ({ id: channelIdOfShown(shown), label: labelOf(node, shown), value: shown })),
+  );
+  if (found !== undefined) return found;
+  throw new ApiError('notFound', 'channel_not_found', `no channel is called ${word}`, {
+    hint: 'see `runnel channels`',
+  });
+}
+
+/** Finds a channel that is not over yet. Throws as `findChannel` does, and also `channel_closed`. */
+export function findLiveChannel(node: Parts, ref: string): LiveChannel {
+  const { live, snapshot } = findChannel(node, ref);
+  if (live !== undefined) return live;
+  throw new ApiError('conflict', 'channel_closed', `the channel is ${lifecycleOf(snapshot.value)}: it is over`);
+}
+
+/** Returns the best matches. The channels that are over are read from disk only if they are needed. */
+function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
+  const named = parseChannelRef(word);
+  const byName = (channels: readonly ShownChannel[]): ShownChannel[] =>
+    named === undefined ? [] : channels.filter(({ snapshot }) => isNamed(snapshot.data, named));
+  const live = [...node.channels.all()].map((channel) => shownLive(node, channel));
+  const liveByName = byName(live);
+  if (liveByName.length > 0) return liveByName;
+  const ended = shownEnded(node);
+  // lnd writes a short channel id as one number, whose digits could also begin a channel id.
+  const byNumber = [...live, ...ended].filter(({ snapshot }) => uniqueIdsOf(snapshot.data).map(String).includes(word));
+  const isWritten = (id: bigint): boolean =>
+    String(id) === word || (named?.kind === 'shortChannelId' && formatScid(id) === named.shortChannelId);
+  // A peer chooses its alias freely, so that must not hide another channel.
+  const byPeersAlias = (channels: readonly ShownChannel[]): ShownChannel[] =>
+    channels.filter(({ snapshot: { data } }) => data.remoteAlias !== undefined && isWritten(data.remoteAlias));
+  const others = [
+    byName(ended),
+    byNumber,
+    byPeersAlias(live),
+    byPeersAlias(ended),
+    withPeer(node, live, word),
+    withPeer(node, ended, word),
+  ];
+  return others.find(({ length }) => length > 0) ?? [];
+}
+
+function isNamed(data: ChannelData, ref: ChannelRef): boolean {
+  switch (ref.kind) {
+    case 'shortChannelId':
+      return uniqueIdsOf(data).map(formatScid).includes(ref.shortChannelId);
+    case 'outpoint':
+      return [data, ...(data.formerFundings ?? []), ...(data.splices ?? [])].some(
+        ({ funding }) => funding?.outputIndex === ref.outputIndex && displayTxid(funding.txid) === ref.txid,
+      );
+    case 'channelId':
+      return hexOf(channelIdOf(data)).startsWith(ref.prefix);
+  }
+}
+
+const channelIdOfShown = ({ snapshot }: ShownChannel): string => hexOf(channelIdOf(snapshot.data));
+const peerOf = ({ snapshot }: ShownChannel): NodeId => hexOf(snapshot.data.remoteNodeId);
+
+function withPeer(node: NodeNames, channels: readonly ShownChannel[], word: string): ShownChannel[] {
+  const called = new Set(nodesCalled(node, new Set(channels.map(peerOf)), word).map(({ id }) => id));
+  return channels.filter((shown) => called.has(peerOf(shown)));
+}
+
+export function labelOf(node: NodeNames, shown: ShownChannel): string {
+  const { shortChannelId } = shown.snapshot.data;
+  const scid = shortChannelId === undefined ? '' : `${formatScid(shortChannelId)} `;
+  return `${scid}with ${nodeName(node, peerOf(shown))}`;
+}

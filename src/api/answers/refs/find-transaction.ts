@@ -1,0 +1,58 @@
+import { displayTxid } from '../../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../../protocols/units.ts';
+import { ApiError } from '../../errors.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { shownLive } from '../channels/shown-channel.ts';
+import { hereOf, pendingOf } from '../closing/pending-api.ts';
+import { ALL_TRANSACTIONS, waitingOfWallet } from '../closing/wallet-transactions.ts';
+import type { EndingParts } from '../reads.ts';
+import { onlyCandidate, type Candidate } from './candidates.ts';
+
+const TXID_DIGITS = 64;
+
+/**
+ * Finds a transaction that waits for a block by the first digits of its txid or of one of its outputs. Throws `ApiError`
+ * if there is none, or more than one. A whole txid is returned as it is.
+ */
+export const findWaitingTransaction = (node: EndingParts, ref: string): DisplayTxid =>
+  findAmong(ref, 'waits for a block', () => [...ofChannels(node), ...ofWallet(node)]);
+
+/** Finds a transaction of the on-chain wallet in the same way. */
+export const findWalletTransaction = (wallet: Pick<Wallet, 'listTransactions'>, ref: string): DisplayTxid =>
+  findAmong(ref, 'concerns the wallet', () =>
+    wallet
+      .listTransactions(ALL_TRANSACTIONS)
+      .map(({ txid, blockHeight }) => [txid, blockHeight === undefined ? 'not in a block' : `block ${blockHeight}`]),
+  );
+
+function findAmong(ref: string, which: string, known: () => [DisplayTxid, string][]): DisplayTxid {
+  const [digits = ''] = ref.split(/[…:]/);
+  if (digits.length === TXID_DIGITS) return digits;
+  const candidates = [...new Map(known())].flatMap(([txid, label]): Candidate<DisplayTxid>[] =>
+    txid.startsWith(digits) ? [{ id: txid, label, value: txid }] : [],
+  );
+  const found = onlyCandidate('transaction', digits, candidates);
+  if (found !== undefined) return found;
+  throw new ApiError('refused', 'unknown_transaction', `no transaction that ${which} begins with ${digits}`, {
+    hint: 'see `runnel pending` and `runnel transactions`, or give the whole txid',
+  });
+}
+
+const ofWallet = ({ wallet }: EndingParts): [DisplayTxid, string][] =>
+  waitingOfWallet(wallet).map(({ txid }) => [txid, 'of the wallet']);
+
+function ofChannels(node: EndingParts): [DisplayTxid, string][] {
+  const here = hereOf(node);
+  return [...node.channels.all()].flatMap((channel) => {
+    const { funding, splices = [] } = channel.data;
+    const { closing, outputs } = pendingOf(node, shownLive(node, channel), here).view;
+    const named: readonly (readonly [DisplayTxid | undefined, string])[] = [
+      [channel.isConfirmed ? undefined : funding && displayTxid(funding.txid), 'funds a channel'],
+      ...splices.map((splice) => [displayTxid(splice.funding.txid), 'resizes a channel'] as const),
+      [closing?.confirmations === 0 ? closing.txid : undefined, 'closes a channel'],
+      [closing?.bump?.txid, 'raises a fee'],
+      ...outputs.map(({ transaction }) => [transaction?.txid, 'takes what a channel left'] as const),
+    ];
+    return named.flatMap(([txid, label]): [DisplayTxid, string][] => (txid === undefined ? [] : [[txid, label]]));
+  });
+}

@@ -1,0 +1,83 @@
+/** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
+import { sumOf, toSatFloor } from '../../../protocols/units.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import type { Token } from '../tokens/token.ts';
+import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import { inboundNotes, type InboundParts } from './inbound-warning.ts';
+
+export interface ReserveParts {
+  readonly wallet: Pick<Wallet, 'feeReserve'>;
+  readonly reserve: Pick<FeeReserve, 'inFlightSat' | 'forceClose' | 'receivableMsat' | 'maxUnbackedSat'>;
+}
+
+export interface Warned {
+  readonly reserveWarning?: string;
+}
+
+/** Warns if the wallet has spent coins of the reserve since it had the coins `before`. */
+export function spendingWarning({ wallet, reserve }: ReserveParts, before: Coins): Warned {
+  const after = wallet.feeReserve();
+  const shortage = feeReserveWarning(after);
+  if (before.neededSat === 0n || after.availableSat >= before.availableSat || shortage === undefined) return {};
+  const inFlightSat = reserve.inFlightSat();
+  const risk = inFlightSat === 0n ? '' : `, and a peer that forces a close can take HTLCs of ${inFlightSat} sat`;
+  return {
+    reserveWarning: `this spends the fee reserve: ${shortage}. Until more coins are confirmed, the node refuses HTLCs that it could not claim on chain${risk}`,
+  };
+}
+
+/** Warns if the wallet could not pay for the claims that a force close of the channel makes necessary. */
+export function forceCloseWarning({ wallet, reserve }: ReserveParts, channel: LiveChannel): Warned {
+  const { feeSat, htlcs } = reserve.forceClose(channel);
+  const { availableSat } = wallet.feeReserve();
+  if (htlcs.length === 0 || availableSat >= feeSat) return {};
+  const amountSat = toSatFloor(sumOf(htlcs.map(({ amountMsat }) => amountMsat)));
+  const height = Math.min(...htlcs.map(({ cltvExpiry }) => cltvExpiry));
+  return {
+    reserveWarning: `the wallet has ${availableSat} of the ${feeSat} sat that it may need to claim the HTLCs of this channel, so the peer can take ${amountSat} sat from block ${height} on. Send coins to an address of \`runnel newaddress\` well before that block`,
+  };
+}
+
+/** Adds the warning to the methods that spend the wallet's coins, and to invoices that cannot be paid. */
+export function withReserveWarnings(node: ReserveParts & InboundParts, api: NodeApi): NodeApi {
+  const spending =
+    <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result & Warned> => {
+      const before = node.wallet.feeReserve();
+      const result = await method(...args);
+      return { ...result, ...spendingWarning(node, before) };
+    };
+  const receiving =
+    <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends Output<'invoice'>>(
+      method: (...args: Args) => Promise<Result>,
+    ) =>
+    async (...args: Args): Promise<Result & Warned> => {
+      const [, caller] = args;
+      const made = await method(...args);
+      const { amountMsat = 0n } = made;
+      const isJudged = made.status !== 'open' || made.unpayable === true;
+      const result = isJudged ? made : { ...inboundNotes(node, made, caller), ...made };
+      if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
+      const reserveWarning = `the node will refuse this payment: without confirmed coins for the fees of a claim, it takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send coins to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
+      return { ...result, reserveWarning };
+    };
+  return {
+    ...api,
+    withdraw: spending(api.withdraw),
+    bumpfee: spending(api.bumpfee),
+    open: spending(api.open),
+    openmany: spending(api.openmany),
+    spliceIn: spending(api.spliceIn),
+    // A token with limits may open a stream channel, and must not learn what the wallet holds.
+    openstream: (input, caller, hangup) =>
+      (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),
+    close: spending(api.close),
+    order: receiving(api.order),
+    renewinvoice: receiving(api.renewinvoice),
+    invoice: receiving(api.invoice),
+    holdinvoice: receiving(api.holdinvoice),
+  };
+}

@@ -1,0 +1,34 @@
+import type { Output } from '../contract.ts';
+import type { LimitedSum, RiskAccount } from '../../lightning/risk/risk-account.ts';
+import { aliasOf } from './channels/shown-channel.ts';
+import type { NodeNames } from './reads.ts';
+
+export interface RiskViewParts extends NodeNames {
+  readonly risk: Pick<RiskAccount, 'totalSat' | 'report'>;
+}
+
+type Risk = Required<NonNullable<Output<'balance'>['risk']>>;
+
+const sumView = ({ totalSat, partsSat, countedSat, limitSat }: LimitedSum): Omit<Risk, 'peers'> => ({
+  totalSat,
+  parts: {
+    fundingsSat: partsSat.fundings,
+    dustSat: partsSat.dust,
+    splicesSat: partsSat.splices,
+    unbackedSat: partsSat.unbacked,
+    purchasesSat: partsSat.purchases,
+    htlcsSat: partsSat.htlcs,
+  },
+  countedSat,
+  limitSat,
+});
+
+/** Returns the money at risk with its parts and peers. */
+export function riskView(node: RiskViewParts): Risk {
+  const report = node.risk.report();
+  const peers = Array.from(report.peers, ([nodeId, sum]) => {
+    const alias = aliasOf(node, nodeId);
+    return { nodeId, ...(alias !== undefined && { alias }), ...sumView(sum) };
+  });
+  return { ...sumView(report), peers: peers.sort((a, b) => Number(b.totalSat - a.totalSat)) };
+}

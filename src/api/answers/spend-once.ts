@@ -1,0 +1,79 @@
+/** Lets a caller whose answer was lost repeat a withdrawal, an opening, a splice or an order, without spending twice. */
+import { z } from 'zod';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { contract, type NodeApi } from '../contract.ts';
+import { ApiError } from '../errors.ts';
+import type { Token } from '../tokens/token.ts';
+import type { KeyedCall, SpendingKeys } from '../../bitcoin/wallet/spending-keys.ts';
+
+type Spending = Pick<NodeApi, 'withdraw' | 'open' | 'spliceIn' | 'spliceOut' | 'liquidityBuy'>;
+
+/** Writes a call's idempotency key before the call begins, so that no crash lets a key spend a second time. */
+export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, api: Methods): Methods {
+  const running = new Map<string, Promise<unknown>>();
+
+  const once =
+    <Input extends { readonly idempotencyKey?: string | undefined }, Output>(
+      spend: (input: Input, caller?: Token) => Promise<Output>,
+      output: z.ZodType<Output>,
+      /** Tells methods apart that can have the same fields. */
+      direction?: 'in' | 'out',
+    ) =>
+    async (input: Input, caller?: Token): Promise<Output> => {
+      const { idempotencyKey } = input;
+      if (idempotencyKey === undefined) return spend(input, caller);
+      // Each token has keys of its own.
+      const key = caller === undefined ? idempotencyKey : `${caller.id}\n${idempotencyKey}`;
+      const terms = termsOf({ direction, ...input });
+      const earlier = keys.get(key);
+      if (earlier !== undefined) {
+        if (earlier.terms !== terms) {
+          const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with other fields`;
+          throw new ApiError('conflict', 'idempotency_key_taken', message);
+        }
+        return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));
+      }
+      keys.begin(key, terms);
+      const call = spend(input, caller).then(
+        (answer) => {
+          keys.end(key, { answer: JSON.stringify(z.encode(output, answer)) });
+          return answer;
+        },
+        (error: unknown) => {
+          // A splice that is being signed goes on after the next start, so a stop is no failure.
+          if (error instanceof RunnelError && error.code !== 'node_stopping') keys.end(key, { failure: error.message });
+          throw error;
+        },
+      );
+      running.set(key, call);
+      return call.finally(() => running.delete(key));
+    };
+
+  return {
+    ...api,
+    withdraw: once(api.withdraw, contract.withdraw.output),
+    open: once(api.open, contract.open.output),
+    spliceIn: once(api.spliceIn, contract.spliceIn.output, 'in'),
+    spliceOut: once(api.spliceOut, contract.spliceOut.output, 'out'),
+    liquidityBuy: once(api.liquidityBuy, contract.liquidityBuy.output),
+  };
+}
+
+const termsOf = (input: object): string =>
+  JSON.stringify(
+    Object.entries(input)
+      .flatMap(([field, value]) => (value === undefined ? [] : `${field}=${value}`))
+      .sort(),
+  );
+
+function answerOf({ answer, failure }: KeyedCall): unknown {
+  if (answer !== null) return JSON.parse(answer);
+  if (failure !== null) {
+    throw new ApiError('conflict', 'first_call_failed', `the first call with this key failed: ${failure}`, {
+      hint: 'another try needs a new idempotency key',
+    });
+  }
+  throw new ApiError('conflict', 'first_call_interrupted', 'the first call with this key was interrupted', {
+    hint: '`runnel transactions`, or `runnel channel <channel>` for a splice and `runnel liquidity list` for an order, shows whether it spent anything; another try needs a new idempotency key',
+  });
+}

@@ -1,0 +1,60 @@
+import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import type { Input, NodeApi, Output } from '../contract.ts';
+import type { NewToken, TokenStore } from '../tokens/token-store.ts';
+import type { Token } from '../tokens/token.ts';
+import type { Budget } from '../../lightning/payments/budget.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+type TokenView = Output<'revoketoken'>;
+
+/** The parts of a node that these methods use. */
+export interface TokensApiParts {
+  readonly tokens: Pick<TokenStore, 'create' | 'list' | 'revoke'>;
+  readonly payments: Pick<PaymentHub, 'spentMsat'>;
+  readonly options: Pick<NodeOptions, 'clock'>;
+}
+
+/** The API's methods for tokens with limits. */
+export function tokensApi(node: TokensApiParts): Pick<NodeApi, 'createtoken' | 'tokens' | 'showtoken' | 'revoketoken'> {
+  const { tokens, options } = node;
+  return {
+    createtoken: async (input) => {
+      const { token, secret } = tokens.create(newTokenOf(input, options.clock.now()));
+      return { ...tokenView(node, token), token: secret };
+    },
+    tokens: async () => ({ tokens: tokens.list().map((token) => tokenView(node, token)) }),
+    showtoken: async (_, caller) => ({ all: caller === undefined, ...(caller && { token: tokenView(node, caller) }) }),
+    revoketoken: async ({ token }) => tokenView(node, tokens.revoke(token)),
+  };
+}
+
+export function newTokenOf(input: Input<'createtoken'>, nowMs: number): NewToken {
+  const { name, can, budgetSat, per = 'total', topics, expirySeconds } = input;
+  return {
+    name,
+    can: [...new Set(can)],
+    budget: budgetSat === undefined ? undefined : { amountMsat: toMsat(budgetSat), per },
+    topics: topics && [...new Set(topics)],
+    expiresAtMs: expirySeconds === undefined ? undefined : nowMs + expirySeconds * 1_000,
+  };
+}
+
+export function tokenView({ payments, options }: TokensApiParts, token: Token): TokenView {
+  const { id, name, can, budget, topics, createdAtMs, expiresAtMs } = token;
+  return {
+    id,
+    name,
+    can: [...can],
+    ...(budget && { budget: budgetView(budget, payments.spentMsat(token)) }),
+    ...(topics && { topics: [...topics] }),
+    createdAt: Math.floor(createdAtMs / 1_000),
+    ...(expiresAtMs !== undefined && { expiresAt: Math.floor(expiresAtMs / 1_000) }),
+    expired: expiresAtMs !== undefined && options.clock.now() >= expiresAtMs,
+  };
+}
+
+function budgetView({ amountMsat, per }: Budget, spentMsat: Msat): NonNullable<TokenView['budget']> {
+  const leftMsat = amountMsat - spentMsat;
+  return { budgetSat: toSatFloor(amountMsat), per, spentMsat, leftMsat: leftMsat > 0n ? leftMsat : 0n };
+}

@@ -1,0 +1,81 @@
+import { towerAddressText, type TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import { ApiError } from '../errors.ts';
+import { pastedWord } from '../../common/input/clean.ts';
+import { readTowerAddress } from '../../common/input/tower-address.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
+import type { TowerCheck } from '../../lightning/towers/tower-store.ts';
+import type { Towers, TowerStanding } from '../../lightning/towers/towers.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import { coverOf, exposedChannels, totalOf, type CoverParts } from './cover-view.ts';
+
+type TowerView = Output<'towers'>['towers'][number];
+
+/** The parts of a node that the methods about its towers use. */
+export interface TowersApiParts extends CoverParts {
+  readonly options: CoverParts['options'] & Pick<NodeOptions, 'dialable'>;
+  readonly towers: Pick<Towers, 'list' | 'find' | 'add' | 'remove' | 'check'>;
+}
+
+const SAME_MACHINE = 'the tower is on this machine, so whatever takes the machine away takes the tower too';
+
+export const towersApi = (
+  node: TowersApiParts,
+): Pick<NodeApi, 'towers' | 'addtower' | 'checktowers' | 'removetower'> => ({
+  towers: async () => ({ towers: node.towers.list().map((tower) => towerView(node, tower)), cover: coverOf(node) }),
+
+  async addtower({ address: text, name, own = false }) {
+    const address = readTowerAddress(text);
+    const added = towerView(node, await node.towers.add({ address, name, isOwn: own }));
+    return { ...added, ...(isOnThisMachine(address, node.options) && { warning: SAME_MACHINE }) };
+  },
+
+  async checktowers({ tower }) {
+    const towers = tower === undefined ? node.towers.list() : [node.towers.find(pastedWord(tower))];
+    if (towers.length === 0)
+      throw new ApiError('refused', 'no_towers', 'this node has no tower', {
+        hint: '`runnel tower add <address>` adds one',
+      });
+    const checked = async ({ id, name, isOwn }: TowerStanding) => ({
+      name,
+      own: isOwn,
+      ...checkView(await node.towers.check(id)),
+    });
+    return { checks: await Promise.all(towers.map(checked)) };
+  },
+
+  async removetower({ tower }) {
+    const { id, name, isOwn } = node.towers.find(pastedWord(tower));
+    return { name, own: isOwn, told: await node.towers.remove(id) };
+  },
+});
+
+function towerView(node: CoverParts, tower: TowerStanding): TowerView {
+  const { name, address, isOwn, state, problem, lag, coveredAtMs, awaySinceMs, lastCheck, gaps, covers } = tower;
+  return {
+    name,
+    address: towerAddressText(address),
+    own: isOwn,
+    state,
+    problem: problem ?? lag,
+    coveredAtMs,
+    awaySinceMs,
+    uncovered: totalOf(exposedChannels(node).filter((channel) => !covers(channel))),
+    gaps: gaps && {
+      numEarlierStates: gaps.earlierStates,
+      numEarlierChannels: gaps.earlierChannels,
+      numLostChannels: gaps.lostChannels,
+    },
+    lastCheck: lastCheck && checkView(lastCheck),
+  };
+}
+
+const checkView = ({ atMs, channels, failure }: TowerCheck): NonNullable<TowerView['lastCheck']> => ({
+  atMs,
+  passed: failure === undefined,
+  numChannels: channels,
+  failure,
+});
+
+const isOnThisMachine = ({ host, port }: TowerAddress, { dialable }: Pick<NodeOptions, 'dialable'>): boolean =>
+  host === 'localhost' || isThisMachine(host) || dialable?.(`0.0.0.0:${port}`).includes(`${host}:${port}`) === true;

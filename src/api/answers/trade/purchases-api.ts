@@ -1,0 +1,88 @@
+import { hexOf, bytesOf } from '../../../../protocols/hex.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import { isAllowed } from '../../rights.ts';
+import type { Token } from '../../tokens/token.ts';
+import { placeOf } from '../../../lightning/payments/http-records/place.ts';
+import type { PurchaseRecord } from '../../../lightning/payments/http-records/purchases.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import { purchaseEvent } from '../events/payment-events.ts';
+import { defined } from '../payments/payment-views.ts';
+
+type PurchaseView = Output<'updatepurchase'>;
+
+/** The parts of a node that these methods use. */
+export interface PurchasesApiParts {
+  readonly payments: Pick<PaymentHub, 'purchases' | 'allow'>;
+  readonly options: Pick<NodeOptions, 'clock' | 'events'>;
+}
+
+/** The API's methods for what was bought by HTTP. */
+export function purchasesApi(node: PurchasesApiParts): Pick<NodeApi, 'purchases' | 'updatepurchase' | 'allowance'> {
+  const { purchases } = node.payments;
+  const { clock, events } = node.options;
+  const view = (purchase: PurchaseRecord, caller: Token | undefined): PurchaseView => {
+    const isOwn = caller === undefined || purchase.tokenId === caller.id;
+    const credential = isOwn ? purchases.credentialOf(purchase.paymentHash) : undefined;
+    return {
+      ...purchaseView(purchase),
+      ...(credential && { challenge: credential.challenge }),
+      ...(credential?.preimage && { preimage: hexOf(credential.preimage) }),
+    };
+  };
+  return {
+    purchases: async ({ by, host, unspent, since, until, limit, offset, cursor }, caller) => {
+      const query = defined({
+        tokenId: isAllowed(caller, ['read']) ? undefined : caller?.id,
+        host: host?.toLowerCase(),
+        isUnspent: unspent,
+        sinceMs: since,
+        untilMs: until,
+        limit,
+        offset,
+        cursor,
+      });
+      if (by !== undefined) {
+        const { total, rows, next } = purchases.sums(by, query);
+        return { total, purchases: [], sums: [...rows], ...(next !== undefined && { next }) };
+      }
+      const { total, purchases: list, next } = purchases.list(query);
+      return { total, purchases: list.map((each) => view(each, caller)), ...(next !== undefined && { next }) };
+    },
+    updatepurchase: async ({ paymentHash, closed, ...usage }, caller) => {
+      const hash = bytesOf(paymentHash);
+      const isOwn = (purchase: PurchaseRecord): boolean => caller === undefined || purchase.tokenId === caller.id;
+      const before = purchases.get(hash);
+      if (before === undefined || !isOwn(before)) {
+        const message = `this token made no purchase with the payment hash ${paymentHash}`;
+        throw new ApiError('notFound', 'purchase_unknown', message, {
+          hint: '`pay` makes one if its input has `purchase`',
+        });
+      }
+      purchases.update(hash, usage, closed);
+      const purchase = purchases.get(hash) ?? before;
+      events.publish(purchaseEvent(purchase, clock.now()));
+      return view(purchase, caller);
+    },
+    allowance: async ({ url, leastMsat = 0n, perDayMsat, perHostDayMsat, ...rest }, caller) => {
+      const wanted = { ...rest, tokenId: caller?.id, host: placeOf(url).host };
+      const amountMsat = node.payments.allow(wanted, leastMsat, defined({ perDayMsat, perHostDayMsat }));
+      const standing =
+        rest.channel === undefined ? undefined : purchases.allowances.standingOf(caller?.id, rest.channel);
+      return { amountMsat, ...(standing && { standing }) };
+    },
+  };
+}
+
+function purchaseView(purchase: PurchaseRecord): PurchaseView {
+  const { paymentHash, tokenId, isClosed, createdAtMs, finishedAtMs, ...rest } = purchase;
+  return {
+    ...rest,
+    paymentHash: hexOf(paymentHash),
+    ...(tokenId !== undefined && { tokenId }),
+    closed: isClosed,
+    createdAt: Math.floor(createdAtMs / 1_000),
+    ...(finishedAtMs !== undefined && { finishedAt: Math.floor(finishedAtMs / 1_000) }),
+  };
+}

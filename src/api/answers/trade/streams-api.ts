@@ -1,0 +1,180 @@
+import type { Outpoint } from '../../../../machines/onchain/claim.ts';
+import { bytesOf, hexOf, txidOf } from '../../../../protocols/hex.ts';
+import { formatPurse } from '../../../../protocols/stream/purse.ts';
+import { toMsat, type Sat } from '../../../../protocols/units.ts';
+import type { NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import { placeOf } from '../../../lightning/payments/http-records/place.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import { formatStreamProof } from '../../../features/audit/stream-proof.ts';
+import { leftMsat } from '../../../lightning/streams/money.ts';
+import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
+import type { PeerPayer } from '../../../lightning/streams/peers/peer-payer.ts';
+import type { StreamAccepter } from '../../../lightning/streams/stream-accepter.ts';
+import type { StreamFunder } from '../../../lightning/streams/stream-funder.ts';
+import type { StreamReports } from '../../../lightning/streams/stream-reports.ts';
+import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
+import type { Streams } from '../../../lightning/streams/streams.ts';
+import type { NodeOptions } from '../../../node/node-options.ts';
+import type { Waking } from '../../../lightning/chain/waking.ts';
+import { defined } from '../payments/payment-views.ts';
+import { findStream, type StreamRows } from './find-stream.ts';
+import { paywallView, refundView, streamView, type StreamViewParts } from './stream-views.ts';
+
+type StreamMethods =
+  | 'streams'
+  | 'closestream'
+  | 'streampurse'
+  | 'streamproof'
+  | 'streamterms'
+  | 'acceptstream'
+  | 'reportstreams'
+  | 'fundstream'
+  | 'findstream';
+
+/** The parts of a node that these methods use. */
+export interface StreamsApiParts extends StreamViewParts, StreamRows {
+  readonly streams: Pick<Streams, 'steps'>;
+  readonly waking: Pick<Waking, 'currentHeight'>;
+  readonly peerPayer: Pick<PeerPayer, 'close'>;
+  readonly payments: Pick<PaymentHub, 'allow'>;
+  readonly streamFunder: Pick<StreamFunder, 'fund'>;
+  readonly streamAccepter: Pick<StreamAccepter, 'accept' | 'refusal'>;
+  readonly streamReports: Pick<StreamReports, 'take' | 'close' | 'serverCloses'>;
+  readonly options: Pick<NodeOptions, 'chainName' | 'signer'>;
+}
+
+const MAX_ENDED = 1_000;
+/** No transaction by which a payer takes its coins back by itself is heavier. */
+const REFUND_WEIGHT = 580;
+
+/** The API's methods for stream channels. */
+export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> {
+  const { streamStore, options } = node;
+  return {
+    streams: async ({ all = false }) => ({
+      streams: [...streamStore.live(), ...(all ? streamStore.ended(MAX_ENDED) : [])].map((stream) => ({
+        ...streamView(node, stream),
+        ...refundView(options.signer.streams, stream),
+      })),
+    }),
+    streampurse: async ({ channel }) => {
+      const stream = findStream(node, 'payer', channel);
+      if (!isNodeId(stream.payee)) return { purse: purseOf(node, stream) };
+      throw new ApiError('refused', 'stream_of_node', 'the stream channel pays a node, which takes no purse', {
+        hint: 'pay it by `runnel stream pay`',
+      });
+    },
+    streamproof: async ({ channel }) => {
+      const { terms, voucher } = findStream(node, 'payee', channel);
+      return { proof: formatStreamProof(options.chainName, terms, voucher) };
+    },
+    streamterms: async () => {
+      const { refusal } = node.streamAccepter;
+      if (refusal !== undefined) throw refusal;
+      const { minCapacitySat, leastBlocks, mostBlocks, serviceEndsBlocks, confirmations } = node.streams.steps.margins;
+      return {
+        network: options.chainName,
+        blockHeight: node.waking.currentHeight(),
+        payeePoint: hexOf(options.signer.streams.payeePoint),
+        minCapacitySat,
+        leastBlocks,
+        mostBlocks,
+        serviceEndsBlocks,
+        confirmations,
+      };
+    },
+    closestream: async ({ channel, agreedMsat }) => {
+      const stream = findStream(node, ['payee', 'payer'], channel);
+      if (stream.role === 'payee')
+        return streamView(node, await node.streamReports.close(outpointKey(stream.terms.outpoint)));
+      if (isNodeId(stream.payee)) return streamView(node, await node.peerPayer.close(stream));
+      if (agreedMsat !== undefined) return streamView(node, await node.streamReports.serverCloses(stream, agreedMsat));
+      throw new ApiError('refused', 'stream_of_server', `only ${stream.payee} can close the stream channel`, {
+        hint: '`runnel stream close` asks it to',
+      });
+    },
+    acceptstream: async ({ channel, payerKey, refundKey, payeeSalt, totalMsat, signature, shop, served, ...terms }) => {
+      const keys = { payerKey: bytesOf(payerKey), refundKey: bytesOf(refundKey) };
+      const voucher = { totalMsat, signature: bytesOf(signature) };
+      const accepted = await node.streamAccepter.accept({
+        terms: { outpoint: outpointOf(channel), ...terms, ...keys },
+        payeeSalt: bytesOf(payeeSalt),
+        voucher,
+        shop,
+        ...(served === true && { isServed: true }),
+      });
+      return paywallView(node, accepted, voucher);
+    },
+    reportstreams: async ({ streams }) => {
+      const reports = streams.map(({ channel, totalMsat, signature, spentMsat, close = false }) => ({
+        channel,
+        voucher: { totalMsat, signature: bytesOf(signature) },
+        spentMsat,
+        close,
+      }));
+      const shown = new Map(reports.map(({ channel, voucher }) => [channel, voucher]));
+      const taken = await node.streamReports.take(reports);
+      return {
+        streams: taken.map((stream) => paywallView(node, stream, shown.get(outpointKey(stream.terms.outpoint)))),
+      };
+    },
+    fundstream: async ({ payeeKey, payeeSalt, feeratePerKw, limits, network, ...request }, caller) => {
+      if (network !== undefined && network !== options.chainName) {
+        const message = `${request.payee} is paid on ${network}, and this node is on ${options.chainName}`;
+        throw new ApiError('refused', 'wrong_network', message, { hint: 'choose another node with --host' });
+      }
+      const onFee = (feeSat: Sat, perKw: number): void => {
+        const amountMsat = toMsat(feeSat + feeOf(REFUND_WEIGHT, perKw));
+        const fees = { tokenId: caller?.id, id: `fees of ${payeeKey}`, host: placeOf(request.payee).host, amountMsat };
+        node.payments.allow(fees, amountMsat, defined({ ...limits }));
+      };
+      const funded = await node.streamFunder.fund({
+        ...request,
+        payeeKey: bytesOf(payeeKey),
+        payeeSalt: bytesOf(payeeSalt),
+        feeratePerKw,
+        tokenId: caller?.id,
+        onFee: limits === undefined || isNodeId(request.payee) ? undefined : onFee,
+      });
+      return { ...streamView(node, funded), purse: purseOf(node, funded) };
+    },
+    findstream: async ({ payee }, caller) => {
+      const [best] = streamStore
+        .live()
+        .filter((stream) => isFor(stream, payee, caller?.id))
+        .sort((a, b) => (leftMsat(a) > leftMsat(b) ? -1 : 1));
+      return best === undefined ? {} : { stream: { ...streamView(node, best), purse: purseOf(node, best) } };
+    },
+  };
+}
+
+/** Reads an outpoint as people write it. */
+function outpointOf(channel: string): Outpoint {
+  const [txid = '', outputIndex] = channel.split(':');
+  return { txid: txidOf(txid), outputIndex: Number(outputIndex) };
+}
+
+/** Whether a program with this token may pay the server with the channel. */
+const isFor = (stream: Stream, payee: string, tokenId: number | undefined): stream is PayerStream =>
+  stream.role === 'payer' &&
+  !isNodeId(stream.payee) &&
+  leftMsat(stream) > 0n &&
+  stream.data.isAnnounced !== true &&
+  stream.tokenId === tokenId &&
+  originOf(stream.payee) === originOf(payee);
+
+/** Returns the address itself if it is no URL. */
+const originOf = (address: string): string => (URL.canParse(address) ? new URL(address).origin : address);
+
+function purseOf({ options }: StreamsApiParts, { channelIndex, terms, payee, payeeSalt }: PayerStream): string {
+  return formatPurse({
+    ...terms,
+    payee,
+    payeeSalt,
+    channel: outpointKey(terms.outpoint),
+    payerSecret: options.signer.streams.payerSecret(channelIndex),
+  });
+}

@@ -1,0 +1,95 @@
+import type { NodeApi } from '../contract.ts';
+import { ApiError } from '../errors.ts';
+import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
+import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import { channelBalances } from './channels/channel-balances.ts';
+import { channelSplicedBy, replaceSplice, type ReplaceSpliceParts } from './channels/replace-splice.ts';
+import { broadcastBooked } from './closing/broadcast-booked.ts';
+import { raiseFee, type RaiseFeeParts } from './closing/raise-fee.ts';
+import { onchainBalance } from './overview-api.ts';
+import { findWaitingTransaction } from './refs/find-transaction.ts';
+import { riskView, type RiskViewParts } from './risk-view.ts';
+
+/** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
+export const WITHDRAW_TARGET_BLOCKS = 6;
+
+/** The parts of a node that these methods use. */
+export interface WalletApiParts extends RaiseFeeParts, RiskViewParts {
+  readonly wallet: Wallet;
+  readonly splicer: ReplaceSpliceParts['splicer'];
+  readonly peers: ReplaceSpliceParts['peers'];
+  readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'clock'>;
+}
+
+/** The API's methods for the on-chain wallet. */
+export function walletApi(
+  node: WalletApiParts,
+): Pick<NodeApi, 'newaddress' | 'balance' | 'utxos' | 'withdraw' | 'consolidate' | 'bumpfee'> {
+  const { chain, clock } = node.options;
+  let withdrawals = 0;
+
+  const feerateOf = async (given: number | undefined): Promise<number> => {
+    await checkRelayed(chain, given);
+    return given ?? chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS);
+  };
+
+  const send = (built: FundedTransaction, sendsAll: boolean, label: string | undefined) => {
+    node.wallet.recordWithdrawal(built, sendsAll);
+    if (label !== undefined) node.wallet.history.setLabel(built.txid, label);
+    return broadcastBooked(node, built.transaction, () => node.wallet.abandonTransaction(built.txid));
+  };
+
+  return {
+    newaddress: async () => {
+      const { address, isReused } = node.wallet.newAddress();
+      return { address, ...(isReused && { reused: true }) };
+    },
+    balance: async ({ risk }) => ({
+      onchain: onchainBalance(node),
+      channels: channelBalances(node),
+      risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
+    }),
+    utxos: async () => ({
+      utxos: node.wallet.listUnspent().map(({ txid, outputIndex, amountSat, address, confirmations, reserved }) => ({
+        outpoint: `${txid}:${outputIndex}`,
+        amountSat,
+        address,
+        confirmations,
+        reserved,
+      })),
+    }),
+    withdraw: async ({ address, amountSat, feeratePerKw, label, maxTotalSat }) => {
+      const feerate = await feerateOf(feeratePerKw);
+      const reference = `withdraw-${clock.now()}-${withdrawals++}`;
+      const built = node.wallet.buildSend({ address, amountSat: amountSat ?? 'all', feeratePerKw: feerate, reference });
+      const { transaction, txid, outputIndexes, feeSat } = built;
+      const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
+      if (maxTotalSat !== undefined && sentSat + feeSat > maxTotalSat) {
+        node.wallet.release(reference);
+        const message = `amount and fee would be ${sentSat + feeSat} sat, more than the ${maxTotalSat} sat allowed`;
+        throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was sent; estimate the fee again' });
+      }
+      const more = await send(built, amountSat === undefined, label);
+      return { txid, amountSat: sentSat, feeSat, rawTransaction: transaction.toHex(), ...more };
+    },
+    consolidate: async ({ belowSat, feeratePerKw, label }) => {
+      const feerate = await feerateOf(feeratePerKw);
+      const reference = `withdraw-${clock.now()}-${withdrawals++}`;
+      const built = node.wallet.buildMerge({ belowSat, feeratePerKw: feerate, reference });
+      const { transaction, txid, numLeft, changeSat: amountSat, feeSat } = built;
+      const more = await send(built, false, label);
+      const numMerged = transaction.ins.length;
+      return { txid, numMerged, numLeft, amountSat, feeSat, rawTransaction: transaction.toHex(), ...more };
+    },
+    bumpfee: async ({ txid: ref, feeratePerKw }) => {
+      const txid = findWaitingTransaction(node, ref);
+      const channel = channelSplicedBy(node, txid);
+      const bumped = await (channel === undefined
+        ? raiseFee(node, txid, feeratePerKw)
+        : replaceSplice(node, channel, txid, feeratePerKw));
+      if (bumped.kind === 'replacement') node.wallet.history.copyLabel(bumped.bumpedTxid, bumped.txid);
+      return bumped;
+    },
+  };
+}

@@ -1,0 +1,96 @@
+/** Reads a channel for the books, with its funding and its splices. */
+import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import { decodeMessage } from '../../../protocols/wire/messages.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import { heightOf } from '../../lightning/channels/splicing/own-splices.ts';
+import type { ChainEntry, Confirmed } from './entry.ts';
+import { bookedSplices, spliceEntries, type BookedSplice } from './splice-entries.ts';
+import type { WalletTransactions } from './wallet-entries.ts';
+
+export interface BookedChannel extends ChannelSnapshot {
+  readonly account: string;
+  readonly peer: NodeId;
+  readonly firstCapacitySat: Sat;
+  /** Our share before any payment: the capacity less the push for the opener, and the push for the accepter. */
+  readonly firstMsat: Msat;
+  /** If this is false, `firstMsat` assumes that nothing was pushed. */
+  readonly isPushKnown: boolean;
+  /** Undefined while no block holds the funding that opened the channel. */
+  readonly funded: Confirmed | undefined;
+  readonly splices: readonly BookedSplice[];
+}
+
+/** The command or message that names the push is among this many entries at the start of a journal. */
+const OPENING_ENTRIES = 3;
+
+/**
+ * Returns undefined for a channel that never held money, or that the node has forgotten meanwhile. Any peer can open
+ * such a channel with the outpoint of another, and the two would share an account.
+ */
+export function bookedChannel(
+  store: ChannelStore,
+  index: number,
+  wallet: WalletTransactions,
+): BookedChannel | undefined {
+  const snapshot = store.load(index);
+  if (snapshot === undefined) return undefined;
+  const { data } = snapshot;
+  const first = onFirstFunding(data);
+  const funded = fundingOf(first, first !== data, wallet);
+  if (funded === undefined && data.nextLocalHtlcId === 0n && data.nextRemoteHtlcId === 0n) return undefined;
+  const unpushedMsat = data.isOpener ? toMsat(first.fundingSatoshis) : 0n;
+  const firstMsat = data.isRecovered ? undefined : (store.firstLocalMsat(index) ?? firstOfJournal(store, first));
+  return {
+    ...snapshot,
+    account: hexOf(channelIdOf(data)),
+    peer: hexOf(data.remoteNodeId),
+    firstCapacitySat: first.fundingSatoshis,
+    firstMsat: firstMsat ?? unpushedMsat,
+    isPushKnown: firstMsat !== undefined,
+    funded,
+    splices: bookedSplices(data, wallet),
+  };
+}
+
+/** The wallet is asked only about our own funding, since a peer may name any txid as that of its funding. */
+function fundingOf(data: ChannelData, isSpliced: boolean, wallet: WalletTransactions): Confirmed | undefined {
+  if (data.funding === undefined) return undefined;
+  const reference = displayTxid(data.funding.txid);
+  const own = data.isOpener ? wallet.get(reference) : undefined;
+  const known = isSpliced ? heightOf(data.shortChannelId) : data.confirmation?.blockHeight;
+  const blockHeight = own?.blockHeight ?? known ?? data.fundingSpend?.blockHeight;
+  return blockHeight === undefined ? undefined : { reference, blockHeight };
+}
+
+/** Earlier versions noted the push only in the journal. */
+function firstOfJournal(store: ChannelStore, data: ChannelData): Msat | undefined {
+  for (const { entry } of store.journal(data.channelIndex, 0, OPENING_ENTRIES)) {
+    if (entry.sequence >= OPENING_ENTRIES) break;
+    if (entry.event.type === 'open') return toMsat(data.fundingSatoshis) - entry.event.pushMsat;
+    const message = entry.wire && decodeMessage(entry.wire);
+    if (message?.type === 'open_channel') return message.pushMsat;
+  }
+  return undefined;
+}
+
+export const fundingEntries = (channel: BookedChannel): ChainEntry[] => [
+  ...openingEntries(channel),
+  ...channel.splices.flatMap((each) => spliceEntries(each, { account: channel.account, counterparty: channel.peer })),
+];
+
+/** Capacity and push count from the block that holds the funding, since the wallet has its coins until then. */
+function openingEntries({ data, account, peer, firstCapacitySat, firstMsat, funded }: BookedChannel): ChainEntry[] {
+  if (funded === undefined) return [];
+  const common = { account, counterparty: peer, ...funded };
+  if (!data.isOpener) return [{ kind: 'push', amountMsat: firstMsat, ...common }];
+  const capacityMsat = toMsat(firstCapacitySat);
+  return [
+    { kind: 'channelOpen', amountMsat: capacityMsat, ...common },
+    { kind: 'push', amountMsat: firstMsat - capacityMsat, ...common },
+  ];
+}

@@ -1,0 +1,225 @@
+/** Reads a node's books as they stand at one time and one block. Nothing is stored for them. */
+import type { DisplayTxid, Msat, NodeId, Sat } from '../../../protocols/units.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { letOthersWork } from '../../common/runtime/other-work.ts';
+import type { Database } from '../../common/storage/database.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import type { StreamStore } from '../../lightning/streams/stream-store.ts';
+import type { Stream } from '../../lightning/streams/stream.ts';
+import { bookedChannel, fundingEntries, type BookedChannel } from './booked-channel.ts';
+import { withColdEntries } from './cold-entries.ts';
+import { earlyFunding, withWalletSide } from './early-fundings.ts';
+import { Ending } from './ending.ts';
+import { isBy, type BookEntry, type ChainEntry } from './entry.ts';
+import { HtlcBookings } from './htlc-bookings.ts';
+import type { JournalReceipts } from './journal-receipts.ts';
+import { LightningEntries } from './lightning-entries.ts';
+import { lostFundings } from './lost-fundings.ts';
+import { sharesAt, type Share } from './shares.ts';
+import { splicedByMsat } from './splice-entries.ts';
+import { streamEntries } from './stream-entries.ts';
+import { readTransactions, withWalletEntries, type WalletTransactions } from './wallet-entries.ts';
+
+export interface BooksSources {
+  readonly nodeId: NodeId;
+  readonly database: Database;
+  readonly channelStore: ChannelStore;
+  readonly streamStore: Pick<StreamStore, 'live' | 'ended'>;
+  readonly wallet: Pick<Wallet, 'history' | 'owns'>;
+  readonly journalReceipts: JournalReceipts;
+  /** Makes sure that the wallet's history has the times of these blocks. */
+  readonly readBlockTimes: (heights: readonly number[]) => Promise<void>;
+}
+
+/** The books leave out payments from this time on, and blocks above this height. So all pages of a report agree. */
+export interface Cutoff {
+  readonly timeMs: number;
+  readonly height: number;
+}
+
+/** A period begins at `fromMs`, and ends just before `endMs`. */
+export interface Period {
+  readonly fromMs: number;
+  readonly endMs: number;
+}
+
+/** A page has about this many each of payments, receipts, forwards and on-chain entries. Other work goes on between pages. */
+const PAGE_ROWS = 250;
+
+type Dated = BookEntry & ChainEntry;
+
+export class Books {
+  readonly sources: BooksSources;
+  readonly cutoff: Cutoff;
+  readonly channels = new Map<number, BookedChannel>();
+  readonly endings = new Map<number, Ending>();
+  /** These fundings count before their blocks, by the accounts of their channels. */
+  readonly earlyFundings = new Map<string, BookEntry>();
+  readonly streams: readonly Stream[];
+  readonly transactions: WalletTransactions;
+  readonly #paidToCold: ReadonlyMap<DisplayTxid, Sat>;
+  readonly #bookings: HtlcBookings;
+  readonly #lightning: LightningEntries;
+  /** The on-chain entries are in the order of their blocks. One without an amount only marks its block for `heightBefore`. */
+  #onChain: readonly Dated[] = [];
+  #lostFundings: ReadonlyMap<number, BookEntry> = new Map();
+
+  private constructor(sources: BooksSources, cutoff: Cutoff, transactions: WalletTransactions) {
+    this.sources = sources;
+    this.cutoff = cutoff;
+    this.transactions = transactions;
+    this.streams = [...sources.streamStore.ended(Number.MAX_SAFE_INTEGER).reverse(), ...sources.streamStore.live()];
+    this.#paidToCold = sources.wallet.history.paidToCold();
+    this.#bookings = new HtlcBookings(sources.database);
+    this.#lightning = new LightningEntries({ channels: this.channels, ...sources });
+  }
+
+  static async read(sources: BooksSources, cutoff: Cutoff): Promise<Books> {
+    const { channelStore: store, wallet } = sources;
+    const books = new Books(sources, cutoff, await readTransactions(wallet.history));
+    const entries = books.streams.flatMap((stream) => streamEntries(stream, wallet.history));
+    for (const index of [...store.indexes('live'), ...store.indexes('ended')].sort((a, b) => a - b)) {
+      entries.push(...books.#addChannel(index));
+      await letOthersWork();
+    }
+    await books.#addEarlyFundings();
+    const joined = await withWalletEntries(entries, books.transactions, books.earlyFundings);
+    await books.#date(withColdEntries(joined, books.#paidToCold));
+    books.#lostFundings = await lostFundings(store, books.#bookings, books.channels, cutoff.timeMs);
+    return books;
+  }
+
+  /** Returns the first entries of a period, oldest first, and the time at which the next page begins. */
+  async page({ fromMs, endMs }: Period): Promise<{ entries: BookEntry[]; nextMs: number | undefined }> {
+    const first = this.#firstOnChain(fromMs);
+    const lastMs = Math.min(endMs, this.cutoff.timeMs);
+    const lightningEndMs = this.#lightning.windowEnd(fromMs, lastMs, PAGE_ROWS);
+    const pageEndMs = Math.min(
+      lightningEndMs < lastMs ? lightningEndMs : endMs,
+      (this.#onChain[first + PAGE_ROWS]?.timeMs ?? Infinity) + 1,
+    );
+    const isInPage = ({ timeMs }: BookEntry): boolean => fromMs <= timeMs && timeMs < pageEndMs;
+    const entries = [
+      ...this.#onChain.slice(first, this.#firstOnChain(pageEndMs)),
+      ...[...this.earlyFundings.values()].filter(isInPage).flatMap(withWalletSide),
+      ...(await this.#lightning.within(fromMs, Math.min(pageEndMs, lastMs))),
+      ...[...this.#lostFundings.values()].filter(isInPage),
+    ];
+    return {
+      entries: entries.filter(({ amountMsat }) => amountMsat !== 0n).sort((a, b) => a.timeMs - b.timeMs),
+      nextMs: pageEndMs < endMs ? pageEndMs : undefined,
+    };
+  }
+
+  /** Calls `visit` for each entry of a period, and lets other work go on in between. */
+  async forEach({ fromMs, endMs }: Period, visit: (entry: BookEntry) => void): Promise<void> {
+    for (let atMs: number | undefined = fromMs; atMs !== undefined; await letOthersWork()) {
+      const { entries, nextMs } = await this.page({ fromMs: atMs, endMs });
+      entries.forEach(visit);
+      atMs = nextMs;
+    }
+  }
+
+  /** Returns the last block before a time that has something for the books, or 0. */
+  heightBefore(timeMs: number): number {
+    return this.#onChain[this.#firstOnChain(timeMs) - 1]?.blockHeight ?? 0;
+  }
+
+  /** The journal of a channel whose funding was lost still has our share, which is worth nothing from then on. */
+  async sharesAt(timeMs: number): Promise<Map<number, Share>> {
+    const atMs = Math.min(timeMs, this.cutoff.timeMs);
+    const shares = await sharesAt(this.sources.channelStore, this.#bookings, this.channels, atMs);
+    for (const [index, lost] of this.#lostFundings) {
+      const share = shares.get(index);
+      if (share !== undefined && lost.timeMs < atMs)
+        shares.set(index, { shareMsat: share.shareMsat + lost.amountMsat, inFlightMsat: 0n });
+    }
+    return shares;
+  }
+
+  /** Returns a channel's balance from our share of it, and from what the chain has done up to a block. */
+  balanceMsat({ data, funded, firstMsat, splices }: BookedChannel, shareMsat: Msat, height: number): Msat {
+    const splicedMsat = shareMsat + splicedByMsat(splices, height);
+    const ending = this.endings.get(data.channelIndex);
+    if (ending !== undefined && ending.close.blockHeight <= height)
+      return ending.heldMsat(height) + splicedMsat - ending.shareMsat;
+    return isBy(height, funded?.blockHeight) ? splicedMsat : splicedMsat - firstMsat;
+  }
+
+  /** Returns what has moved from the wallet to a channel before a time, although no block up to `height` has that. */
+  earlyMsat({ account, funded }: BookedChannel, timeMs: number, height: number): Msat {
+    const early = this.earlyFundings.get(account);
+    return early === undefined || early.timeMs >= timeMs || isBy(height, funded?.blockHeight) ? 0n : early.amountMsat;
+  }
+
+  async #addEarlyFundings(): Promise<void> {
+    for (const channel of this.channels.values()) {
+      const early = earlyFunding(this.sources.channelStore, channel, this.transactions);
+      if (early === undefined || early.timeMs >= this.cutoff.timeMs) continue;
+      const height = channel.funded?.blockHeight ?? Infinity;
+      // The time in a block's header may be before the opening.
+      if (height > this.cutoff.height || early.timeMs < (await this.#blockTimeMs(height)))
+        this.earlyFundings.set(channel.account, early);
+      await letOthersWork();
+    }
+  }
+
+  #addChannel(index: number): ChainEntry[] {
+    const { channelStore, wallet } = this.sources;
+    const channel = bookedChannel(channelStore, index, this.transactions);
+    if (channel === undefined) return [];
+    const ending = Ending.of(channel, {
+      wallet: this.transactions,
+      history: wallet.history,
+      paysCold: (txid) => this.#paidToCold.has(txid),
+      owns: (script) => wallet.owns(script),
+      isBooked: (htlc) =>
+        this.#bookings
+          .legsWith(index, htlc, this.cutoff.timeMs, true)
+          .some(
+            ({ channelIndex, direction, id, bookedMs }) =>
+              channelIndex === index &&
+              direction === htlc.details.direction &&
+              id === htlc.details.id &&
+              bookedMs !== undefined,
+          ),
+    });
+    this.channels.set(index, channel);
+    if (ending !== undefined) this.endings.set(index, ending);
+    return [...fundingEntries(channel), ...(ending?.entries() ?? [])];
+  }
+
+  /** A block's time may be before that of its parent. It then counts as the parent's, so that no coin is spent before it exists. */
+  async #date(entries: readonly ChainEntry[]): Promise<void> {
+    const mined = entries.filter(({ blockHeight }) => blockHeight <= this.cutoff.height);
+    const dated: Dated[] = [];
+    for (const entry of mined.sort((a, b) => a.blockHeight - b.blockHeight)) {
+      const last = dated.at(-1);
+      const timeMs = last?.blockHeight === entry.blockHeight ? last.timeMs : await this.#blockTimeMs(entry.blockHeight);
+      dated.push({ timeMs: Math.max(timeMs, last?.timeMs ?? 0), ...entry });
+      if (dated.length % PAGE_ROWS === 0) await letOthersWork();
+    }
+    this.#onChain = dated;
+  }
+
+  /** The wallet stores no time if a block arrives while the backend answers, so the backend may be asked again. */
+  async #blockTimeMs(height: number): Promise<number> {
+    const { wallet, readBlockTimes } = this.sources;
+    for (;;) {
+      const timeMs = wallet.history.blockTimeMs(height);
+      if (timeMs !== undefined) return timeMs;
+      await readBlockTimes([height]);
+    }
+  }
+
+  /** Returns the position of the first on-chain entry at or after a time. */
+  #firstOnChain(timeMs: number): number {
+    let [low, high] = [0, this.#onChain.length];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if ((this.#onChain[middle]?.timeMs ?? timeMs) < timeMs) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,204 @@
+/** Adds up the entries of a period, and holds them against the balances at its two ends. */
+import { RunnelError } from '../../../protocols/errors.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { paidMsat } from '../../lightning/streams/money.ts';
+import type { Stream } from '../../lightning/streams/stream.ts';
+import type { BookedChannel } from './booked-channel.ts';
+import type { Books, Period } from './books.ts';
+import { isBy, UNASSIGNED, WALLET, type BookEntry } from './entry.ts';
+import type { Share } from './shares.ts';
+import { streamAccount, streamBalanceMsat, streamCounterparty } from './stream-entries.ts';
+import { Sums, sumsOf } from './sums.ts';
+
+/** An account with its balances, which come from journals and coins. */
+interface Balances {
+  readonly account: string;
+  readonly type: 'wallet' | 'channel' | 'stream' | 'unassigned';
+  readonly shortChannelId?: string | undefined;
+  readonly counterparty?: string;
+  readonly openingMsat: Msat;
+  readonly closingMsat: Msat;
+  /** False if a balance had to be computed from the entries, which then cannot contradict it. */
+  readonly isChecked: boolean;
+  readonly notes: string[];
+}
+
+export interface AccountStatement extends Balances {
+  readonly sums: Sums;
+  /** The closing balance has this much more than the opening balance and the entries explain. */
+  readonly remainderMsat: Msat;
+}
+
+export interface Statement {
+  /** Accounts without a balance, an entry or a note are left out. */
+  readonly accounts: readonly AccountStatement[];
+  readonly byCounterparty: ReadonlyMap<string | undefined, Sums>;
+}
+
+/** The last blocks before a period's beginning and before its end. */
+type Heights = readonly [opening: number, closing: number];
+
+export async function statementOf(books: Books, period: Period): Promise<Statement> {
+  const byAccount = new Map<string, Sums>();
+  const byCounterparty = new Map<string | undefined, Sums>();
+  const paid = new Map<string, Msat>();
+  await books.forEach(period, (entry) => {
+    sumsOf(byAccount, entry.account).add(entry);
+    sumsOf(byCounterparty, entry.counterparty).add(entry);
+    addIfOffChain(paid, entry);
+  });
+  const heights: Heights = [books.heightBefore(period.fromMs), books.heightBefore(period.endMs)];
+  const accounts = [
+    walletBalances(books, period, heights),
+    ...(await channelBalances(books, period, heights, paid)),
+    ...books.streams.map((stream) => streamBalances(stream, heights)),
+    ...(byAccount.has(UNASSIGNED) ? [UNASSIGNED_BALANCES] : []),
+  ].map((balances) => {
+    const sums = byAccount.get(balances.account) ?? new Sums();
+    return { ...balances, sums, remainderMsat: balances.closingMsat - balances.openingMsat - sums.netMsat };
+  });
+  const isShown = ({ type, openingMsat, closingMsat, sums, notes }: AccountStatement): boolean =>
+    type === 'wallet' || openingMsat !== 0n || closingMsat !== 0n || sums.turnoverMsat !== 0n || notes.length > 0;
+  return { accounts: accounts.filter(isShown), byCounterparty };
+}
+
+function addIfOffChain(byAccount: Map<string, Msat>, { account, kind, amountMsat, blockHeight }: BookEntry): void {
+  if (blockHeight === undefined && kind !== 'channelOpen')
+    byAccount.set(account, (byAccount.get(account) ?? 0n) + amountMsat);
+}
+
+const UNASSIGNED_BALANCES: Balances = {
+  account: UNASSIGNED,
+  type: 'unassigned',
+  openingMsat: 0n,
+  closingMsat: 0n,
+  isChecked: false,
+  notes: ['The node no longer knows the channels of these entries. Those channels have the opposite remainder.'],
+};
+
+function walletBalances(books: Books, { fromMs, endMs }: Period, [opening, closing]: Heights): Balances {
+  const { sources, transactions, cutoff, channels } = books;
+  const { history } = sources.wallet;
+  const balanceMsat = (timeMs: number, height: number): Msat =>
+    toMsat(history.coinsSatAt(height)) -
+    sumOf([...channels.values()].map((each) => books.earlyMsat(each, timeMs, height)));
+  const waiting = [...transactions.values()].filter(({ blockHeight }) => blockHeight === undefined).length;
+  const note = `Transactions count once a block holds them. ${waiting} of them still ${waiting === 1 ? 'waits' : 'wait'}.`;
+  return {
+    account: WALLET,
+    type: 'wallet',
+    openingMsat: balanceMsat(fromMs, opening),
+    closingMsat: balanceMsat(endMs, closing),
+    isChecked: true,
+    notes: waiting > 0 && endMs >= cutoff.timeMs ? [note] : [],
+  };
+}
+
+function streamBalances(stream: Stream, [opening, closing]: Heights): Balances {
+  const isOpen = isBy(closing, stream.confirmedHeight) && !isBy(closing, stream.data.spentHeight);
+  const note =
+    'The payments of a stream channel have no dates, so they count when it closes. ' +
+    `By today the node knows of ${formatMsat(paidMsat(stream))} sat.`;
+  return {
+    account: streamAccount(stream),
+    type: 'stream',
+    counterparty: streamCounterparty(stream),
+    openingMsat: streamBalanceMsat(stream, opening),
+    closingMsat: streamBalanceMsat(stream, closing),
+    isChecked: true,
+    notes: isOpen ? [note] : [],
+  };
+}
+
+/** `paid` has what payments and forwards added to each account within the period. */
+async function channelBalances(
+  books: Books,
+  period: Period,
+  heights: Heights,
+  paid: ReadonlyMap<string, Msat>,
+): Promise<Balances[]> {
+  const openings = await knownShares(books, period.fromMs, heights[0]);
+  const closings = await knownShares(books, period.endMs, heights[1]);
+  const countedBack = closings.size < books.channels.size ? await sharesFromToday(books, period.endMs) : closings;
+  return [...books.channels].map(([index, channel]) => {
+    const { account, peer, data } = channel;
+    const [opening, closing] = [openings.get(index), closings.get(index)];
+    const closingMsat = (closing ?? countedBack.get(index))?.shareMsat;
+    if (closingMsat === undefined)
+      throw new RunnelError('journal_pruned', 'a journal was cut short while the accounts were read: ask again');
+    const openingMsat = opening?.shareMsat ?? closingMsat - (paid.get(account) ?? 0n);
+    return {
+      account,
+      type: 'channel',
+      shortChannelId: data.shortChannelId === undefined ? undefined : formatScid(data.shortChannelId),
+      counterparty: peer,
+      openingMsat:
+        books.balanceMsat(channel, openingMsat, heights[0]) + books.earlyMsat(channel, period.fromMs, heights[0]),
+      closingMsat:
+        books.balanceMsat(channel, closingMsat, heights[1]) + books.earlyMsat(channel, period.endMs, heights[1]),
+      isChecked: opening !== undefined && closing !== undefined && !data.isRecovered,
+      notes: channelNotes(books, channel, heights, [opening, closing]),
+    };
+  });
+}
+
+/** Adds what needs no journal: a channel that waits for its funding has carried no payment, unless it is zero-conf. */
+async function knownShares(books: Books, timeMs: number, height: number): Promise<Map<number, Share>> {
+  const shares = await books.sharesAt(timeMs);
+  for (const [index, { funded, data, firstMsat }] of books.channels) {
+    if (!shares.has(index) && !isBy(height, funded?.blockHeight) && data.isZeroConf !== true)
+      shares.set(index, { shareMsat: firstMsat, inFlightMsat: 0n });
+  }
+  return shares;
+}
+
+/** Computes the shares at a time from those of today, by taking back all payments since. */
+async function sharesFromToday(books: Books, timeMs: number): Promise<Map<number, Share>> {
+  const shares = await books.sharesAt(books.cutoff.timeMs);
+  const paid = new Map<string, Msat>();
+  await books.forEach({ fromMs: timeMs, endMs: books.cutoff.timeMs }, (entry) => addIfOffChain(paid, entry));
+  for (const [index, { account }] of books.channels) {
+    const today = shares.get(index);
+    if (today) shares.set(index, { shareMsat: today.shareMsat - (paid.get(account) ?? 0n), inFlightMsat: 0n });
+  }
+  return shares;
+}
+
+function channelNotes(
+  { endings, earlyFundings }: Books,
+  { account, data, funded, firstMsat, isPushKnown }: BookedChannel,
+  [opening, closing]: Heights,
+  shares: readonly [Share | undefined, Share | undefined],
+): string[] {
+  const ending = endings.get(data.channelIndex);
+  const isOver = ending !== undefined && ending.close.blockHeight <= opening && ending.heldMsat(opening) === 0n;
+  if (isOver || (!isBy(closing, funded?.blockHeight) && data.isZeroConf !== true)) return [];
+  if (data.isRecovered)
+    return [
+      'The channel comes from a backup, which has no payments or splices. What they moved is a remainder at its close.',
+    ];
+  const notes = (['opening', 'closing'] as const).flatMap((edge, position) => {
+    const share = shares[position];
+    if (share === undefined)
+      return `The journal no longer has the ${edge} balance. It is counted back from a later one, and not checked.`;
+    return share.inFlightMsat === 0n
+      ? []
+      : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} sat that were on their way out.`;
+  });
+  if (!isBy(closing, funded?.blockHeight) && shares[1] !== undefined && shares[1].shareMsat < firstMsat)
+    notes.push(
+      `The channel has paid before a block held its funding, so ${earlyFundings.has(account) ? 'that counts from the opening' : 'it is below zero until that block'}.`,
+    );
+  if (data.foundSplices !== undefined)
+    notes.push(
+      'The node has lost splices of this channel. What they and later payments moved is a remainder at its close.',
+    );
+  if (!isPushKnown && !isBy(opening, funded?.blockHeight))
+    notes.push('The journal no longer says whether anything was pushed at the opening. A push would be a remainder.');
+  const heldMsat = ending !== undefined && ending.close.blockHeight <= closing ? ending.heldMsat(closing) : 0n;
+  if (heldMsat > 0n)
+    notes.push(`The channel is closed, and ${formatMsat(heldMsat)} sat were not swept yet at the end.`);
+  return notes;
+}

@@ -1,0 +1,109 @@
+import { equals } from 'uint8arrays';
+import { matchesState } from 'xstate';
+import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { closingRequest } from '../../../machines/channel/closing/closing.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { isSignedByPeer } from '../../../machines/channel/closing/simple-close-rules.ts';
+import { isMutualClose, revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
+import { lockedSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
+import { closingSignedByRemote } from '../../../machines/commitment/closing-transaction.ts';
+import { isSettled, isStateOf } from '../../../machines/htlc/htlc-states.ts';
+import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import { AuditError } from './errors.ts';
+import { readSpend } from './spend.ts';
+
+/**
+ * Checks the first checkpoint of a journal that was cut short. The journal then begins with its node's own statement of
+ * the channel's state. The peer's signatures and hashes must prove all of it that they can; the report names the rest
+ * (see `report.ts`). Throws `AuditError`.
+ */
+export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
+  // If a channel was restored from a backup, nobody has signed its balances or HTLCs.
+  if (!data.isRecovered && data.localSignatures === undefined && !isSettledByOutputs(data))
+    throw unproven('it lacks the peer’s signature of the latest commitment');
+  if (data.isRecovered && (data.localSignatures !== undefined || htlcs.length > 0))
+    throw unproven('a channel that came back from a backup knows of no commitment');
+  const seen = new Set<string>();
+  for (const row of htlcs) {
+    const { direction, id } = row.details;
+    if (seen.size === seen.add(`${direction} ${id}`).size) throw unproven(`there are two ${direction} HTLCs ${id}`);
+    expectLive(row, data);
+  }
+  expectAgreedClosing(data);
+  expectCheater({ value, data });
+  expectSignedSplices({ value, data });
+}
+
+/**
+ * After a reorg has removed a locked splice, the peer has signed no present commitment on the funding before it. The
+ * balances then come from the transaction that spends that funding.
+ */
+const isSettledByOutputs = (data: ChannelData): boolean =>
+  data.fundingSpend !== undefined && !isMutualClose(data, readSpend(data.fundingSpend.transaction));
+
+/** The replay checks each signature of a commitment that is there. Only one that the chart waits for may be missing. */
+function expectSignedSplices({ value, data }: Pick<ChannelSnapshot, 'value' | 'data'>): void {
+  const isAwaited = ['awaitingCommitment', 'withoutCoins'].some((signing) =>
+    matchesState({ signing }, value.funding ?? 'single'),
+  );
+  const locked = lockedSplice(data);
+  for (const splice of splicesOf(data)) {
+    const name = `the splice ${displayTxid(splice.funding.txid)}`;
+    const isDue = locked === undefined ? !isAwaited || splice !== data.splices?.at(-1) : splice === locked;
+    if (isDue && splice.localSignatures === undefined)
+      throw unproven(`it lacks the peer’s signature of the latest commitment on ${name}`);
+    if (splice.remoteSignatures === undefined) continue;
+    const signing = signingOf(data, splice);
+    const { sharedSighash } = inputsOf(signing);
+    if (!secp256k1.verify(splice.remoteSignatures.sharedInput, sharedSighash, signing.remoteFundingPubkey))
+      throw unproven(`the peer has not signed ${name}`);
+  }
+}
+
+/** Checks that an HTLC is in a commitment, or on its way into or out of one. No other HTLC changes a balance. */
+function expectLive({ details, state, removal }: HtlcRow, { nextLocalHtlcId, nextRemoteHtlcId }: ChannelData): void {
+  const { direction, id, paymentHash } = details;
+  const name = `the ${direction} HTLC ${id}`;
+  if (!isStateOf(direction, state) || isSettled(state)) throw unproven(`${name} cannot be ${state}`);
+  if (id >= (direction === 'offered' ? nextLocalHtlcId : nextRemoteHtlcId))
+    throw unproven(`${name} has an id that no HTLC has been given yet`);
+  // When the connection is lost, the peer's removal of an HTLC is forgotten, but a preimage that came with it is kept.
+  const mayEnd = state.includes('_REMOVE_') || (removal?.kind === 'fulfilled' && state === 'SENT_ADD_ACK_REVOCATION');
+  if (removal === undefined ? state.includes('_REMOVE_') : !mayEnd)
+    throw unproven(`${name} is ${state}, and its end is ${removal?.kind ?? 'not there'}`);
+  if (removal?.kind === 'fulfilled' && !equals(sha256(removal.paymentPreimage), paymentHash))
+    throw unproven(`the preimage of ${name} does not hash to its payment hash`);
+}
+
+function expectAgreedClosing(data: ChannelData): void {
+  if (data.simpleClose?.signed?.some((close) => !isSignedByPeer(negotiated(data), close)))
+    throw unproven('the peer has not signed one of its closing transactions');
+  if (data.agreedClosing === undefined) return;
+  const { feeSatoshis, remoteSignature } = data.agreedClosing;
+  closingSignedByRemote(
+    closingRequest(negotiated(data), feeSatoshis, 'remote').parameters,
+    feeSatoshis,
+    remoteSignature,
+  );
+}
+
+/**
+ * Checks the claim that the peer broadcast a revoked commitment. The proof is the transaction with the peer's
+ * signature, and the secret that the peer revealed.
+ */
+function expectCheater({ value, data }: Pick<ChannelSnapshot, 'value' | 'data'>): void {
+  const { lifecycle } = value;
+  if (typeof lifecycle !== 'object' || !('closing' in lifecycle) || lifecycle.closing !== 'revoked') return;
+  const { fundingSpend, ending } = data;
+  const number = fundingSpend && revokedNumberOf(data, readSpend(fundingSpend.transaction));
+  if (number === undefined || ending?.commitmentNumber !== number)
+    throw unproven('no revoked commitment shows that the peer cheated');
+}
+
+const unproven = (reason: string): AuditError =>
+  new AuditError('audit_checkpoint', `the first checkpoint proves nothing: ${reason}`);

@@ -1,0 +1,218 @@
+import { commitmentSpec } from '../../../machines/channel/commitments/balances.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import type { HtlcRows } from '../../../machines/htlc/htlc-table.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { toMsat, type NodeId } from '../../../protocols/units.ts';
+import { networkOf } from '../../bitcoin/chain/chain-hashes.ts';
+import { isoTime } from '../../common/iso-time.ts';
+import { lifecycleOf } from '../../lightning/channels/lifecycle.ts';
+import type { ChannelReplay } from '../../lightning/channels/replay.ts';
+import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
+import type { AuditHeader } from './header.ts';
+import type { AuditedFunding, SpliceRecord } from './splice-record.ts';
+import type { ChannelFacts } from './story/record.ts';
+import { storyOf } from './story/story.ts';
+import { asJson, type AsJson, type ChannelStory } from './story/types.ts';
+import type { Checked } from './tally.ts';
+
+/**
+ * Describes a verified file: what it is, what holds in it, and what does not. Amounts are decimal strings, as
+ * everywhere in JSON.
+ */
+export interface AuditReport {
+  readonly holds: boolean;
+  /** What happened up to the last entry that holds, and where the money went. */
+  readonly story?: AsJson<ChannelStory>;
+  readonly channel?: AuditedChannel;
+  /** A channel with splices has its fundings here, from the opening on, as of the last entry that holds. */
+  readonly fundings?: readonly AuditedFunding[];
+  /**
+   * The channel after the last entry that holds. The amounts are those of the node's latest commitment, which the peer
+   * has signed. Once a block holds the transaction that ends the channel, they are what each side gets from it.
+   */
+  readonly state?: {
+    readonly lifecycle: string;
+    readonly localMsat: string;
+    readonly remoteMsat: string;
+    readonly inHtlcsMsat: string;
+    readonly pendingHtlcs: number;
+  };
+  readonly entries?: {
+    readonly first: number;
+    readonly last: number;
+    readonly firstTimeMs: number;
+    readonly firstTimeIso?: string | undefined;
+    readonly lastTimeMs: number;
+    readonly lastTimeIso?: string | undefined;
+  };
+  readonly checked: Checked;
+  /** Facts that the file cannot prove, or does not have. */
+  readonly notChecked: readonly string[];
+  readonly failure?: AuditFailure;
+}
+
+/** Describes a channel with its present funding. */
+export interface AuditedChannel {
+  readonly channelId: string;
+  readonly shortChannelId?: string;
+  readonly fundingOutpoint: string;
+  /** The script of the funding output, which has both its keys. Anyone can compare it with the chain. */
+  readonly fundingScript: string;
+  readonly nodeFundingKey: string;
+  readonly peerFundingKey: string;
+  readonly capacitySat: string;
+  readonly network: string;
+  readonly nodeId: NodeId;
+  readonly peerId: string;
+  readonly opener: 'local' | 'remote';
+  readonly madeAtMs: number;
+  readonly madeAtIso?: string | undefined;
+  readonly software: string;
+}
+
+/** Describes the first fault. */
+export interface AuditFailure {
+  /** The number of the entry, if the fault is in one. */
+  readonly sequence?: number;
+  /** The line in the file, from 1. */
+  readonly line: number;
+  readonly code: string;
+  readonly reason: string;
+  /** The time and the content of the entry as the file has them, if it can be read. */
+  readonly entry?: { readonly timeMs: number; readonly timeIso?: string | undefined; readonly text: string };
+}
+
+export interface Audited {
+  readonly header: AuditHeader | undefined;
+  readonly replay: ChannelReplay | undefined;
+  readonly splices: SpliceRecord;
+  readonly facts: ChannelFacts | undefined;
+  readonly checked: Checked;
+  readonly times: { readonly firstMs: number; readonly lastMs: number } | undefined;
+  /** True if the peer has confirmed its identity and its keys with its node key. */
+  readonly isPeerProven: boolean;
+  readonly failure: AuditFailure | undefined;
+}
+
+export function reportOf(audited: Audited): AuditReport {
+  const { header, replay, splices, facts, checked, times, isPeerProven, failure } = audited;
+  const { fundings } = splices;
+  return {
+    holds: failure === undefined,
+    ...(facts && { story: asJson(storyOf(facts, failure)) }),
+    ...(header && { channel: channelOf({ ...header, ...splices.present }, replay?.data.shortChannelId) }),
+    ...(fundings.length > 1 && { fundings }),
+    ...(replay && failure === undefined && { state: stateOf(replay) }),
+    ...(header &&
+      times && {
+        entries: {
+          first: header.firstSequence,
+          last: header.firstSequence + checked.entries - 1,
+          firstTimeMs: times.firstMs,
+          firstTimeIso: isoTime(times.firstMs),
+          lastTimeMs: times.lastMs,
+          lastTimeIso: isoTime(times.lastMs),
+        },
+      }),
+    checked,
+    // This list is empty for a file with a fault.
+    notChecked:
+      header === undefined || replay === undefined || failure !== undefined
+        ? []
+        : [...notChecked(header, replay.data, isPeerProven), ...splices.notChecked],
+    ...(failure && { failure }),
+  };
+}
+
+/**
+ * Describes the channel. Its short channel id comes from the journal, since a reorg or a splice may have moved the channel in the
+ * entries that were left out.
+ */
+function channelOf(header: AuditHeader, shortChannelId: bigint | undefined): AuditedChannel {
+  const { funding } = header;
+  return {
+    channelId: hexOf(header.channelId),
+    ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+    fundingOutpoint: `${displayTxid(funding.txid)}:${funding.outputIndex}`,
+    fundingScript: hexOf(fundingOutput(header.local.fundingPubkey, header.remote.fundingPubkey).scriptPubkey),
+    nodeFundingKey: hexOf(header.local.fundingPubkey),
+    peerFundingKey: hexOf(header.remote.fundingPubkey),
+    capacitySat: header.fundingSatoshis.toString(),
+    network: networkOf(header.chainHash) ?? `unknown (chain hash ${hexOf(header.chainHash)})`,
+    nodeId: hexOf(header.localNodeId),
+    peerId: hexOf(header.remoteNodeId),
+    opener: header.isOpener ? 'local' : 'remote',
+    madeAtMs: header.createdAt,
+    madeAtIso: isoTime(header.createdAt),
+    software: header.software,
+  };
+}
+
+function stateOf({ snapshot, data, htlcs }: ChannelReplay): AuditReport['state'] {
+  const { localMsat, remoteMsat, pending } =
+    data.fundingSpend === undefined ? signedBalances(data, htlcs) : settlementOf(snapshot, htlcs);
+  return {
+    lifecycle: lifecycleOf(snapshot.value),
+    localMsat: localMsat.toString(),
+    remoteMsat: remoteMsat.toString(),
+    inHtlcsMsat: (toMsat(onSpentFunding(data).fundingSatoshis) - localMsat - remoteMsat).toString(),
+    pendingHtlcs: pending.length,
+  };
+}
+
+/**
+ * Returns the balances of the latest commitment that the peer signed. HTLCs that are being added or removed may be
+ * pending without being in it.
+ */
+function signedBalances(data: ChannelData, htlcs: HtlcRows): Settlement {
+  const { toLocalMsat, toRemoteMsat } = commitmentSpec(data, htlcs, 'local', 'latest');
+  return { localMsat: toLocalMsat, remoteMsat: toRemoteMsat, pending: [...htlcs.rows()] };
+}
+
+function notChecked(
+  header: AuditHeader,
+  { isRecovered, localCommitmentNumber, remoteRevocations, fundingSpend, outputs }: ChannelData,
+  isPeerProven: boolean,
+): string[] {
+  const { firstSequence, withheld, remoteNodeId, chainHash } = header;
+  return [
+    ...(isPeerProven
+      ? []
+      : [
+          `that the peer is ${hexOf(remoteNodeId)}, and that the network is ${networkOf(chainHash) ?? 'the one in the header'}: no announcement in the file has a signature of that node, ` +
+            "so whoever made the file could have invented the peer's keys. Compare it with the peer's own export (runnel audit compare)",
+        ]),
+    'that the chain holds the funding transaction and the one that spends it, and at which heights: check this with a block explorer or with a node of your own',
+    ...(fundingSpend === undefined
+      ? []
+      : [
+          'whose commitment ended the channel, whether it was revoked, and who owns each output of the close: ' +
+            "the peer has not signed whose the basepoints, secrets and shutdown scripts are. Compare with the peer's own export",
+        ]),
+    ...(outputs.some(({ spend }) => spend !== undefined)
+      ? [
+          'the sweeps and penalties after the close, and their fees: their signatures are not checked, so look them up on the chain',
+        ]
+      : []),
+    'facts that the peer has not signed: the times, the requests of the user, and messages of the peer that no later signature covers',
+    'payments too small for an output in the commitments: no signature covers their payment hashes',
+    `the commitment points that are not revoked yet, from ${localCommitmentNumber} on for the node and from ${remoteRevocations} on for the peer: only their secrets prove them`,
+    ...(firstSequence > 0
+      ? [
+          `entries 0 to ${firstSequence - 1}, which the node has deleted. The peer signed the balances and HTLCs that they led to. ` +
+            `Nothing proves whether the channel was closing at entry ${firstSequence} and why, or its short channel id and its limits then`,
+        ]
+      : []),
+    ...(withheld === undefined
+      ? []
+      : [
+          `${withheld.numEntries} entries from ${withheld.firstSequence} on, which are left out: they hold a preimage that the peer does not have yet`,
+        ]),
+    ...(isRecovered
+      ? ['balances and commitments: the node lost the state of the channel, and restored the channel from a backup']
+      : []),
+  ];
+}

@@ -1,0 +1,107 @@
+import { negotiated } from '../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
+import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import type { ReplayStep } from '../../lightning/channels/replay.ts';
+import { fundingLineOf, type FundingStatus } from './funding-line.ts';
+import { isPeerProven } from './gossip.ts';
+import { NO_GOSSIP, type AuditHeader } from './header.ts';
+
+/** Describes a funding in a report. Amounts are decimal strings, and a contribution that takes money out is negative. */
+export interface AuditedFunding {
+  readonly outpoint: string;
+  readonly shortChannelId?: string;
+  readonly status: FundingStatus;
+  readonly capacitySat: string;
+  readonly nodeContributionSat: string;
+  readonly peerContributionSat: string;
+  /** The node paid this part of a splice's fee. */
+  readonly nodeFeeSat?: string;
+  /** The transaction of a splice was complete in this entry. It is absent if the file begins later. */
+  readonly sequence?: number;
+}
+
+const numSplicesOf = ({ formerFundings = [] }: ChannelData): number => formerFundings.length;
+
+/** Notes what a journal proves about its splices, entry by entry, after the replay has accepted each. */
+export class SpliceRecord {
+  #data: ChannelData | undefined;
+  /** So many splices lie before the file's first entry. */
+  #numEarlier = 0;
+  #wasAnnounced = false;
+  #wasUndone = false;
+  readonly #sequences = new Map<DisplayTxid, number>();
+  /** These became the funding although the journal lacks the peer's tx_signatures. */
+  readonly #unsigned = new Set<DisplayTxid>();
+
+  take({ entry, before }: ReplayStep, data: ChannelData): void {
+    this.#data = data;
+    if (before === undefined) {
+      this.#numEarlier = numSplicesOf(data);
+      return;
+    }
+    const added = splicesOf(data).length > splicesOf(before).length ? data.splices?.at(-1) : undefined;
+    const numLocked = numSplicesOf(data) - numSplicesOf(before);
+    if (added !== undefined && numLocked === 0) this.#sequences.set(displayTxid(added.funding.txid), entry.sequence);
+    if (numLocked < 0 && before.unlockedSplice === undefined) this.#wasUndone = true;
+    if (numLocked <= 0 || data.funding === undefined) return;
+    const { txid } = data.funding;
+    if (spliceNamed(before, txid)?.remoteSignatures === undefined) this.#unsigned.add(displayTxid(txid));
+    this.#wasAnnounced ||= isPeerProven(NO_GOSSIP, negotiated(before));
+  }
+
+  /**
+   * The peer's node key has signed the announcement of a former funding. That also proves the later funding keys, since
+   * each signs the splice that names the next. It does not prove those from before the file, to which a reorg may lead.
+   */
+  get wasPeerProven(): boolean {
+    return this.#wasAnnounced && this.#data !== undefined && numSplicesOf(this.#data) >= this.#numEarlier;
+  }
+
+  /** Returns what the splices have changed of the header's facts, or undefined if none has. */
+  get present(): Pick<AuditHeader, 'funding' | 'fundingSatoshis' | 'remote'> | undefined {
+    const data = this.#data;
+    if (data === undefined || (data.formerFundings ?? data.foundSplices) === undefined) return undefined;
+    const { funding, fundingSatoshis, remote } = onSpentFunding(data);
+    return funding && remote && { funding, fundingSatoshis, remote };
+  }
+
+  get fundings(): AuditedFunding[] {
+    return (this.#data === undefined ? [] : fundingLineOf(this.#data)).map((each) => {
+      const { funding, shortChannelId, status, localFeeSat } = each;
+      const txid = displayTxid(funding.txid);
+      const sequence = this.#sequences.get(txid);
+      return {
+        outpoint: `${txid}:${funding.outputIndex}`,
+        ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
+        status,
+        capacitySat: each.capacitySat.toString(),
+        nodeContributionSat: each.localContributionSat.toString(),
+        peerContributionSat: each.remoteContributionSat.toString(),
+        ...(localFeeSat !== undefined && { nodeFeeSat: localFeeSat.toString() }),
+        ...(sequence !== undefined && { sequence }),
+      };
+    });
+  }
+
+  /** Returns the facts about splices that the file cannot prove. */
+  get notChecked(): string[] {
+    const earlier = this.#numEarlier === 1 ? 'the splice' : `the ${this.#numEarlier} splices`;
+    return [
+      this.fundings.length > 1 &&
+        "that the chain holds the splices, that the coins in them exist, and that the peer's witnesses for its own coins are valid",
+      this.#numEarlier > 0 &&
+        `${earlier} before the first entry, and so that the present funding descends from the one that the channel id names: the chain shows that, and the peer's own export the contributions`,
+      ...[...this.#unsigned].map(
+        (txid) =>
+          `that the peer signed the splice ${txid}: the file lacks its tx_signatures. Unless the chain holds that transaction, whoever made the file could have invented it, with the peer's new funding key and all that this key signs`,
+      ),
+      this.#data?.foundSplices !== undefined &&
+        "who contributed what to the splices that the node found on chain after it had lost state, and that a new funding key in them is the peer's",
+      this.#wasUndone && 'the balances after a reorg removed a locked splice: the peer has not signed them',
+    ].filter((fact) => fact !== false);
+  }
+}

@@ -1,0 +1,126 @@
+import type { Purchase } from '../../../machines/liquidity/purchase.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { MAX_MSAT, minOf, toMsat, toSatFloor, type NodeId } from '../../../protocols/units.ts';
+import { ApiError } from '../../api/api-error.ts';
+import type { NodeApi, Output } from '../../api/contract.ts';
+import { isAllowed, requireRight } from '../../api/rights.ts';
+import type { Token } from '../../api/tokens/token.ts';
+import type { Buyer } from './buyer.ts';
+import { smallestSat } from './menus.ts';
+import type { Quote } from './quotes.ts';
+import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
+import { defined, seconds } from '../../api/answers/payments/payment-views.ts';
+import type { NodeNames } from '../../api/answers/reads.ts';
+import { findNode, type KnownNodes } from '../../api/answers/refs/find-node.ts';
+
+/** The parts of a node that these methods use. */
+export interface LiquidityApiParts extends KnownNodes {
+  readonly buyer: Buyer;
+}
+
+const STATE_TEXTS: Readonly<Record<Purchase['state'], string>> = {
+  ordered: 'the order waits for its payment',
+  paying: 'the payment waits for the provider to open the channel',
+  paid: 'the provider is paid, and has yet to open the channel',
+  offered: 'the payment of the invoice buys a channel, if the provider opens one for it',
+  receiving: 'the payment is arriving',
+  confirming: 'the channel waits for its confirmations',
+  overdue: 'the provider is overdue',
+  leased: 'the channel is open',
+  ended: 'the lease is over',
+  refunded: 'the provider opened no channel, and gave the payment back',
+  unpaid: 'the order was not paid',
+  cheated: 'the provider has not kept its word',
+};
+
+/** The API's methods that buy inbound liquidity. */
+export function liquidityApi(
+  node: LiquidityApiParts,
+): Pick<NodeApi, 'liquidityQuotes' | 'liquidityBuy' | 'liquidityPurchases'> {
+  const providerOf = (ref: string | undefined, caller: Token | undefined): NodeId | undefined => {
+    if (ref === undefined) return undefined;
+    const provider = findNode(node, ref);
+    const { providers } = node.buyer.settings;
+    if (providers.length > 0 && !providers.includes(provider))
+      requireRight(caller, 'all', 'a provider that liquidity.providers leaves out');
+    return provider;
+  };
+  return {
+    liquidityQuotes: async ({ amountSat, provider }, caller) => {
+      const quotes = await node.buyer.quotes.get(amountSat, providerOf(provider, caller), caller !== undefined);
+      return { quotes: quotes.map((quote) => quoteView(node, quote)) };
+    },
+    liquidityBuy: async ({ provider, ...input }, caller) =>
+      purchaseView(
+        node,
+        await node.buyer.orders.place({ ...input, provider: providerOf(provider, caller), tokenId: caller?.id }),
+      ),
+    liquidityPurchases: async ({ paymentHash: digits = '' }, caller) => {
+      // A token that may only pay follows its own order by the whole hash, which it alone was told.
+      if (digits.length < 64) requireRight(caller, ['read'], 'the list of purchases');
+      const {
+        purchases,
+        trust,
+        settings: { providers: _providers, addresses: _addresses, delays: _delays, ...settings },
+      } = node.buyer;
+      const found = purchases.all().filter(({ paymentHash }) => hexOf(paymentHash).startsWith(digits));
+      if (digits !== '' && found.length === 0)
+        throw new ApiError('notFound', 'purchase_unknown', `no purchase has the payment hash ${digits}`, {
+          hint: '`runnel liquidity list` shows all',
+        });
+      const limits = { ...settings, spentMsat: purchases.spentMsat(), trustedMsat: trust.trustedMsat() };
+      return {
+        purchases: found.reverse().map((purchase) => purchaseView(node, purchase)),
+        ...(isAllowed(caller, ['read']) && { limits }),
+      };
+    },
+  };
+}
+
+const quoteView = (node: NodeNames, { order, jit, ...known }: Quote): Output<'liquidityQuotes'>['quotes'][number] =>
+  defined({
+    ...known,
+    alias: aliasOf(node, known.provider),
+    priceSat: order && toSatFloor(order.priceMsat),
+    leaseBlocks: order?.leaseBlocks,
+    jit: jit && {
+      minFeeMsat: jit.min_fee_msat,
+      feePpm: jit.proportional,
+      minPaymentMsat: toMsat(smallestSat(jit)),
+      maxPaymentMsat: minOf(jit.max_payment_size_msat, MAX_MSAT),
+      leaseBlocks: jit.min_lifetime,
+    },
+  });
+
+function purchaseView(node: NodeNames, purchase: Purchase): Output<'liquidityBuy'> {
+  const {
+    kind,
+    provider,
+    state,
+    problem,
+    priceMsat,
+    feePaidMsat,
+    capacitySat,
+    leaseBlocks,
+    leaseEndHeight,
+    channelId,
+  } = purchase;
+  return defined({
+    paymentHash: hexOf(purchase.paymentHash),
+    kind,
+    provider,
+    alias: aliasOf(node, provider),
+    state,
+    text: problem === undefined ? STATE_TEXTS[state] : `${STATE_TEXTS[state]}: ${problem}`,
+    automatic: purchase.isAutomatic,
+    priceMsat,
+    feePaidMsat,
+    capacitySat,
+    leaseBlocks,
+    leaseEndHeight,
+    channelId,
+    invoice: state === 'ordered' ? purchase.invoice : undefined,
+    createdAt: seconds(purchase.createdMs),
+    expiresAt: seconds(purchase.expiresMs),
+  });
+}

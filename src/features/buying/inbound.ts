@@ -1,0 +1,224 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
+import { MAX_MSAT, minOf, type Msat } from '../../../protocols/units.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
+import { answerWithin } from '../../common/runtime/patience.ts';
+import type { InvoiceRequest } from '../../lightning/payments/invoice-maker.ts';
+import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+import { NOT_NEEDED, reasonOf, unavailable } from './errors.ts';
+import type { JitInvoices, Reserved } from './jit-invoices.ts';
+import type { Menus, Range } from './menus.ts';
+import {
+  BUY,
+  hindered,
+  lacking,
+  overbooked,
+  refusedByOne,
+  tooSmall,
+  withoutCoins,
+  type Obstacle,
+} from './obstacles.ts';
+import type { BuyerParts } from './parts.ts';
+import type { Rooms } from './room.ts';
+import type { Trust } from './trust.ts';
+import { UnpayableAlarm } from './unpayable-alarm.ts';
+
+/** An open page asks once a second, and must not cause a question to the providers as often. */
+const RETRY_MS = 10_000;
+/** A request that the channels can serve waits only so long for the providers. */
+const PATIENCE_MS = 3_000;
+const NO_ANSWER = 'the providers have not answered yet';
+const REMEMBERED_INVOICES = 4_096;
+
+/** A payment arrives now if its amount lies in one of these ranges. */
+export interface Receivable {
+  readonly channels: Range | undefined;
+  /** A payment of such an amount buys a channel. Text says why none does. */
+  readonly purchase: Range | string;
+}
+
+/** Knows what the node can receive now, and what a purchase would add. Every way to ask for money goes by this class. */
+export class Inbound {
+  readonly #parts: BuyerParts;
+  readonly #rooms: Rooms;
+  readonly #menus: Menus;
+  readonly #jit: JitInvoices;
+  readonly #trust: Trust;
+  readonly #alarm: UnpayableAlarm;
+  /** These invoices need a channel and could buy none, by their payment hashes. */
+  readonly #refusals = new BoundedMap<string, { readonly reason: string; readonly atMs: number }>(REMEMBERED_INVOICES);
+  /** The ids in the route hints of invoices, by their texts. */
+  readonly #hints = new BoundedMap<string, ReadonlySet<bigint>>(REMEMBERED_INVOICES);
+
+  constructor(parts: BuyerParts, rooms: Rooms, menus: Menus, jit: JitInvoices, trust: Trust) {
+    this.#parts = parts;
+    this.#rooms = rooms;
+    this.#menus = menus;
+    this.#jit = jit;
+    this.#trust = trust;
+    this.#alarm = new UnpayableAlarm(parts);
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+
+  async receivable(): Promise<Receivable> {
+    const { nowMsat, soonMsat, leastMsat } = this.#rooms.find();
+    const maxMsat = minOf(nowMsat, this.#parts.reserve.receivableMsat(nowMsat));
+    const channels = maxMsat < leastMsat ? undefined : { minMsat: leastMsat, maxMsat };
+    if (!this.#mayBuy) return { channels, purchase: 'liquidity.max_price_sat is not set' };
+    const aboveMsat = soonMsat + (await this.#rooms.strangersMsat());
+    return { channels, purchase: await this.#answer(this.#menus.range(aboveMsat), channels !== undefined) };
+  }
+
+  /** Makes an invoice. Its payment buys a channel if the node needs one for it, and may buy one. */
+  createInvoice(request: InvoiceRequest & { readonly label?: string }): Promise<InvoiceRecord> {
+    const lackMsat = (): Msat => this.#rooms.overbookedMsat(request.amountMsat ?? 1n);
+    return !this.#mayBuy || lackMsat() === 0n
+      ? this.#parts.payments.createInvoice(request)
+      : this.#createBuying(request, lackMsat);
+  }
+
+  /**
+   * Writes an open invoice anew if it cannot be paid as it is, but could be with other route hints. Its payment hash stays,
+   * so it is paid once at most, by either text.
+   */
+  async renew(invoice: InvoiceRecord): Promise<InvoiceRecord> {
+    if (this.obstacleOf(invoice) === undefined) return invoice;
+    const renewed = invoice.isHidden === undefined ? await this.#rewrite(invoice) : invoice;
+    this.#report(this.obstacleOf(renewed), renewed.amountMsat, canBuy(renewed));
+    return renewed;
+  }
+
+  /** Raises the alarm if a new invoice cannot be paid, whose warning the owner does not see. */
+  handedOut(invoice: InvoiceRecord): void {
+    const { paymentHash, amountMsat } = invoice;
+    if (this.#jit.buys(paymentHash)) return;
+    this.#report(this.obstacleTo(amountMsat, this.#remedyFor(paymentHash)), amountMsat, canBuy(invoice));
+  }
+
+  /** Says why an invoice that was made earlier cannot be paid now. */
+  obstacleOf(invoice: InvoiceRecord): Obstacle | undefined {
+    if (invoice.status !== 'open') return undefined;
+    const obstacle = this.#obstacleByHints(invoice);
+    // Its own payment takes room before the invoice hears of it, and would fail if the invoice lost its purchase now.
+    return obstacle !== undefined && this.#rooms.isArriving(invoice.paymentHash) ? undefined : obstacle;
+  }
+
+  /** Says why an invoice that was just made cannot be paid, or may not be. */
+  obstacleOfNew(paymentHash: Uint8Array, askedMsat: Msat | undefined): Obstacle | undefined {
+    if (this.#jit.buys(paymentHash)) return undefined;
+    const remedy = this.#remedyFor(paymentHash);
+    const obstacle = this.obstacleTo(askedMsat, remedy);
+    if (obstacle !== undefined || askedMsat === undefined) return obstacle;
+    const refusal = this.#rooms.refusalOf(askedMsat);
+    if (refusal !== undefined) return refusedByOne(this.#parts, refusal, this.#trust.leftMsat());
+    const lackMsat = this.#rooms.overbookedMsat(askedMsat, paymentHash);
+    return lackMsat === 0n ? undefined : overbooked(lackMsat, remedy);
+  }
+
+  /** Says why the channels take no payment of this amount now. Without an amount, the payer chooses it. */
+  obstacleTo(amountMsat: Msat | undefined, remedy: string = BUY, hinted?: ReadonlySet<bigint>): Obstacle | undefined {
+    const wantedMsat = amountMsat ?? 1n;
+    const room = this.#rooms.find(wantedMsat, hinted);
+    if (room.soonMsat < wantedMsat) return lacking(room, remedy);
+    if (room.nowMsat < wantedMsat) return hindered(this.#parts, room, this.#trust.leftMsat());
+    if ((amountMsat ?? MAX_MSAT) < room.leastMsat) return tooSmall(room);
+    return this.#parts.reserve.receivableMsat(wantedMsat) < wantedMsat ? withoutCoins(this.#parts) : undefined;
+  }
+
+  get #mayBuy(): boolean {
+    return this.#parts.settings.maxPriceSat > 0n;
+  }
+
+  #obstacleByHints(invoice: InvoiceRecord): Obstacle | undefined {
+    const { paymentHash, amountMsat } = invoice;
+    if (!this.#jit.buys(paymentHash))
+      return this.obstacleTo(amountMsat, this.#remedyFor(paymentHash), this.#hintsOf(invoice));
+    const problem = this.#jit.problemOf(paymentHash, amountMsat);
+    return problem === undefined
+      ? undefined
+      : { kind: 'passing', reason: `now, since it needs a channel and ${problem}` };
+  }
+
+  async #rewrite(invoice: InvoiceRecord): Promise<InvoiceRecord> {
+    const { payments, clock } = this.#parts;
+    const { paymentHash, amountMsat, expiresAtMs = 0 } = invoice;
+    if (this.obstacleTo(amountMsat) === undefined)
+      return payments.rewriteInvoice(paymentHash, undefined, () => this.#jit.forget(paymentHash));
+    const lackMsat = (): Msat => (amountMsat ?? 1n) - this.#rooms.find().soonMsat;
+    const last = this.#refusals.get(hexOf(paymentHash));
+    const isTooEarly = last !== undefined && clock.now() < last.atMs + RETRY_MS;
+    if (!canBuy(invoice) || !this.#mayBuy || isTooEarly || lackMsat() <= 0n) return invoice;
+    this.#refuse(paymentHash, last?.reason ?? NO_ANSWER);
+    const request = { ...(amountMsat && { amountMsat }), expirySeconds: (expiresAtMs - clock.now()) / 1_000 };
+    const reserved = await this.#reserve(request, lackMsat).catch(reasonOf);
+    if (typeof reserved !== 'string') return payments.rewriteInvoice(paymentHash, reserved.hint, reserved.add);
+    this.#refuse(paymentHash, reserved);
+    return payments.getInvoice(paymentHash);
+  }
+
+  #report(obstacle: Obstacle | undefined, amountMsat: Msat | undefined, canBuyOne: boolean): void {
+    if (obstacle === undefined) return;
+    const isCured = async (): Promise<boolean> => {
+      if (this.obstacleTo(amountMsat) === undefined) return true;
+      if (!canBuyOne) return false;
+      const { purchase } = await this.receivable();
+      if (typeof purchase === 'string') return false;
+      return amountMsat === undefined || (purchase.minMsat <= amountMsat && amountMsat <= purchase.maxMsat);
+    };
+    this.#alarm.note({ amountMsat, obstacle, isCured });
+  }
+
+  async #createBuying(
+    request: InvoiceRequest & { readonly label?: string },
+    lackMsat: () => Msat,
+  ): Promise<InvoiceRecord> {
+    const { payments } = this.#parts;
+    const isPayable = this.obstacleTo(request.amountMsat) === undefined;
+    const reserved = await this.#answer(this.#reserve(request, lackMsat), isPayable);
+    if (typeof reserved === 'string')
+      return payments.createInvoice(request, ({ paymentHash }) => this.#refuse(paymentHash, reserved));
+    return payments.createInvoice({ ...request, jit: reserved.hint }, reserved.add);
+  }
+
+  async #reserve(request: InvoiceRequest, lackMsat: () => Msat): Promise<Reserved> {
+    const strangersMsat = await this.#rooms.strangersMsat();
+    if (strangersMsat > 0n && strangersMsat >= lackMsat())
+      throw unavailable('one with enough room is about to confirm');
+    const reserved = await this.#jit.reserve(request);
+    // To ask a provider that was away connects the node to it, and so brings its channel back.
+    if (lackMsat() <= 0n) throw unavailable(NOT_NEEDED);
+    return reserved;
+  }
+
+  /** Returns what the providers have answered, or why there is no answer. */
+  async #answer<T>(asked: Promise<T>, isDispensable: boolean): Promise<T | string> {
+    const answer = asked.catch(reasonOf);
+    return isDispensable ? ((await answerWithin(this.#parts.clock, PATIENCE_MS, answer)) ?? NO_ANSWER) : answer;
+  }
+
+  #refuse(paymentHash: Uint8Array, reason: string): void {
+    this.#refusals.set(hexOf(paymentHash), { reason, atMs: this.#parts.clock.now() });
+  }
+
+  #remedyFor(paymentHash: Uint8Array): string {
+    if (!this.#mayBuy) return `${BUY}, or set liquidity.max_price_sat so that payments buy their own`;
+    const refusal = this.#refusals.get(hexOf(paymentHash));
+    return refusal === undefined ? BUY : `It buys no channel: ${refusal.reason}`;
+  }
+
+  /** Returns undefined for an invoice with blinded paths, which do not show their channels. */
+  #hintsOf({ invoice, isHidden }: InvoiceRecord): ReadonlySet<bigint> | undefined {
+    if (invoice === undefined || isHidden !== undefined) return undefined;
+    const ids =
+      this.#hints.get(invoice) ??
+      new Set(decodeInvoice(invoice).routeHints.flatMap((hops) => hops.map(({ shortChannelId }) => shortChannelId)));
+    this.#hints.set(invoice, ids);
+    return ids;
+  }
+}
+
+/** A hold invoice would keep the provider's payment waiting, and a blinded path cannot name a channel that does not exist. */
+const canBuy = ({ isHold, isHidden }: InvoiceRecord): boolean => !isHold && isHidden === undefined;

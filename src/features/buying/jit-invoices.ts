@@ -1,0 +1,143 @@
+import type { Purchase } from '../../../machines/liquidity/purchase.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { LspsRefusal } from '../../../protocols/lsps/errors.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import {
+  DEFAULT_EXPIRY_SECONDS,
+  type InvoiceRequest,
+  type JitHint,
+} from '../../lightning/payments/invoice-maker.ts';
+import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+import { reasonOf, unavailable } from './errors.ts';
+import { endOf, priceOf, type Menus } from './menus.ts';
+import type { BuyerParts } from './parts.ts';
+import type { Providers } from './providers.ts';
+import type { Purchases } from './purchases.ts';
+import { Reservations, type Reservation } from './reservations.ts';
+
+/**
+ * Any visitor of a shop can cause invoices, and this many can buy a channel. A further one takes that from the oldest
+ * temporary one. To refuse the new one instead would let a visitor close the shop.
+ */
+const MAX_OFFERED = 2_000;
+/** That one is looked for among so many. */
+const MAX_LOOKS = 20;
+const MAX_TRIES = 3;
+
+export interface Reserved {
+  readonly hint: JitHint;
+  /** Notes the purchase, within the turn that writes the invoice with the hint. */
+  readonly add: (invoice: InvoiceRecord) => void;
+}
+
+/** Lets the payment of an invoice buy the channel that it needs (bLIP 52). */
+export class JitInvoices {
+  readonly #parts: BuyerParts;
+  readonly #purchases: Purchases;
+  readonly #providers: Providers;
+  readonly #menus: Menus;
+  readonly #reservations: Reservations;
+
+  constructor(parts: BuyerParts, purchases: Purchases, providers: Providers, menus: Menus) {
+    this.#parts = parts;
+    this.#purchases = purchases;
+    this.#providers = providers;
+    this.#menus = menus;
+    this.#reservations = new Reservations(parts);
+  }
+
+  /** Rejects with `BuyingError` if no channel can be bought for the invoice. */
+  async reserve({ amountMsat, blind, expirySeconds = DEFAULT_EXPIRY_SECONDS }: InvoiceRequest): Promise<Reserved> {
+    if (blind === true) throw unavailable('a blinded path cannot lead over a channel that does not exist yet');
+    const offers = await this.#menus.choose(amountMsat);
+    if (this.#offered().length >= MAX_OFFERED && this.#oldestTemporary() === undefined)
+      throw unavailable('too many other invoices wait to buy one');
+    const endMs = this.#parts.clock.now() + expirySeconds * 1_000;
+    let refusal = '';
+    for (const offer of offers.slice(0, MAX_TRIES)) {
+      try {
+        return this.#reserved(await this.#reservations.get(offer, amountMsat, endMs), amountMsat);
+      } catch (error) {
+        refusal = `${this.#providers.name(offer.provider)}: ${reasonOf(error)}`;
+        // A refusal may concern this amount alone.
+        if (!(error instanceof LspsRefusal)) await this.#menus.leaveOut(offer.provider, refusal);
+      }
+    }
+    this.#menus.askAgainSoon();
+    throw unavailable(refusal);
+  }
+
+  /** Tells whether an invoice leads over a channel that its payment buys. */
+  buys(paymentHash: Uint8Array): boolean {
+    return this.#purchaseOf(paymentHash) !== undefined;
+  }
+
+  /** Says why the payment of such an invoice could not buy its channel now. */
+  problemOf(paymentHash: Uint8Array, amountMsat: Msat | undefined): string | undefined {
+    const purchase = this.#purchaseOf(paymentHash);
+    if (purchase?.state !== 'offered') return undefined;
+    const { provider, priceMsat, expiresMs } = purchase;
+    return (
+      this.#providerProblem(provider, expiresMs) ??
+      this.#menus.amountProblem(amountMsat) ??
+      this.#menus.priceProblem(provider, priceMsat, amountMsat)
+    );
+  }
+
+  /** Must be called within the turn that gives an invoice other route hints. */
+  forget(paymentHash: Uint8Array): void {
+    const purchase = this.#purchaseOf(paymentHash);
+    if (purchase !== undefined) this.#purchases.send(purchase, { type: 'lapsed' });
+  }
+
+  #purchaseOf(paymentHash: Uint8Array): Purchase | undefined {
+    const purchase = this.#purchases.get(hexOf(paymentHash));
+    return purchase?.kind === 'jit' ? purchase : undefined;
+  }
+
+  #providerProblem(provider: NodeId, expiresMs: number): string | undefined {
+    const { peers, clock } = this.#parts;
+    const name = this.#providers.name(provider);
+    if (clock.now() >= expiresMs) return `the offer of ${name} has expired`;
+    if (this.#providers.cheated(provider) !== undefined) return `${name} has not kept its word`;
+    return peers.isUp(provider) ? undefined : `${name} is not connected`;
+  }
+
+  #reserved(reservation: Reservation, amountMsat: Msat | undefined): Reserved {
+    const { provider, entry, isForAnyAmount } = reservation;
+    const hop = {
+      nodeId: bytesOf(provider),
+      shortChannelId: reservation.jit_channel_scid,
+      feeBaseMsat: 0,
+      feeProportionalMillionths: 0,
+      cltvExpiryDelta: reservation.lsp_cltv_expiry_delta,
+    };
+    const add = ({ paymentHash, expiresAtMs = 0 }: InvoiceRecord): void => {
+      const oldest = this.#offered().length >= MAX_OFFERED ? this.#oldestTemporary() : undefined;
+      if (oldest !== undefined) this.forget(oldest.paymentHash);
+      this.#purchases.add({
+        kind: 'jit',
+        paymentHash,
+        provider,
+        priceMsat: priceOf(reservation, amountMsat),
+        feePpm: amountMsat === undefined ? entry.proportional : undefined,
+        isAutomatic: true,
+        leaseBlocks: entry.min_lifetime,
+        trustsProvider: reservation.client_trusts_lsp === true,
+        expiresMs: Math.min(expiresAtMs, endOf(reservation)),
+      });
+    };
+    return { hint: { hop, isOnePart: isForAnyAmount, expiresAtMs: endOf(reservation) }, add };
+  }
+
+  #offered(): Purchase[] {
+    return this.#purchases.all().filter(({ state }) => state === 'offered');
+  }
+
+  /** The page of such an invoice gets it written anew, if anybody still looks at it. */
+  #oldestTemporary(): Purchase | undefined {
+    return this.#offered()
+      .slice(0, MAX_LOOKS)
+      .find(({ paymentHash }) => this.#parts.payments.isTemporary(paymentHash));
+  }
+}

@@ -1,0 +1,181 @@
+import {
+  isFinished,
+  newPurchase,
+  stepPurchase,
+  type Purchase,
+  type PurchaseData,
+  type PurchaseEvent,
+} from '../../../machines/liquidity/purchase.ts';
+import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { maxOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import type { SqlValue } from '../../common/storage/database.ts';
+import { defaultMaxFeeMsat } from '../../lightning/payments/fee-limit.ts';
+import type { BuyerParts } from './parts.ts';
+import { buyingMigrations } from './schema.ts';
+
+export const DAY_MS = 86_400_000;
+export const MONTH_MS = 30 * DAY_MS;
+
+const FLAGS = ['isAutomatic', 'trustsProvider'] as const;
+const FIELDS = [
+  ...FLAGS,
+  'paymentHash',
+  'kind',
+  'provider',
+  'state',
+  'priceMsat',
+  'feePpm',
+  'feePaidMsat',
+  'capacitySat',
+  'leaseBlocks',
+  'orderId',
+  'invoice',
+  'firstChannelIndex',
+  'channelIndex',
+  'channelId',
+  'dueHeight',
+  'leaseEndHeight',
+  'atRiskMsat',
+  'problem',
+  'createdMs',
+  'expiresMs',
+  'paidMs',
+  'changedMs',
+] as const satisfies readonly (keyof Purchase)[];
+const columnOf = (field: string): string => field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+const SAVE = `INSERT OR REPLACE INTO liquidity_purchases (${FIELDS.map(columnOf).join()}) VALUES (${FIELDS.map(() => '?').join()})`;
+
+function purchaseOf(row: Record<string, SqlValue>): Purchase {
+  const fields = FIELDS.map((field) => [field, row[columnOf(field)] ?? undefined]);
+  return Object.fromEntries([...fields, ...FLAGS.map((flag) => [flag, row[columnOf(flag)] === 1])]) as Purchase;
+}
+
+/** Returns the most that a purchase costs, with the routing fee of an order. */
+export const costOf = ({ kind, priceMsat }: Pick<Purchase, 'kind' | 'priceMsat'>): Msat =>
+  kind === 'order' ? priceMsat + defaultMaxFeeMsat(priceMsat) : priceMsat;
+
+/** Keeps all purchases in memory, and writes their changes with the turn that makes them. Unpaid ones are limited in number. */
+export class Purchases {
+  readonly #parts: Pick<BuyerParts, 'database' | 'clock' | 'settings' | 'channels'>;
+  readonly #all = new Map<string, Purchase>();
+  readonly #watched = new Map<string, Purchase>();
+  readonly #touched = new Set<string>();
+
+  constructor(parts: BuyerParts) {
+    this.#parts = parts;
+    parts.database.migrate('buying', buyingMigrations);
+    this.reset();
+  }
+
+  /** Finds a purchase by its payment hash in hex. */
+  get(key: string): Purchase | undefined {
+    return this.#all.get(key);
+  }
+
+  /** Lists the purchases, oldest first. */
+  all(): Purchase[] {
+    return [...this.#all.values()];
+  }
+
+  /** Lists the purchases that a change of a payment or a channel may concern. */
+  watched(): Purchase[] {
+    return [...this.#watched.values()];
+  }
+
+  ofChannel(channelIndex: number): Purchase[] {
+    return this.all().filter((purchase) => purchase.channelIndex === channelIndex);
+  }
+
+  /** Returns what the purchases that the node made by itself have cost within 30 days, or may still cost. */
+  spentMsat(): Msat {
+    const nowMs = this.#parts.clock.now();
+    const counted = this.all().filter(
+      ({ isAutomatic, state }) => isAutomatic && state !== 'offered' && state !== 'unpaid' && state !== 'refunded',
+    );
+    return sumOf(
+      counted.map((purchase) => {
+        const { kind, paidMs, feePaidMsat, changedMs } = purchase;
+        if ((paidMs ?? (isFinished(purchase) ? changedMs : nowMs)) <= nowMs - MONTH_MS) return 0n;
+        if (kind === 'jit' && paidMs !== undefined) return feePaidMsat;
+        return purchase.feePpm === undefined ? costOf(purchase) : toMsat(this.#parts.settings.maxPriceSat);
+      }),
+    );
+  }
+
+  /** Returns why the node may not make this purchase by itself, or undefined if it may. */
+  overLimit(terms: Pick<Purchase, 'kind' | 'priceMsat'>): string | undefined {
+    const { maxPriceSat, monthlyBudgetSat } = this.#parts.settings;
+    const price = `a channel costs ${formatMsat(terms.priceMsat)} sat`;
+    if (terms.priceMsat > toMsat(maxPriceSat)) return `${price}, and liquidity.max_price_sat is ${maxPriceSat}`;
+    const leftMsat = maxOf(0n, toMsat(monthlyBudgetSat) - this.spentMsat());
+    if (costOf(terms) <= leftMsat) return undefined;
+    return `${price}, and ${formatMsat(leftMsat)} sat of liquidity.monthly_budget_sat are left`;
+  }
+
+  /** Must be called within a turn, as must `send` and `delete`. */
+  add(terms: Omit<PurchaseData, 'feePaidMsat' | 'atRiskMsat' | 'createdMs' | 'firstChannelIndex'>): Purchase {
+    const { clock, channels } = this.#parts;
+    const older = channels.ofPeer(terms.provider).filter(({ lifecycle }) => lifecycle !== 'opening');
+    const firstChannelIndex = Math.max(0, ...older.map(({ index }) => index + 1));
+    return this.#put(
+      newPurchase({ feePaidMsat: 0n, atRiskMsat: 0n, createdMs: clock.now(), firstChannelIndex, ...terms }),
+    );
+  }
+
+  /** Gives an event to the purchase as it is now, and returns the result. */
+  send(purchase: Purchase, event: PurchaseEvent): Purchase {
+    const before = this.get(hexOf(purchase.paymentHash));
+    if (before === undefined) return purchase;
+    const after = stepPurchase(before, event, this.#parts.clock.now());
+    // Strangers can cause invoices, so those that bought nothing leave no row.
+    if (after.kind === 'jit' && after.state === 'unpaid') this.delete(after);
+    else if (after !== before) this.#put(after);
+    return after;
+  }
+
+  delete({ paymentHash }: Purchase): void {
+    const key = hexOf(paymentHash);
+    this.#all.delete(key);
+    this.#watched.delete(key);
+    this.#touched.add(key);
+  }
+
+  /** Returns whether anything was written. */
+  persist(): boolean {
+    if (this.#touched.size === 0) return false;
+    const { database } = this.#parts;
+    for (const key of this.#touched) {
+      const purchase = this.#all.get(key);
+      if (purchase === undefined) database.run('DELETE FROM liquidity_purchases WHERE payment_hash = ?', bytesOf(key));
+      else database.run(SAVE, ...FIELDS.map((field) => purchase[field]));
+    }
+    this.#touched.clear();
+    return true;
+  }
+
+  reset(): void {
+    this.#all.clear();
+    this.#watched.clear();
+    const rows = this.#parts.database.all<Record<string, SqlValue>>(
+      'SELECT * FROM liquidity_purchases ORDER BY created_ms',
+    );
+    for (const row of rows) this.#put(purchaseOf(row));
+    this.#touched.clear();
+  }
+
+  #put(purchase: Purchase): Purchase {
+    const key = hexOf(purchase.paymentHash);
+    const { state, atRiskMsat, paidMs } = purchase;
+    this.#all.set(key, purchase);
+    this.#touched.add(key);
+    // A provider may take a payment that it holds after the purchase has ended.
+    const mayBePaid = paidMs === undefined && (state === 'ended' || state === 'cheated');
+    const isWatched = isFinished(purchase)
+      ? atRiskMsat > 0n || mayBePaid
+      : state !== 'offered' && state !== 'receiving';
+    if (isWatched) this.#watched.set(key, purchase);
+    else this.#watched.delete(key);
+    return purchase;
+  }
+}

@@ -1,0 +1,141 @@
+import { base64 } from '@scure/base';
+import { SIGNING_BLOCKS } from '../../../machines/batch/batch.ts';
+import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { sumOf } from '../../../protocols/units.ts';
+import type { NodeApi, Output } from '../../api/contract.ts';
+import { ApiError } from '../../api/errors.ts';
+import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { placesIn, readUnsigned } from '../../bitcoin/cold/funding-psbt.ts';
+import { bitcoinNetwork, segwitAddress } from '../../bitcoin/wallet/address.ts';
+import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import { psbtBytes } from '../../common/input/psbt-text.ts';
+import { checkDraft } from './check-draft.ts';
+import type { ColdMover } from './cold-mover.ts';
+import { hotMoney, waitingMoves, type HotParts } from './hot-money.ts';
+import { sourceName } from './move-planner.ts';
+import type { OutsideFundings } from './outside-fundings.ts';
+import type { OutsideFunding } from './outside-store.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import { openRequests, type OpenApiParts } from '../../api/answers/channels/open-api.ts';
+
+export type ColdApiParts = OpenApiParts &
+  HotParts & {
+    readonly options: Pick<NodeOptions, 'chain' | 'chainName' | 'cold'>;
+    readonly outsideFundings: OutsideFundings;
+    readonly coldMover: Pick<ColdMover, 'plan'>;
+    readonly height: number;
+  };
+
+type Methods = Pick<NodeApi, 'psbtOpen' | 'psbtSend' | 'psbtList' | 'psbtShow' | 'psbtCancel' | 'cold'>;
+
+/** The API's methods for outside wallets and cold storage. */
+export function coldApi(node: ColdApiParts): Methods {
+  const { outsideFundings, wallet } = node;
+  return {
+    async psbtOpen({ psbt, ...input }) {
+      const draft = readUnsigned(psbtBytes(psbt));
+      const capacitiesSat = input.channels.map(({ amountSat }) => amountSat);
+      const places = placesIn(draft, capacitiesSat, (script) => wallet.owns(script));
+      await checkDraft(node.options.chain, draft, places);
+      const funding = await outsideFundings.open(draft, places, await openRequests(node, input));
+      return { ...toSign(node, funding), ...reserveWarningOf(node, funding) };
+    },
+    async psbtSend({ psbt }) {
+      const { funding, ...more } = await outsideFundings.send(psbtBytes(psbt));
+      return { ...openingView(node, funding), ...more };
+    },
+    async psbtList() {
+      await outsideFundings.look();
+      return { openings: outsideFundings.all().map((funding) => openingView(node, funding)) };
+    },
+    async psbtShow({ txid }) {
+      await outsideFundings.look();
+      const funding = findFunding(node, txid);
+      if (funding.state !== 'cancelled') return toSign(node, funding);
+      const message = `do not sign ${funding.txid}: its opening is cancelled, since ${funding.reason}`;
+      throw new ApiError('conflict', 'psbt_cancelled', message, { hint: 'begin again with `runnel psbt open`' });
+    },
+    psbtCancel: async ({ txid }) => openingView(node, await outsideFundings.cancel(findFunding(node, txid).txid)),
+    async cold() {
+      const waitsFor = await waitsOf(node);
+      const next = wallet.cold.next();
+      return {
+        ...(next && { nextAddress: { address: addressOf(node, next.script), index: next.index } }),
+        ...hotMoney(node),
+        movedSat: wallet.cold.receivedSat(),
+        rule: node.options.cold?.rule,
+        moves: waitingMoves(node).map(({ txid, channel, amountSat, feeratePerKw }) => ({
+          txid,
+          ...(channel && { channelId: hexOf(channelIdOf(channel.data)) }),
+          amountSat,
+          feeratePerKw,
+        })),
+        waitsFor,
+      };
+    },
+  };
+}
+
+async function waitsOf({ coldMover }: ColdApiParts): Promise<string[]> {
+  try {
+    const { step, waitsFor = [] } = (await coldMover.plan()) ?? {};
+    if (step === undefined) return [...waitsFor];
+    const what = step.kind === 'move' ? `${step.amountSat} sat go` : 'a higher fee is paid';
+    return [`its next look, within a minute: then ${what} from ${sourceName(step.channel)}`];
+  } catch (error) {
+    if (error instanceof ChainUnavailableError) return [`the chain backend: ${error.message}`];
+    throw error;
+  }
+}
+
+const addressOf = ({ options }: ColdApiParts, script: Uint8Array): string =>
+  segwitAddress(script, bitcoinNetwork(options.chainName));
+
+function findFunding({ outsideFundings }: ColdApiParts, ref: string): OutsideFunding {
+  const digits = ref.replace(/[…:].*/, '');
+  const [found, other] = outsideFundings.all().filter(({ txid }) => txid.startsWith(digits));
+  if (found !== undefined && other === undefined) return found;
+  const message = `${found === undefined ? 'no' : 'more than one'} opening by PSBT has a txid that begins with ${digits}`;
+  throw new ApiError('notFound', 'psbt_unknown', message, { hint: '`runnel psbt list` shows them' });
+}
+
+function openingView(node: ColdApiParts, funding: OutsideFunding): Output<'psbtCancel'> {
+  const { txid, psbt, reason, spender, openedHeight } = funding;
+  const state = funding.state === 'completing' ? 'awaitingOwner' : funding.state;
+  return {
+    fundingTxid: txid,
+    state,
+    ...(reason !== undefined && { reason }),
+    channels: funding.channels.map(({ nodeId, outputIndex }) => {
+      const { script = new Uint8Array(), value: amountSat = 0n } = psbt.transaction.outs[outputIndex] ?? {};
+      const channelId = hexOf(channelIdOfFunding(psbt.transaction.getHash(), outputIndex));
+      return {
+        nodeId,
+        channelId,
+        fundingOutpoint: `${txid}:${outputIndex}`,
+        address: addressOf(node, script),
+        amountSat,
+      };
+    }),
+    feeSat: psbt.feeSat,
+    confirmations: spender?.txid === txid ? node.height - spender.height + 1 : 0,
+    ...(state === 'awaitingOwner' && { expiresAtHeight: openedHeight + SIGNING_BLOCKS }),
+  };
+}
+
+const toSign = (node: ColdApiParts, funding: OutsideFunding): Output<'psbtShow'> => ({
+  ...openingView(node, funding),
+  psbt: base64.encode(funding.psbt.bytes),
+});
+
+/** The funding transaction may bring the fee reserve along, in a further output. */
+function reserveWarningOf({ wallet }: ColdApiParts, { psbt }: OutsideFunding): { reserveWarning?: string } {
+  const broughtSat = sumOf(psbt.transaction.outs.filter(({ script }) => wallet.owns(script)).map(({ value }) => value));
+  const { neededSat, availableSat } = wallet.feeReserve();
+  const shortage = feeReserveWarning({ neededSat, availableSat: availableSat + broughtSat });
+  return shortage === undefined
+    ? {}
+    : { reserveWarning: `${shortage}: send coins to an address of \`runnel newaddress\`` };
+}

@@ -1,0 +1,136 @@
+/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
+import { z } from 'zod';
+import { pastedWord } from '../../common/input/clean.ts';
+import { hash32, integer, sat } from '../../api/fields.ts';
+import { method } from '../../api/method.ts';
+import { period, token, tokenName } from '../../api/contract/tokens.ts';
+
+export const MAX_NWC_RELAYS = 4;
+
+/** People also write a relay by its host alone, or as their browser shows it. */
+function relayUrlOf(text: string): string {
+  const word = pastedWord(text).replace(/^http(?=s?:\/\/)/i, 'ws');
+  const full = /^wss?\b[:/]|:\/\//i.test(word) ? word : `wss://${word}`;
+  return URL.canParse(full) ? new URL(full).href.replace(/^(\w+:\/\/[^/]+)\/$/, '$1') : '';
+}
+
+export const relayUrl = z
+  .string()
+  .overwrite(relayUrlOf)
+  .max(200, { error: 'expected a URL of at most 200 characters' })
+  .regex(/^wss?:\/\/[^/@#]+(\/[^#]*)?$/, {
+    error: 'expected the URL of a Nostr relay without a login, such as wss://relay.example.com',
+  });
+
+const connection = token
+  .omit({ topics: true })
+  .extend({
+    walletPubkey: hash32.meta({ description: 'Nostr key under which the node answers this connection' }),
+    relays: z.array(
+      z.object({
+        url: z.string(),
+        connected: z.boolean().meta({ description: 'Whether the app can reach the node through this relay now' }),
+        problem: z.string().optional().meta({ description: 'What went wrong last. It may quote the relay' }),
+      }),
+    ),
+  })
+  .meta({ id: 'NwcConnection' });
+
+const example = {
+  id: 4,
+  name: 'phone',
+  can: ['invoice', 'pay'],
+  budget: { budgetSat: '10000', per: 'day', spentMsat: '0', leftMsat: '10000000' },
+  createdAt: 1_795_000_000,
+  expired: false,
+  walletPubkey: 'cd'.repeat(32),
+  relays: [{ url: 'wss://relay.example.com', connected: true }],
+} satisfies z.input<typeof connection>;
+
+export const nwcMethods = {
+  createnwc: method({
+    summary: 'Connect a wallet app by Nostr Wallet Connect',
+    description:
+      'The app scans the QR code, or takes the text. Both are shown only once, and whoever has them can spend the ' +
+      'budget. Without a budget the app can only receive. It sees only its own transactions, unless it may `read`.\n\n' +
+      'Node and app meet at a Nostr relay, so the node needs no open port. The connection is made only if one of ' +
+      'its relays works.',
+    http: { method: 'POST', path: '/v1/nwc' },
+    needs: 'all',
+    input: z
+      .strictObject({
+        name: tokenName.optional().meta({
+          description: 'Name by which to revoke the connection, such as `phone` (default: nwc and its number)',
+        }),
+        budgetSat: sat.optional().meta({ description: 'Most that the app may spend in the period, fees included' }),
+        per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
+        can: z
+          .array(z.enum(['read', 'invoice', 'pay']))
+          .min(1)
+          .optional()
+          .meta({
+            description:
+              'Rights, with commas between them: read, invoice, pay (default: invoice, and pay with a budget)',
+          }),
+        relays: z
+          .array(relayUrl)
+          .min(1)
+          .max(MAX_NWC_RELAYS, { error: `expected at most ${MAX_NWC_RELAYS} relays` })
+          .optional()
+          .meta({ description: 'Nostr relays, with commas between them (default: the setting nwc.relays)' }),
+        expirySeconds: integer(1, 3_153_600_000)
+          .optional()
+          .meta({ description: 'Time until the connection expires, such as 30d, 12h or seconds (default: never)' }),
+      })
+      .refine(({ can, budgetSat }) => can === undefined || can.includes('pay') === (budgetSat !== undefined), {
+        error: 'needed for a connection that may pay, and only for that',
+        path: ['budgetSat'],
+      })
+      .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
+        error: 'expected together with a budget',
+        path: ['per'],
+      }),
+    output: connection.extend({ uri: z.string().meta({ description: 'The text for the app: keep it secret' }) }),
+    cli: {
+      args: ['name'],
+      verb: 'nwc create',
+      writesFile: 'uri',
+      qr: 'uri',
+      flags: {
+        can: '--can <rights>',
+        budgetSat: '--budget-sat <sat>',
+        relays: '--relay <url>',
+        expirySeconds: '--expiry <time>',
+      },
+      example: 'runnel nwc create phone --budget-sat 10000 --per day',
+    },
+    example: {
+      input: { name: 'phone', budgetSat: '10000', per: 'day' },
+      output: {
+        ...example,
+        uri: `nostr+walletconnect://${example.walletPubkey}?relay=wss%3A%2F%2Frelay.example.com&secret=${'ab'.repeat(32)}`,
+      },
+    },
+  }),
+  nwcs: method({
+    summary: 'List the connections of wallet apps, with their budgets and relays',
+    http: { method: 'GET', path: '/v1/nwc' },
+    needs: 'all',
+    input: z.strictObject({}),
+    output: z.object({ connections: z.array(connection) }),
+    cli: { args: [], verb: 'nwc list', example: 'runnel nwc list' },
+    example: { input: {}, output: { connections: [example] } },
+  }),
+  revokenwc: method({
+    summary: 'Revoke the connection of a wallet app at once',
+    description: 'Payments that it began go on.',
+    http: { method: 'DELETE', path: '/v1/nwc/{connection}' },
+    needs: 'all',
+    input: z.strictObject({
+      connection: z.string().min(1).max(64).meta({ description: 'Name or number of the connection' }),
+    }),
+    output: connection,
+    cli: { args: ['connection'], verb: 'nwc revoke', example: 'runnel nwc revoke phone' },
+    example: { input: { connection: 'phone' }, output: example },
+  }),
+};

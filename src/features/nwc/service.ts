@@ -1,0 +1,193 @@
+import { verifyEvent, type NostrEvent } from 'nostr-tools/pure';
+import { bytesOf } from '../../../protocols/hex.ts';
+import type { NodeEvent } from '../../api/events.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
+import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import type { Node } from '../../node/node.ts';
+import { methodsOf, notificationsOf } from './methods.ts';
+import { encryptionOf, Envelope, MAX_AGE_SECONDS, secondsOf, tagOf } from './envelope.ts';
+import { NwcError } from './errors.ts';
+import * as schemas from './params.ts';
+import { RelayLink, type Listener, type RelayStatus } from './relay-link.ts';
+import { Requests, responseOf } from './requests.ts';
+import type { NwcStore, RequestHead, StoredConnection, StoredRequest, TransactionKey } from './store.ts';
+import type { NostrTransport } from './transport.ts';
+import { sees, Wallet } from './wallet.ts';
+import { WorkQueue } from './work-queue.ts';
+
+/** For this long after its end a connection is told UNAUTHORIZED, so that its app can say why it fails. */
+const FAREWELL_MS = 600_000;
+/** An app may still wait for the answer to a request of this age. */
+const PATIENCE_SECONDS = 120;
+const MAX_REMEMBERED = 16_384;
+const MAX_WAITING_NOTIFICATIONS = 2_000;
+
+interface Served extends StoredConnection {
+  readonly envelope: Envelope;
+}
+
+/** The wallet service of NIP-47. It takes requests from relays, and gives them answers and notifications. */
+export class NwcService {
+  readonly #node: Node;
+  readonly #store: NwcStore;
+  readonly #transport: NostrTransport;
+  readonly #wallet: Wallet;
+  readonly #requests: Requests;
+  readonly #queue: WorkQueue;
+  readonly #warnings: RateLimiter;
+  readonly #served = new Map<number, Served>();
+  readonly #links = new Map<string, RelayLink>();
+  /** These requests and notifications were handled lately. This only saves work: the store prevents double payments. */
+  readonly #handled = new BoundedMap<string, true>(MAX_REMEMBERED);
+
+  constructor(node: Node, store: NwcStore, transport: NostrTransport, signal: AbortSignal) {
+    const { clock } = transport;
+    this.#node = node;
+    this.#store = store;
+    this.#transport = transport;
+    this.#wallet = new Wallet(node, store);
+    this.#requests = new Requests(this.#wallet, clock, signal);
+    this.#queue = new WorkQueue(clock, signal, (err) =>
+      node.options.logger.error({ err }, 'a wallet app got no answer'),
+    );
+    this.#warnings = new RateLimiter(clock, { burst: 1, perSecond: 1 / 60 }, 1_000);
+    signal.addEventListener('abort', () => this.#links.forEach((link) => link.remove(() => true)));
+  }
+
+  /** Resolves when each relay of the connection works or has failed. */
+  async serve(connection: StoredConnection): Promise<void> {
+    const { tokenId, clientKey, walletKey, relays } = connection;
+    const { clock } = this.#transport;
+    const secret = this.#node.options.signer.node.walletConnectKey(bytesOf(clientKey));
+    const served = { ...connection, envelope: new Envelope(secret, clientKey, clock) };
+    const token = this.#node.tokens.get(tokenId);
+    this.#served.set(tokenId, served);
+    // A crash may have kept the last answers from leaving, and payments may have ended since.
+    const answered = this.#store.lastAnswered(tokenId, secondsOf(clock.now()) - PATIENCE_SECONDS);
+    for (const request of answered) this.#queue.add('ends', () => this.#respond(request, request.response), Infinity);
+    for (const request of this.#store.unanswered(tokenId)) this.#concludeSoon(request);
+    const listener: Listener = {
+      clientKey,
+      walletKey,
+      standing: () => this.#standing(tokenId),
+      info: () => served.envelope.info(methodsOf(token), notificationsOf(token)),
+      onRequest: (event, link) => this.#take(served, event, link),
+    };
+    await Promise.all(relays.map((url) => this.#link(url).add(listener)));
+  }
+
+  drop({ tokenId, walletKey, relays }: StoredConnection): void {
+    this.#served.delete(tokenId);
+    for (const url of relays) this.#link(url).remove((listener) => listener.walletKey === walletKey);
+  }
+
+  relaysOf({ relays, walletKey }: StoredConnection): RelayStatus[] {
+    return relays.map((url) => this.#link(url).status(walletKey));
+  }
+
+  /** Answers the requests that wait for a payment, and sends what NIP-47, "Notifications", has for the event. */
+  hear(event: Extract<NodeEvent, { type: 'payment' | 'invoice' }>): void {
+    const { paymentHash, status } = event;
+    if (event.type === 'payment') {
+      if (status === 'inFlight') return;
+      for (const request of this.#store.requestsFor(paymentHash))
+        if (request.response === null) this.#concludeSoon(request);
+      if (status === 'succeeded') this.#notify('payment_sent', { type: 'outgoing', paymentHash }, event.tokenId);
+    } else if (status === 'paid' || event.heldMsat !== undefined) {
+      const type = status === 'paid' ? 'payment_received' : 'hold_invoice_accepted';
+      this.#notify(type, { type: 'incoming', paymentHash }, this.#wallet.invoice(paymentHash)?.tokenId);
+    }
+  }
+
+  #take(served: Served, event: NostrEvent, link: RelayLink): void {
+    const lane = `${served.tokenId} ${link.url}`;
+    const work = async (): Promise<void> => {
+      if (!this.#isDue(served, event)) return;
+      // Only a true event counts as handled, or a forgery with its id could hide it.
+      if (verifyEvent(event)) return this.#answer(served, event);
+      this.#queue.clear(lane);
+      link.drop('it passed on a forged request');
+    };
+    if (this.#isDue(served, event) && !this.#queue.add(lane, work))
+      this.#warn(served, 'requests of a wallet app are dropped, since too many wait');
+  }
+
+  /** An old request gets no error, since it may have been paid in its time. */
+  #isDue(served: Served, event: NostrEvent): boolean {
+    const now = secondsOf(this.#transport.clock.now());
+    // NIP-47, "Request and Response Events": a request is ignored after its expiration.
+    if (this.#handled.has(event.id) || Number(tagOf(event, 'expiration')) < now) return false;
+    const isRecent = Math.abs(now - event.created_at) <= MAX_AGE_SECONDS;
+    if (isRecent && !this.#store.mayBeForgotten(served.tokenId, event.created_at)) return true;
+    this.#warn(served, 'a request of a wallet app is ignored for its date: check the clocks of node and app');
+    return false;
+  }
+
+  async #answer({ tokenId, envelope }: Served, event: NostrEvent): Promise<void> {
+    this.#handled.set(event.id, true);
+    const encryption = encryptionOf(event);
+    const { data } = schemas.request.safeParse(encryption && envelope.open(event, encryption));
+    const method = data?.method ?? '';
+    const head = { id: event.id, tokenId, createdAt: event.created_at, method, encryption: encryption ?? 'nip04' };
+    if (data !== undefined) return this.#respond(head, await this.#requests.answer(head, data.params));
+    const error =
+      encryption === undefined
+        ? new NwcError('UNSUPPORTED_ENCRYPTION', 'expected the encryption nip44_v2 or nip04')
+        : new NwcError('OTHER', `expected JSON with a method, encrypted by ${encryption}`);
+    this.#respond(head, responseOf(method, error));
+  }
+
+  #concludeSoon({ id }: StoredRequest): void {
+    const work = (): void => {
+      const request = this.#store.request(id);
+      if (request?.response === null) this.#respond(request, this.#requests.conclude(request));
+    };
+    this.#queue.add('ends', work, Infinity);
+  }
+
+  #respond(head: RequestHead, json: string | null | undefined): void {
+    const served = this.#served.get(head.tokenId);
+    if (served !== undefined && typeof json === 'string') this.#publish(served, served.envelope.response(head, json));
+  }
+
+  #notify(type: string, key: TransactionKey, maker: number | undefined): void {
+    const { tokens } = this.#node;
+    for (const served of this.#served.values()) {
+      const token = tokens.get(served.tokenId);
+      const name = `${token.id} ${type} ${key.paymentHash}`;
+      if (!sees(token, maker) || !tokens.isValid(token) || this.#handled.has(name)) continue;
+      const work = (): void => {
+        const notification = this.#wallet.transaction(token, key);
+        if (notification === undefined || !tokens.isValid(token)) return;
+        for (const event of served.envelope.notifications(JSON.stringify({ notification_type: type, notification })))
+          this.#publish(served, event);
+      };
+      if (this.#queue.add(`${token.id} notifications`, work, MAX_WAITING_NOTIFICATIONS)) this.#handled.set(name, true);
+      else this.#warn(served, 'notifications for a wallet app are dropped, since too many wait');
+    }
+  }
+
+  #publish({ relays }: Served, event: NostrEvent): void {
+    for (const url of relays) this.#link(url).publish(event);
+  }
+
+  #standing(tokenId: number): ReturnType<Listener['standing']> {
+    const { tokens, options } = this.#node;
+    const token = tokens.get(tokenId);
+    if (tokens.isValid(token) || this.#store.unanswered(tokenId).length > 0) return 'live';
+    const endedAtMs = Math.min(token.revokedAtMs ?? Infinity, token.expiresAtMs ?? Infinity);
+    return options.clock.now() < endedAtMs + FAREWELL_MS ? 'ending' : 'over';
+  }
+
+  #link(url: string): RelayLink {
+    const link = this.#links.get(url) ?? new RelayLink(url, this.#transport, this.#node.options.logger);
+    this.#links.set(url, link);
+    return link;
+  }
+
+  #warn({ tokenId }: Served, message: string): void {
+    const { tokens, options } = this.#node;
+    if (this.#warnings.take(`${tokenId} ${message}`))
+      options.logger.warn({ connection: tokens.get(tokenId).name }, message);
+  }
+}

@@ -1,0 +1,34 @@
+import type { EndingParts } from '../../api/answers/reads.ts';
+import type { NodeParts } from '../../node/node-parts.ts';
+import type { Capital } from './capital.ts';
+import type { SaleFeerates } from './sale-feerates.ts';
+import type { ChannelSales } from './sales.ts';
+import type { SellingSettings } from './settings.ts';
+
+/** A provider uses these parts of its node. */
+export type ProviderParts = Omit<EndingParts, 'height'> &
+  Pick<
+    NodeParts,
+    | 'options'
+    | 'dispatcher'
+    | 'channels'
+    | 'opener'
+    | 'wallet'
+    | 'feed'
+    | 'alarms'
+    | 'peers'
+    | 'waking'
+    | 'lsps'
+    | 'payments'
+    | 'risk'
+  >;
+
+/** The files of this folder share these. */
+export interface Selling extends ProviderParts {
+  readonly settings: SellingSettings;
+  readonly sales: ChannelSales;
+  readonly capital: Capital;
+  readonly feerates: SaleFeerates;
+  /** Has the provider review its sales in one of the next turns. */
+  readonly wake: () => void;
+}

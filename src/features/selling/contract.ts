@@ -1,0 +1,95 @@
+/** This method shows a provider the channels that it has sold. */
+import { z } from 'zod';
+import { channelId, count, msat, nodeId, sat, unixSeconds } from '../../api/fields.ts';
+import { withIso } from '../../api/iso-times.ts';
+import { method } from '../../api/method.ts';
+import { BOB, CHANNEL } from '../../api/contract/examples.ts';
+import { paging } from '../../api/contract/lists.ts';
+
+const sale = z
+  .object({
+    id: z.string(),
+    kind: z.enum(['order', 'jit']).meta({ description: 'Ordered in advance (LSPS1), or opened just in time (LSPS2)' }),
+    state: z.string().meta({ description: 'State in the statechart `order` or `jit-sale`' }),
+    nodeId: nodeId.meta({ description: 'The buyer' }),
+    alias: z.string().optional(),
+    channelId: channelId.optional(),
+    capacitySat: sat,
+    priceMsat: msat,
+    paid: z.boolean(),
+    chainFeesSat: sat.meta({
+      description: 'Fees of the funding and of the close; until a block holds that, of a cooperative close by estimate',
+    }),
+    lostSat: sat.meta({ description: 'Our money that the close gave to the miners as dust, or to the buyer' }),
+    routingFeesMsat: msat.meta({ description: 'Fees of the forwards to the buyer over this channel' }),
+    leaseBlocks: count,
+    leaseBlocksLeft: count,
+    ...withIso({ createdAt: unixSeconds }),
+    problem: z.string().optional().meta({ description: 'Why the sale came to nothing' }),
+  })
+  .meta({ id: 'LiquiditySale' });
+
+export const liquiditySalesMethods = {
+  liquiditySales: method({
+    summary: 'Show the channels that this node has sold, the capital in them, and their yield',
+    description:
+      'A node sells channels if `provider.capital_sat` is set. The income is the prices plus the routing fees, less ' +
+      'the on-chain fees. Orders that nobody has paid are not listed.',
+    http: { method: 'GET', path: '/v1/liquidity/sales' },
+    needs: ['read'],
+    input: z.strictObject(paging),
+    output: z.object({
+      capitalSat: sat.meta({ description: 'Capital on offer; 0 if the node sells no channels' }),
+      capitalInUseSat: sat.meta({ description: 'Capacity of the sold channels that are not closed' }),
+      unpaidBudgetSat: sat,
+      unpaidBudgetUsedSat: sat.meta({
+        description: 'Losses of the last 24 hours, and what unpaid openings and dust in flight may cost',
+      }),
+      pricesMsat: msat.meta({ description: 'Sum of the prices that buyers have paid' }),
+      routingFeesMsat: msat,
+      chainFeesSat: sat,
+      lostSat: sat,
+      yieldPercent: z.number().optional().meta({
+        description:
+          'Income in a year as a percentage of the capital in use; an open channel counts for its whole lease',
+      }),
+      total: count,
+      sales: z.array(sale),
+    }),
+    cli: { args: [], verb: 'liquidity sales', example: 'runnel liquidity sales' },
+    example: {
+      input: {},
+      output: {
+        capitalSat: '10000000',
+        capitalInUseSat: '1000000',
+        unpaidBudgetSat: '100000',
+        unpaidBudgetUsedSat: '0',
+        pricesMsat: '4788000',
+        routingFeesMsat: '120000',
+        chainFeesSat: '1288',
+        lostSat: '0',
+        yieldPercent: 4.4,
+        total: 1,
+        sales: [
+          {
+            id: 'bb4b5d0a833449d8946390a6d413af7c',
+            kind: 'order',
+            state: 'leased',
+            nodeId: BOB,
+            alias: 'bob',
+            channelId: CHANNEL,
+            capacitySat: '1000000',
+            priceMsat: '4788000',
+            paid: true,
+            chainFeesSat: '1288',
+            lostSat: '0',
+            routingFeesMsat: '120000',
+            leaseBlocks: 4_320,
+            leaseBlocksLeft: 4_100,
+            createdAt: 1_795_000_020,
+          },
+        ],
+      },
+    },
+  }),
+};

@@ -1,0 +1,22 @@
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+
+/** A peer has broadcast a commitment that it had revoked. */
+export interface Breach {
+  readonly state: 'punishing' | 'punished' | 'missed';
+  readonly txid: DisplayTxid;
+  readonly height: number;
+  /** The peer would get this much of the outputs that have appeared so far. */
+  readonly amountSat: Sat;
+  /** These penalties are in a block, or are the tower's and wait for one. */
+  readonly penaltyTxids: readonly DisplayTxid[];
+}
+
+const outcomes: Readonly<Record<Breach['state'], string>> = {
+  punishing: "the tower is taking the peer's money",
+  punished: "a penalty has taken the peer's money",
+  missed: 'the peer took its money before a block held the penalty',
+};
+
+/** Returns the message of the alarm `breach_found`. */
+export const breachMessage = (state: Breach['state']): string =>
+  `the peer broadcast a commitment that it had revoked: ${outcomes[state]}`;

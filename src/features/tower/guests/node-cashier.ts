@@ -1,0 +1,45 @@
+import type { Gate } from '../../../common/runtime/gate.ts';
+import { PaymentError } from '../../../lightning/payments/errors.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
+import type { BillStatus, Cashier } from './cashier.ts';
+
+/** A guest has a week to pay. */
+const EXPIRY_SECONDS = 7 * 86_400;
+
+interface Payee {
+  readonly payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>;
+  readonly buyer: { readonly inbound: { handedOut(invoice: InvoiceRecord): void } };
+  readonly gate: Gate;
+}
+
+/** Returns the cashier that takes payments by the invoices of a node. */
+export function nodeCashier({ payments, buyer, gate }: Payee): Cashier {
+  return {
+    async bill(priceMsat, description) {
+      const request = { amountMsat: priceMsat, description, expirySeconds: EXPIRY_SECONDS };
+      const made = await payments.createInvoice(request);
+      const { invoice = '', paymentHash } = made;
+      buyer.inbound.handedOut(made);
+      await gate.passed();
+      return { priceMsat, invoice, paymentHash };
+    },
+
+    statusOf(paymentHash): BillStatus {
+      try {
+        const { status, paidAtMs } = payments.getInvoice(paymentHash);
+        if (status === 'paid' && paidAtMs !== undefined) return { status, paidAtMs };
+        return { status: status === 'expired' || status === 'canceled' ? 'void' : 'open' };
+      } catch (error) {
+        // The node may have been restored from its seed since, or may be another one.
+        if (error instanceof PaymentError && error.code === 'invoice_unknown') return { status: 'void' };
+        throw error;
+      }
+    },
+
+    async cancel(paymentHash) {
+      await payments.cancelInvoice(paymentHash);
+      await gate.passed();
+    },
+  };
+}

@@ -1,0 +1,126 @@
+/** Methods by which the owner has the feed's events posted to a URL. */
+import { z } from 'zod';
+import { pastedWord } from '../../common/input/clean.ts';
+import { count, unixSeconds } from '../../api/fields.ts';
+import { withIso } from '../../api/iso-times.ts';
+import { method } from '../../api/method.ts';
+import { chosenTypes, EXAMPLE_EVENT_ID, feedType } from '../../api/contract/feed.ts';
+
+const EXAMPLE_URL = 'https://shop.example/webhook';
+
+const url = z
+  .string()
+  .max(2_000, { error: 'expected a URL of at most 2000 characters', abort: true })
+  .overwrite(pastedWord)
+  .refine((text) => /^https?:\/\/\S+$/i.test(text) && URL.canParse(text), {
+    error: `expected a URL that begins with https:// or http://, such as ${EXAMPLE_URL}`,
+    abort: true,
+  })
+  .refine((text) => new URL(text).username + new URL(text).password === '', {
+    error: 'expected a URL without a user name or password: the signature shows the receiver who is calling',
+  })
+  .meta({ description: 'URL to which the events are posted' });
+
+const id = count.meta({ description: 'Number of the webhook' });
+
+const webhook = z
+  .object({
+    id,
+    url: z.string(),
+    types: z
+      .array(feedType)
+      .optional()
+      .meta({ description: 'Absent if it gets all types but order.expired and channel.lost' }),
+    delivered: count.meta({ description: 'Number of events that the receiver has acknowledged' }),
+    waiting: count.meta({ description: 'Number of events that wait; of those not tried yet, the next 100,000 count' }),
+    lastError: z.string().optional().meta({ description: 'Latest failure; absent once no event waits for a retry' }),
+    ...withIso({
+      createdAt: unixSeconds,
+      lastDeliveredAt: unixSeconds.optional(),
+      failingSince: unixSeconds.optional(),
+      nextAttemptAt: unixSeconds.optional(),
+    }),
+  })
+  .meta({ id: 'Webhook' });
+
+const exampleWebhook = {
+  id: 1,
+  url: EXAMPLE_URL,
+  types: ['invoice.paid'],
+  delivered: 0,
+  waiting: 0,
+  createdAt: 1_795_000_000,
+} satisfies z.input<typeof webhook>;
+
+export const webhooksMethods = {
+  createwebhook: method({
+    summary: 'Have events about money posted to a URL',
+    description:
+      'Each event from now on is signed by the Standard Webhooks scheme, and repeated until the receiver answers with ' +
+      'a status of 2xx. A second call with the same URL sets the types, and gives the same secret.',
+    http: { method: 'POST', path: '/v1/webhooks' },
+    needs: 'all',
+    input: z.strictObject({ url, types: chosenTypes }),
+    output: webhook.extend({
+      secret: z.string().meta({ description: 'Key with which the receiver checks signatures' }),
+    }),
+    cli: {
+      args: ['url'],
+      verb: 'webhook create',
+      example: `runnel webhook create ${EXAMPLE_URL} --types invoice.paid`,
+    },
+    example: {
+      input: { url: EXAMPLE_URL, types: ['invoice.paid'] },
+      output: { ...exampleWebhook, secret: `whsec_${'A'.repeat(43)}=` },
+    },
+  }),
+  webhooks: method({
+    summary: 'List the webhooks, with what waits and what failed',
+    http: { method: 'GET', path: '/v1/webhooks' },
+    needs: 'all',
+    input: z.strictObject({}),
+    output: z.object({ webhooks: z.array(webhook) }),
+    cli: { args: [], verb: 'webhook list', example: 'runnel webhook list' },
+    example: { input: {}, output: { webhooks: [exampleWebhook] } },
+  }),
+  testwebhook: method({
+    summary: 'Post one signed test event to a webhook',
+    description:
+      'Its type is `webhook.test`. It is not repeated, and the call fails unless the receiver acknowledges it.',
+    http: { method: 'POST', path: '/v1/webhooks/{id}/test' },
+    needs: 'all',
+    input: z.strictObject({ id }),
+    output: z.object({ status: count.meta({ description: 'HTTP status of the answer' }) }),
+    cli: { args: ['id'], verb: 'webhook test', example: 'runnel webhook test 1' },
+    example: { input: { id: 1 }, output: { status: 204 } },
+  }),
+  replaywebhook: method({
+    summary: 'Retry the events that wait now, or post earlier ones again',
+    description: 'An event keeps its `webhook-id`, so a receiver can tell that it has seen it.',
+    http: { method: 'POST', path: '/v1/webhooks/{id}/replay' },
+    needs: 'all',
+    input: z.strictObject({
+      id,
+      event: count.optional().meta({ description: 'Post the event with this id again' }),
+      after: count.optional().meta({ description: 'Post all events after this id again, or the whole feed for 0' }),
+    }),
+    output: webhook,
+    cli: {
+      args: ['id'],
+      verb: 'webhook replay',
+      flags: { event: '--event <id>', after: '--after <id>' },
+      example: `runnel webhook replay 1 --event ${EXAMPLE_EVENT_ID}`,
+    },
+    example: { input: { id: 1, event: EXAMPLE_EVENT_ID }, output: { ...exampleWebhook, waiting: 1 } },
+  }),
+  deletewebhook: method({
+    summary: 'Delete a webhook',
+    description: 'Events that wait are not posted any more. They stay in the feed.',
+    http: { method: 'DELETE', path: '/v1/webhooks/{id}' },
+    needs: 'all',
+    input: z.strictObject({ id }),
+    output: webhook,
+    cli: { args: ['id'], verb: 'webhook delete', example: 'runnel webhook delete 1' },
+    example: { input: { id: 1 }, output: exampleWebhook },
+  }),
+};

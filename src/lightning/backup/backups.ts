@@ -1,0 +1,339 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { EventHub } from '../../api/events.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { decodeBackup, type BackupOwner } from './backup-codec.ts';
+import type { BackupChannel, BackupContent } from './backup-content.ts';
+import {
+  BackupWriter,
+  channelIdIn,
+  type BackupFile,
+  type KnownInBackup,
+} from './backup-writer.ts';
+import { firstHeightOfSeed } from './birthday.ts';
+import { numChannelsIn } from './copy-codec.ts';
+import { BackupError } from './errors.ts';
+import {
+  isSame,
+  planRestore,
+  withoutAddresses,
+  type KnownChannels,
+  type RestorePlan,
+} from './restore.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { announcedAddresses } from '../gossip/announced-addresses.ts';
+import type { GossipService } from '../gossip/gossip-service.ts';
+import type { PeerManager } from '../peers/peer-manager.ts';
+import { fromBackup, isBackedUp, toBackup } from '../streams/backup.ts';
+import type { StreamStore } from '../streams/stream-store.ts';
+import type { Stream } from '../streams/stream.ts';
+import type { Streams } from '../streams/streams.ts';
+import type { ChainFeed } from '../chain/chain-feed.ts';
+
+/** A start is to restore this. */
+export interface Recovery {
+  /** The text of a channel backup. */
+  readonly backup?: string;
+  /** The first block that may hold coins of the wallet. If a backup names an earlier one, that counts. */
+  readonly scanFromHeight?: number;
+  /** The height that was written down with the seed's words. A backup and `scanFromHeight` each come before it. */
+  readonly birthHeight?: number;
+  /** The search for coins looks so many addresses beyond the last one that was paid. */
+  readonly addressGap?: number;
+  /**
+   * The source of the seed, if this start has not made it: the data folder, or its words. At a first start such a seed
+   * may have coins and channels that this database does not know.
+   */
+  readonly seed?: 'found' | 'restored';
+}
+
+export interface BackupsOptions {
+  /** Undefined if no file is kept, as in a simulation. */
+  readonly file: BackupFile | undefined;
+  readonly signer: Signer;
+  readonly chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>;
+  readonly chainName: string;
+  readonly chainHash: Uint8Array;
+  readonly clock: Clock;
+  readonly randomBytes: RandomBytes;
+  readonly logger: Logger;
+  readonly events: EventHub;
+  readonly channels: ChannelManager;
+  readonly streams: Streams;
+  readonly streamStore: Pick<StreamStore, 'known'>;
+  readonly wallet: Wallet;
+  /** The default of `Recovery.addressGap`, in place of the one that finds all coins. */
+  readonly addressGap?: number;
+  readonly feed: ChainFeed;
+  readonly peers: PeerManager;
+  readonly gossip: GossipService;
+  readonly dispatcher: Dispatcher;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+}
+
+/**
+ * The first channel index after a start with an old seed but without a backup. Channels of the past may have used any
+ * low index, and no index may be used twice. So new ones begin at a random number in the upper half.
+ */
+const UNKNOWN_PAST_BASE = 2 ** 30;
+const UNKNOWN_PAST_RANGE = 2 ** 29;
+/** The key of the alarm: a node has one backup. */
+const ALARM_KEY = 'backup';
+
+/** Keeps the node's channel backup, exports it, checks a given one, and restores from it. */
+export class Backups {
+  readonly #options: BackupsOptions;
+  readonly owner: BackupOwner;
+  readonly #writer: BackupWriter;
+  /** The height at the first start. The wallet has no coins below it. */
+  #firstHeight = 0;
+  /** The channels that this process has restored, whose peers must still be found. */
+  #restored: readonly BackupChannel[] = [];
+  #hasHadChannels = false;
+  #onChange: () => void = () => {};
+
+  constructor(options: BackupsOptions) {
+    const { signer, chainName, clock, randomBytes, events, logger, channels, wallet, feed } = options;
+    this.#options = options;
+    this.owner = { network: chainName, nodeId: signer.node.nodeId, cipher: signer.backup };
+    this.#writer = new BackupWriter({
+      file: options.file,
+      owner: this.owner,
+      clock,
+      randomBytes,
+      channels: () => channels.all(),
+      streams: () => options.streams.all().filter(isBackedUp).map(toBackup),
+      nextChannelIndex: () => channels.nextIndex,
+      addressesOf: (nodeId) => this.#addressesOf(nodeId),
+      walletHeight: () => wallet.reports.firstHeight() ?? feed.tip?.height ?? this.#firstHeight,
+      onChanged: () => this.#onChange(),
+      onWritten: (numChannels) => {
+        options.alarms.clear('backup_outdated', ALARM_KEY);
+        events.publish({ type: 'backup', timeMs: clock.now(), numChannels });
+      },
+      onProblem: (error) => {
+        const reason = error instanceof Error ? error.message : String(error);
+        options.alarms.raise('backup_outdated', ALARM_KEY, {
+          message: `the static channel backup is not up to date: ${reason}`,
+        });
+        logger.error({ err: error }, 'the channel backup could not be written');
+      },
+    });
+  }
+
+  /**
+   * Restores what `recovery` asks for, and brings the backup file up to date. Must be called before the node follows
+   * the chain and joins the mesh. Throws `BackupError` before anything has changed.
+   */
+  async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
+    const { chain, chainName, logger, feed, wallet } = this.#options;
+    const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
+    const isFirstStart = feed.tip === undefined;
+    if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
+    else if (scanFromHeight !== undefined || addressGap !== undefined || (isFirstStart && seed === 'restored'))
+      await this.#beginAnew(scanFromHeight ?? (await firstHeightOfSeed(chain, chainName, birthHeight)), gap);
+    else if (isFirstStart && seed === 'found') await this.#beginAnew(undefined, gap);
+    const neededGap = wallet.widerGapNeeded();
+    if (neededGap !== undefined)
+      logger.warn(`this wallet has given out very many unpaid addresses: a restore needs --rescan-gap ${neededGap}`);
+    if (feed.tip === undefined) this.#firstHeight = (await chain.tip()).height;
+    const aside = this.#writer.start((channel) => this.#isKnown(channel));
+    if (aside !== undefined)
+      logger.warn({ file: aside }, 'the channel backup in the data folder belongs to another seed: it was set aside');
+  }
+
+  /** Connects to the peers of restored channels at the addresses in the backup. */
+  async reachPeers(restored = this.#restored): Promise<void> {
+    const peers = this.#options.peers;
+    for (const { remoteNodeId, addresses } of restored) {
+      for (const address of addresses) {
+        try {
+          await peers.connect(hexOf(remoteNodeId), address);
+          break;
+        } catch (error) {
+          this.#options.logger.debug({ err: error }, 'a peer cannot be reached at an address in the backup');
+        }
+      }
+    }
+  }
+
+  /** Stores where the peers of restored channels may be found, also after a restart. */
+  suggestAddresses(restored: readonly BackupChannel[]): void {
+    for (const { remoteNodeId, addresses } of restored) {
+      if (addresses[0] !== undefined) this.#options.peers.suggestAddress(hexOf(remoteNodeId), addresses[0]);
+    }
+  }
+
+  /** The node began with an old seed and without a backup, and has had no channel since. */
+  get isPastUnknown(): boolean {
+    const { channels } = this.#options;
+    if (this.#hasHadChannels || channels.nextIndex < UNKNOWN_PAST_BASE) return false;
+    this.#hasHadChannels = channels.known().length > 0;
+    return !this.#hasHadChannels;
+  }
+
+  /** Sets the one listener that hears when the backup's content has changed. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
+  content(): BackupContent {
+    return this.#writer.content();
+  }
+
+  /** Plans a restore from a peer's copy. Such a copy comes with each connection, so live channels cost no check. */
+  planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
+    const { channels, streams, signer } = this.#options;
+    const mayBeLost = ({ channelIndex }: KnownInBackup): boolean =>
+      (channels.get(channelIndex) ?? streams.get(channelIndex)) === undefined && !isIgnored(channelIndex);
+    const others = { channels: content.channels.filter(mayBeLost), streams: (content.streams ?? []).filter(mayBeLost) };
+    return planRestore({ ...content, ...others }, numChannelsIn(others) === 0 ? [] : this.#known(), signer);
+  }
+
+  /** The present backup. */
+  current(): { readonly text: string; readonly numChannels: number } {
+    return this.#writer.current();
+  }
+
+  /** The content of a backup, and what a restore of it would do here. Throws `BackupError` if it cannot be restored. */
+  verify(text: string): { readonly content: BackupContent; readonly plan: RestorePlan } {
+    const content = decodeBackup(text, this.owner);
+    return { content, plan: this.#plan(content) };
+  }
+
+  changed(channel: LiveChannel): void {
+    this.#writer.note(channel);
+  }
+
+  /** Must be called when a turn that changed the stream channel is on disk. */
+  streamChanged(stream: Stream, before: Stream | undefined): void {
+    if (isBackedUp(stream) !== (before !== undefined && isBackedUp(before))) this.#writer.noteStreams();
+  }
+
+  peerConnected(nodeId: NodeId): void {
+    this.#writer.notePeer(nodeId);
+  }
+
+  blockConnected(): void {
+    this.#writer.retry();
+  }
+
+  // These methods make it a participant in turns.
+
+  persist(): void {}
+
+  committed(): void {
+    this.#writer.committed();
+  }
+
+  reset(): void {}
+
+  async #restore(content: BackupContent, givenHeight: number | undefined, gap: number): Promise<void> {
+    const { channels, streams, signer, chainHash, feed, dispatcher, logger } = this.#options;
+    const { restored, refused, streams: restoredStreams, nextChannelIndex } = this.#plan(content);
+    const scanFromHeight = Math.min(content.scanFromHeight, givenHeight ?? Infinity);
+    for (const channel of refused)
+      logger.warn(
+        { channelId: channelIdIn(channel) },
+        'a channel of the backup was not restored: this node already knows it',
+      );
+    const hasChannels = content.channels.length > 0 || content.streams !== undefined;
+    if (restored.length + restoredStreams.length === 0 && (hasChannels || feed.tip !== undefined)) return;
+    this.#requireUnused();
+    const from = await this.#blockBefore(scanFromHeight);
+    this.#options.wallet.watchForRestore(gap);
+    this.suggestAddresses(restored);
+    await dispatcher.inTurn((turn) => {
+      channels.recover(restored.map(withoutAddresses), chainHash, nextChannelIndex, turn);
+      for (const stream of restoredStreams) streams.put(fromBackup(stream, signer.streams));
+      feed.rewindTo(from);
+    });
+    this.#restored = restored;
+    logger.info(
+      { numChannels: restored.length, numStreams: restoredStreams.length, fromHeight: scanFromHeight },
+      'the channels are restored: the node reads old blocks, then asks the peers to close',
+    );
+  }
+
+  #plan(content: BackupContent): RestorePlan {
+    const { channels, signer } = this.#options;
+    // Deriving a channel's keys takes some milliseconds, and live channels have theirs already.
+    const keys = { channel: (index: number) => channels.get(index)?.keys.channel ?? signer.channel(index) };
+    return planRestore(content, this.#known(), keys);
+  }
+
+  /** Starts with an old seed and without a backup. */
+  async #beginAnew(scanFromHeight: number | undefined, gap: number): Promise<void> {
+    const { channels, chainHash, feed, dispatcher, randomBytes, logger } = this.#options;
+    this.#requireUnused();
+    const from = scanFromHeight === undefined ? undefined : await this.#blockBefore(scanFromHeight);
+    if (from !== undefined) this.#options.wallet.watchForRestore(gap);
+    const [a = 0, b = 0, c = 0, d = 0] = randomBytes(4);
+    const random = ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
+    await dispatcher.inTurn((turn) => {
+      if (channels.nextIndex === 0)
+        channels.recover([], chainHash, UNKNOWN_PAST_BASE + (random % UNKNOWN_PAST_RANGE), turn);
+      if (from !== undefined) feed.rewindTo(from);
+    });
+    if (from === undefined)
+      logger.warn(
+        'the seed is not new, but its earlier coins and channels are not restored: see --rescan-from and --restore-backup',
+      );
+    else logger.info({ fromHeight: scanFromHeight }, "searching the chain for the wallet's coins");
+    logger.info('if this seed had channels, `runnel connect` to one of their peers: it may hold a copy of the backup');
+  }
+
+  /**
+   * Throws if the node has channels of its own: a restore replays old blocks, which those channels have already
+   * processed.
+   */
+  #requireUnused(): void {
+    const own = [...this.#options.channels.all()].filter(({ data }) => !data.isRecovered);
+    if (own.length === 0) return;
+    throw new BackupError(
+      'backup_node_in_use',
+      `expected a node without channels of its own, got one with ${own.length}: restore on an empty data folder`,
+      { numChannels: own.length },
+    );
+  }
+
+  async #blockBefore(height: number): Promise<{ readonly height: number; readonly hash: string }> {
+    const { chain, feed } = this.#options;
+    const tip = await chain.tip();
+    const before = Math.max(0, Math.min(height - 1, tip.height, feed.tip?.height ?? tip.height));
+    try {
+      return await chain.blockAt(before);
+    } catch (error) {
+      if (!(error instanceof NeedsFullNodeError)) throw error;
+      const what = `restore from block ${height}, which is below its checkpoint`;
+      throw new NeedsFullNodeError(`${what} (without a backup, --rescan-from may name a later block)`);
+    }
+  }
+
+  #isKnown(channel: KnownInBackup): boolean {
+    const { channels } = this.#options;
+    return channels.get(channel.channelIndex) !== undefined || this.#known().some((known) => isSame(channel, known));
+  }
+
+  /** Returns every channel of either kind on disk, ended or not. */
+  #known(): KnownChannels {
+    const { channels, streamStore } = this.#options;
+    return [...channels.known(), ...streamStore.known()];
+  }
+
+  #addressesOf(nodeId: NodeId): string[] {
+    const { peers, gossip } = this.#options;
+    const [reached, said] = [peers.address(nodeId), peers.saidAddress(nodeId)];
+    // The order matters: only the first address has been used with success.
+    return [reached, ...announcedAddresses(gossip.store, nodeId), said].filter((address) => address !== undefined);
+  }
+}

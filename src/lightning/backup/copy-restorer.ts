@@ -1,0 +1,227 @@
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/commitments/deadlines.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { ChainEvent } from '../../bitcoin/chain/chain.ts';
+import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
+import type { Turn, TurnEvent } from '../../common/runtime/turn.ts';
+import type { BackupContent } from './backup-content.ts';
+import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
+import { decodeCopy } from './copy-codec.ts';
+import type { CopyStore, FoundCopy } from './copy-store.ts';
+import { withoutAddresses, type RestorePlan } from './restore.ts';
+import { fromBackup } from '../streams/backup.ts';
+import { FundingHistory } from '../chain/funding-history.ts';
+import { scriptsOfStream } from '../chain/watched-scripts.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import type { NodeParts } from '../../node/node-parts.ts';
+
+export type RestorerParts = Pick<
+  NodeParts,
+  'alarms' | 'backups' | 'channels' | 'dispatcher' | 'feed' | 'peers' | 'startChain' | 'streams'
+>;
+
+export interface CopyRestorerOptions
+  extends RestorerParts, Pick<NodeOptions, 'chain' | 'chainHash' | 'clock' | 'logger' | 'signer'> {
+  readonly store: CopyStore;
+  /** Called when the node has all channels of this peer's copy. */
+  readonly onRestored: (nodeId: NodeId) => void;
+}
+
+/** Says how far the restore from one peer's copy has come. */
+export interface RestoreProgress extends Omit<FoundCopy, 'blob'> {
+  readonly state: 'waiting' | 'scanning' | 'failed' | 'done';
+  readonly height?: number;
+  readonly error?: string;
+}
+
+interface Job {
+  readonly found: FoundCopy;
+  readonly content: BackupContent;
+  history?: FundingHistory;
+  error?: string;
+}
+
+const lostIn = ({ restored, streams }: RestorePlan) => [...restored, ...streams];
+
+/**
+ * Restores the channels that a peer's copy has and the node lacks, one copy after the other, while the node runs.
+ *
+ * It reads the old blocks beside the node's own place in the chain, so no live channel sees them. The channels then
+ * come into being in one turn, with their whole history. One that is long closed ends in that turn, and stays known.
+ */
+export class CopyRestorer {
+  readonly #options: CopyRestorerOptions;
+  readonly #jobs = new Map<NodeId, Job>();
+  /** The indexes of channels whose funding never confirmed. */
+  readonly #unfunded = new Set<number>();
+  #isBusy = false;
+  #isStopped = false;
+  #stopScan: () => void = () => {};
+
+  constructor(options: CopyRestorerOptions) {
+    this.#options = options;
+  }
+
+  /** Goes on with what the last process left. Call this once the node follows the chain. */
+  start(): void {
+    const { store, backups } = this.#options;
+    for (const found of store.found()) {
+      const content = found.blob && decodeCopy(found.blob, backups.owner, found.nodeId);
+      if (typeof content === 'object') this.#jobs.set(found.nodeId, { found, content });
+    }
+    void this.#work();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopScan();
+  }
+
+  /** Takes a copy that a peer has returned, and tells whether the node needs it. */
+  take(nodeId: NodeId, content: BackupContent, blob: Uint8Array): boolean {
+    const { store, channels, chainHash, dispatcher, clock, logger } = this.#options;
+    const plan = this.#plan(content);
+    const numChannels = lostIn(plan).length;
+    // This cannot wait for the scan: a channel that opens meanwhile must not get the keys of a lost one.
+    const nextIndex = (numChannels > 0 ? plan : content).nextChannelIndex;
+    if (nextIndex > channels.nextIndex) dispatcher.run((turn) => channels.recover([], chainHash, nextIndex, turn));
+    if (numChannels === 0 || this.#jobs.has(nodeId)) return numChannels > 0;
+    const found = { nodeId, numChannels, foundAtMs: clock.now(), blob };
+    this.#jobs.set(nodeId, { found, content });
+    logger.warn(
+      { peer: nodeId, numChannels },
+      'a peer returned a backup with channels that this node has lost: `runnel backup peers` shows their restore',
+    );
+    void this.#work();
+    store.saveFound(found);
+    return true;
+  }
+
+  /** Tells whether a channel is about to be restored. */
+  expects(channelId: Uint8Array): boolean {
+    const id = hexOf(channelId);
+    return [...this.#jobs.values()].some(({ content }) => content.channels.some((each) => channelIdIn(each) === id));
+  }
+
+  /** The last block that the running scan has read, or undefined if none runs. */
+  get scannedHeight(): number | undefined {
+    return [...this.#jobs.values()].find(({ history, error }) => history !== undefined && error === undefined)?.history
+      ?.tip.height;
+  }
+
+  progress(): RestoreProgress[] {
+    return this.#options.store.found().map(({ nodeId, numChannels, foundAtMs }): RestoreProgress => {
+      const job = this.#jobs.get(nodeId);
+      const found = { nodeId, numChannels, foundAtMs };
+      if (job === undefined) return { ...found, state: 'done' };
+      if (job.error !== undefined) return { ...found, state: 'failed', error: job.error };
+      return job.history
+        ? { ...found, state: 'scanning', height: job.history.tip.height }
+        : { ...found, state: 'waiting' };
+    });
+  }
+
+  #plan(content: BackupContent): RestorePlan {
+    return this.#options.backups.planFor(content, (channelIndex) => this.#unfunded.has(channelIndex));
+  }
+
+  async #work(): Promise<void> {
+    const { store, alarms, onRestored } = this.#options;
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    // The loop also reaches the jobs that are added while it runs.
+    for (const [nodeId, job] of this.#jobs) {
+      if (job.error !== undefined) continue;
+      try {
+        await this.#restore(job);
+        store.saveFound({ ...job.found, blob: undefined });
+        this.#jobs.delete(nodeId);
+        onRestored(nodeId);
+      } catch (error) {
+        if (this.#isStopped) return;
+        job.error = error instanceof Error ? error.message : String(error);
+        alarms.raise('restore_failed', nodeId, { message: `lost channels could not be restored: ${job.error}` });
+      }
+    }
+    this.#isBusy = false;
+  }
+
+  async #restore(job: Job): Promise<void> {
+    const { startChain, backups, channels, peers, feed, signer, logger } = this.#options;
+    const wanted = this.#plan(job.content);
+    const lost = lostIn(wanted);
+    if (lost.length === 0) return;
+    const openedAt = Math.min(feed.height, ...lost.map(({ openedAtHeight }) => openedAtHeight));
+    const from = await startChain.blockAt(Math.max(0, openedAt - MAX_REORG_DEPTH));
+    const scripts = [
+      ...wanted.restored.map(
+        ({ local, remote }) => fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey,
+      ),
+      ...wanted.streams.flatMap((stream) => scriptsOfStream(fromBackup(stream, signer.streams).terms)),
+    ];
+    const history = new FundingHistory(
+      lost.map(({ funding }) => funding),
+      scripts,
+      wanted.restored.map(({ local }) => local.fundingPubkey),
+      from,
+    );
+    job.history = history;
+    const plan = await this.#scan(history, (turn) => this.#adopt(job.content, history, turn));
+    const open = plan.restored.filter(({ channelIndex }) => channels.get(channelIndex)?.lifecycle === 'fallenBehind');
+    logger.info(
+      { numChannels: plan.restored.length, numOpen: open.length, numStreams: plan.streams.length },
+      "the channels of a peer's copy are restored: the node asks the peers to close those that are open",
+    );
+    // A restored channel asks for its close at the start of a connection.
+    for (const nodeId of new Set(open.map(({ remoteNodeId }) => hexOf(remoteNodeId))))
+      if (peers.isUp(nodeId)) await peers.disconnect(nodeId, 'a channel with this peer is restored');
+    void backups.reachPeers(open);
+  }
+
+  /** Reads blocks up to the one at which the node is, and runs `finish` in a turn in which both are the same. */
+  #scan<T extends object>(history: FundingHistory, finish: (turn: Turn) => T): Promise<T> {
+    const { chain, dispatcher, feed } = this.#options;
+    return new Promise<T>((resolve, reject) => {
+      if (this.#isStopped) return reject(new Error('the node is stopping'));
+      let isFinished = false;
+      const tryToFinish = (turn: Turn): void => {
+        if (isFinished || history.tip.hash !== feed.tip?.hash) return;
+        isFinished = true;
+        const result = finish(turn);
+        turn.afterCommit(() => resolve(result));
+      };
+      const caughtUp = (): void => void dispatcher.inTurn(tryToFinish).catch(reject);
+      const take = async (event: ChainEvent): Promise<void> => history.take(event);
+      this.#stopScan = chain.follow(history.tip, take, reject, caughtUp, () => history.watchedScripts);
+    }).finally(() => this.#stopScan());
+  }
+
+  /** Adds the lost channels, and takes them through the blocks that concern them. Returns what it has added. */
+  #adopt(content: BackupContent, history: FundingHistory, turn: Turn): RestorePlan {
+    const { backups, channels, streams, feed, chainHash, signer } = this.#options;
+    const isUnfunded = (lost: KnownInBackup & { readonly openedAtHeight: number }): boolean =>
+      history.tip.height - lost.openedAtHeight >= FUNDING_TIMEOUT_BLOCKS && !history.isConfirmed(lost.funding);
+    for (const lost of lostIn(this.#plan(content))) if (isUnfunded(lost)) this.#unfunded.add(lost.channelIndex);
+    const plan = this.#plan(content);
+    // What a channel watches in one block follows from the blocks before it, so each step is handled before the next.
+    const step = (work: (within: Turn) => void): void => {
+      const events: TurnEvent[] = [];
+      work({ ...turn, dispatch: (event) => void events.push(event) });
+      for (const event of events) {
+        if (event.to === 'channel') channels.handle(event, turn);
+        else turn.dispatch(event);
+      }
+    };
+    backups.suggestAddresses(plan.restored);
+    step((within) => channels.recover(plan.restored.map(withoutAddresses), chainHash, plan.nextChannelIndex, within));
+    for (const stream of plan.streams) streams.put(fromBackup(stream, signer.streams));
+    const restored = plan.restored.flatMap(({ channelIndex }) => channels.get(channelIndex) ?? []);
+    for (const { height, transactions } of history.excerpts) {
+      step((within) => feed.tellChannels(restored, { height }, transactions, within));
+      const own = plan.streams.flatMap(({ channelIndex }) => streams.get(channelIndex) ?? []);
+      streams.blockConnected({ height, transactions: [...transactions.values()] }, own);
+    }
+    return plan;
+  }
+}

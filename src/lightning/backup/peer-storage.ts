@@ -1,0 +1,77 @@
+import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
+import { StorageError } from '../../common/storage/database.ts';
+import { CopyStore } from './copy-store.ts';
+import { lifecycleOf } from '../channels/lifecycle.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { HeldBlobs, type Standing } from '../peers/held-blobs.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import { CopyRestorer, type RestorerParts } from './copy-restorer.ts';
+import { PeerCopies } from './peer-copies.ts';
+
+type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
+
+/** Joins both directions of BOLT 1, "Peer storage": this node's backup at its peers, and their blobs here. */
+export class PeerStorage {
+  readonly held: HeldBlobs;
+  readonly copies: PeerCopies;
+  readonly restorer: CopyRestorer;
+  readonly #parts: RestorerParts;
+
+  constructor(options: NodeOptions, parts: RestorerParts) {
+    const { channels, feed, backups } = parts;
+    const store = new CopyStore(options.database);
+    const tried = (use: () => void): void => {
+      try {
+        use();
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+        options.logger.warn({ err: error }, 'peer storage could not use the database');
+      }
+    };
+    const standingOf = (nodeId: NodeId): Standing => {
+      const funded = channels.ofPeer(nodeId).filter(({ lifecycle, isEnded }) => lifecycle !== 'opening' && !isEnded);
+      if (funded.length === 0) return 'none';
+      return funded.some(({ isConfirmed }) => isConfirmed) ? 'confirmed' : 'unconfirmed';
+    };
+    const shared = { ...options, ...parts, store, tried };
+    this.#parts = parts;
+    this.held = new HeldBlobs({ ...shared, standingOf, blockHeight: () => feed.height });
+    this.restorer = new CopyRestorer({ ...shared, onRestored: (nodeId) => this.copies.restored(nodeId) });
+    this.copies = new PeerCopies({ ...shared, isNeeded: (...copy) => this.restorer.take(...copy) });
+    backups.onChange(() => this.copies.backupChanged());
+  }
+
+  /** Call this before the peer's channels hear of a connection: its blob must precede `channel_reestablish`. */
+  peerChanged(nodeId: NodeId, isUp: boolean): void {
+    const blob = isUp ? this.held.get(nodeId) : undefined;
+    if (blob !== undefined) this.#parts.peers.send(nodeId, [encodeMessage({ type: 'peer_storage_retrieval', blob })]);
+    this.copies.peerChanged(nodeId, isUp);
+  }
+
+  message(nodeId: NodeId, { type, blob }: StorageMessage): void {
+    if (type === 'peer_storage') this.held.put(nodeId, blob);
+    else this.copies.returned(nodeId, blob);
+  }
+
+  /** Call this for each channel that a turn touched, once the turn is on disk. */
+  channelChanged(channel: LiveChannel, before: ChannelStateValue): void {
+    if (channel.isEnded) this.held.review();
+    if (channel.lifecycle === 'normal' && lifecycleOf(before) !== 'normal') this.copies.channelOpened(channel.nodeId);
+  }
+
+  /**
+   * Tells whether a channel that the node does not know may be one that it has lost. The peer then gets no `error`:
+   * it would close the channel, and might drop the only copy with it, before the node can follow the close.
+   */
+  mayBeLost(channelId: Uint8Array): boolean {
+    return this.#parts.backups.isPastUnknown || this.restorer.expects(channelId);
+  }
+
+  stop(): void {
+    this.restorer.stop();
+    this.copies.stop();
+    this.held.stop();
+  }
+}

@@ -1,0 +1,302 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/announcing.ts';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/commitments/deadlines.ts';
+import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
+import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
+import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
+import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import type { Database, Migration } from '../../common/storage/database.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { MoneyFeed } from '../feed/money-feed.ts';
+import type { Streams } from '../streams/streams.ts';
+import type { OutsideStore } from '../../features/cold/outside-store.ts';
+import { walletEntry } from '../../api/answers/events/feed-events.ts';
+import { BlockWatch } from './block-watch.ts';
+import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
+
+export const chainMigrations: readonly Migration[] = [
+  {
+    name: 'tip',
+    sql: 'CREATE TABLE chain_tip (id INTEGER PRIMARY KEY CHECK (id = 0), height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
+  },
+  {
+    name: 'what a frozen channel saw last',
+    sql: 'CREATE TABLE frozen_at (height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
+  },
+];
+
+/**
+ * Takes the chain's events into turns. What a block changes in channels, in the wallet and in the node's position in
+ * the chain is written in the turn's one transaction. So after a restart the node follows the chain from exactly the
+ * block that everything else is at.
+ */
+export class ChainFeed {
+  readonly #database: Database;
+  readonly #wallet: Wallet;
+  readonly #outsideStore: Pick<OutsideStore, 'handleChainEvent'>;
+  readonly #moneyFeed: Pick<MoneyFeed, 'add'>;
+  readonly #channels: ChannelManager;
+  readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
+  /** Tells whether the node has missed the next block while it was away: see `BlockConnected.wasMissed`. */
+  isMissed: () => boolean = () => false;
+  #pending: ChainEvent[] = [];
+  #tip: BlockRef | undefined;
+  #savedTip: BlockRef | undefined;
+  #rewound: BlockRef | undefined;
+  /** The last block that a frozen channel has seen. A frozen channel sees no blocks. */
+  #frozenAt: BlockRef | undefined;
+  #savedFrozenAt: BlockRef | undefined;
+
+  constructor(options: {
+    database: Database;
+    wallet: Wallet;
+    outsideStore: Pick<OutsideStore, 'handleChainEvent'>;
+    moneyFeed: Pick<MoneyFeed, 'add'>;
+    channels: ChannelManager;
+    streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
+  }) {
+    this.#database = options.database;
+    this.#wallet = options.wallet;
+    this.#outsideStore = options.outsideStore;
+    this.#moneyFeed = options.moneyFeed;
+    this.#channels = options.channels;
+    this.#streams = options.streams;
+    this.#database.migrate('chain', chainMigrations);
+    this.#savedTip = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM chain_tip');
+    this.#frozenAt = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM frozen_at');
+    this.#savedFrozenAt = this.#frozenAt;
+    this.#tip = this.#savedTip;
+  }
+
+  /** The last block that the node has processed; the turn that writes it may still be running. */
+  get tip(): BlockRef | undefined {
+    return this.#tip;
+  }
+
+  /** The height of the last processed block, 0 before the first one. */
+  get height(): number {
+    return this.#tip?.height ?? 0;
+  }
+
+  /** Whether a block without transactions changes nothing but the height, so that many of them may share a turn. */
+  get isIdle(): boolean {
+    return this.#streams.all().length === 0 && ![...this.#channels.all()].some(isConcerned);
+  }
+
+  /**
+   * Returns the block after which the node follows the chain. At a first start this is `tip`, which is kept, so that
+   * the next start continues from it.
+   *
+   * A channel that was frozen must still see the blocks that it missed, which may hold a revoked commitment. So all
+   * channels go back to its last block and see some blocks twice, which changes nothing. Must be called within a turn.
+   */
+  startAt(tip: BlockRef): BlockRef {
+    if (this.#frozenAt !== undefined) this.rewindTo(this.#frozenAt);
+    this.#frozenAt = undefined;
+    return (this.#tip ??= tip);
+  }
+
+  /**
+   * Follows the chain again from `block`: see `Wallet.rewindTo`. Must be called within a turn, before the node follows
+   * the chain.
+   */
+  rewindTo(block: BlockRef): void {
+    this.#tip = block;
+    this.#rewound = block;
+    this.#streams.revertTo(block.height);
+  }
+
+  /**
+   * Sends commitments to the chain for HTLCs whose deadline passed while the node was away. The peers have had time to
+   * object by now. Must be called within a turn.
+   */
+  checkDeadlines(turn: Turn): void {
+    if (this.#tip === undefined) return;
+    for (const channel of this.#channels.all()) {
+      if (isConcerned(channel))
+        tell(channel, { type: 'blockConnected', height: this.#tip.height, transactions: [] }, turn);
+    }
+  }
+
+  /** Must be called within a turn. */
+  handle(event: ChainEvent, turn: Turn): void {
+    this.#pending.push(event);
+    if (this.#channels.hasFrozen) this.#frozenAt ??= this.#savedTip;
+    if (event.type === 'blockConnected') this.#connected(event.block, event.isBuried === true, turn);
+    else this.#disconnected(event.block, event.below, turn);
+  }
+
+  /**
+   * Tells these channels what a block means for them. `placed` has its transactions by their places in it, at least
+   * those that concern the channels. If later blocks wait (`isBuried`), only the last one tells how deep a funding is, or
+   * that the funding has timed out. That saves a write for each channel and block. Must be called within a turn.
+   */
+  tellChannels(
+    channels: readonly LiveChannel[],
+    { height, isBuried = false }: { readonly height: number; readonly isBuried?: boolean },
+    placed: Iterable<[number, Transaction]>,
+    turn: Turn,
+  ): void {
+    const watch = new BlockWatch(channels);
+    const confirmed = new Set<LiveChannel>();
+    for (const [transactionIndex, transaction] of placed) {
+      const ending: LiveChannel[] = [];
+      for (const channel of watch.fundingsSpentBy(transaction)) {
+        const { data } = channel;
+        const isKnown = isOwnSplice(data, transaction);
+        const splice = isKnown
+          ? spliceConfirmed(data, transaction, { blockHeight: height, transactionIndex })
+          : spliceFound(data, transaction, height);
+        if (splice?.type === 'spliceFound') watch.follow(transaction.getHash(), splice.outputIndexes, channel);
+        if (splice !== undefined) {
+          tell(channel, splice, turn);
+          confirmed.add(channel);
+        } else if (!isKnown) ending.push(channel);
+      }
+      for (const channel of ending) this.#fundingSpent(channel, transaction, height, turn);
+      for (const { channel, outpoint } of watch.ruledOutBy(transaction))
+        tell(channel, { type: 'outputRuledOut', ...outpoint }, turn);
+      for (const { channel, txid } of watch.splicesRivalledBy(transaction))
+        tell(channel, { type: 'rivalDepth', txid, depth: 1, blockHeight: height }, turn);
+      watch.noteSpends(transaction, ending);
+      for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
+        const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
+        tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
+        confirmed.add(channel);
+      }
+    }
+    for (const channel of channels) {
+      if (!confirmed.has(channel) && !isBuried) this.#deepen(channel, height, turn);
+      const transactions = watch.relevantTo(channel);
+      if (transactions === undefined && !isConcerned(channel)) continue;
+      const missed = this.isMissed() ? ({ wasMissed: true } as const) : {};
+      tell(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...missed }, turn);
+    }
+  }
+
+  persist(): void {
+    if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
+    if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
+    for (const event of this.#pending) {
+      this.#tellWallet(event);
+      this.#outsideStore.handleChainEvent(event);
+    }
+    if (this.#tip === undefined || this.#tip === this.#savedTip) return;
+    this.#database.run(
+      'INSERT OR REPLACE INTO chain_tip (id, height, hash) VALUES (0, ?, ?)',
+      this.#tip.height,
+      this.#tip.hash,
+    );
+  }
+
+  committed(): void {
+    this.#pending = [];
+    this.#rewound = undefined;
+    this.#savedTip = this.#tip;
+    this.#savedFrozenAt = this.#frozenAt;
+  }
+
+  reset(): void {
+    this.#pending = [];
+    this.#rewound = undefined;
+    this.#tip = this.#savedTip;
+    this.#frozenAt = this.#savedFrozenAt;
+  }
+
+  /** The node reads some blocks twice, so only a transaction that is new to its block is an event of the money feed. */
+  #tellWallet(event: ChainEvent): void {
+    const { height } = event.block;
+    const before = this.#wallet.reports.movementsAt(height);
+    this.#wallet.handleChainEvent(event);
+    const known = new Set(before.map(({ txid }) => txid));
+    const isReversed = event.type !== 'blockConnected';
+    const moved = isReversed
+      ? before.toReversed()
+      : this.#wallet.reports.movementsAt(height).filter(({ txid }) => !known.has(txid));
+    for (const movement of moved) this.#moneyFeed.add(() => walletEntry(movement, isReversed));
+  }
+
+  #saveFrozenAt(): void {
+    this.#database.run('DELETE FROM frozen_at');
+    if (this.#frozenAt === undefined) return;
+    this.#database.run(
+      'INSERT INTO frozen_at (height, hash) VALUES (?, ?)',
+      this.#frozenAt.height,
+      this.#frozenAt.hash,
+    );
+  }
+
+  #connected(block: Block, isBuried: boolean, turn: Turn): void {
+    const { height, hash } = block;
+    this.#tip = { height, hash };
+    this.tellChannels([...this.#channels.all()], { height, isBuried }, block.transactions.entries(), turn);
+    this.#streams.blockConnected(block);
+    turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height } });
+  }
+
+  #fundingSpent(channel: LiveChannel, transaction: Transaction, blockHeight: number, turn: Turn): void {
+    const revoked = revokedNumberOf(channel.data, transaction);
+    const pastHtlcs = revoked === undefined ? [] : this.#channels.pastHtlcs(channel.index, revoked);
+    const spend = { transaction: transaction.toBuffer(), blockHeight, depth: 1 };
+    tell(channel, { type: 'fundingSpent', ...spend, ...(pastHtlcs.length > 0 && { pastHtlcs }) }, turn);
+  }
+
+  #disconnected({ height }: BlockRef, below: BlockRef, turn: Turn): void {
+    this.#tip = below;
+    this.#streams.revertTo(below.height);
+    for (const channel of this.#channels.all()) {
+      const { confirmation, fundingSpend } = channel.data;
+      if (channel.lifecycle === 'closing') tell(channel, { type: 'blockDisconnected', height }, turn);
+      // The spend is undone first, since the channel may go back to an earlier funding when it loses this one.
+      if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
+        tell(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
+      }
+      for (const event of foundSplicesRemoved(channel.data, height)) tell(channel, event, turn);
+      if (confirmation !== undefined && confirmation.blockHeight >= height) {
+        const { blockHeight, transactionIndex, amountSat, script } = confirmation;
+        tell(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);
+      }
+      for (const event of rivalsAt(channel.data, below.height, true)) tell(channel, event, turn);
+      const splice = spliceAt(channel.data, below.height);
+      if (splice !== undefined) tell(channel, splice, turn);
+    }
+  }
+
+  /** Tells a channel how deep its funding is now, as long as the channel waits for depth. */
+  #deepen(channel: LiveChannel, height: number, turn: Turn): void {
+    const { confirmation } = channel.data;
+    for (const event of rivalsAt(channel.data, height, false)) tell(channel, event, turn);
+    // A block that is read a second time must not be taken for a reorg.
+    const splice = spliceAt(channel.data, height);
+    if (splice !== undefined && splice.depth > 1) tell(channel, splice, turn);
+    // The splice may become the funding by that event, and the old funding's output would then be a wrong one.
+    if (confirmedSplice(channel.data) !== undefined) return;
+    if (confirmation === undefined) {
+      this.#timeOut(channel, height, turn);
+      return;
+    }
+    const needed = Math.max(depthNeeded(channel.data), ANNOUNCEMENT_DEPTH);
+    if (confirmation.blockHeight >= height || confirmation.depth >= needed) return;
+    tell(channel, { ...confirmation, type: 'fundingDepth', depth: height - confirmation.blockHeight + 1 }, turn);
+  }
+
+  #timeOut(channel: LiveChannel, height: number, turn: Turn): void {
+    const { isOpener, openedAtHeight, shortChannelId } = channel.data;
+    // A funding that was in a block before a reorg is not forgotten.
+    if (channel.lifecycle === 'opening' || isOpener || shortChannelId !== undefined) return;
+    if (height - openedAtHeight < FUNDING_TIMEOUT_BLOCKS) return;
+    tell(channel, { type: 'fundingTimedOut' }, turn);
+  }
+}
+
+/** Whether each block concerns the channel: an HTLC may reach its deadline, or an output may be resolved. */
+const isConcerned = ({ lifecycle, htlcs }: LiveChannel): boolean => lifecycle === 'closing' || htlcs.size > 0;
+
+type ToChannel = Parameters<LiveChannel['send']>[0];
+
+function tell({ index }: LiveChannel, event: ToChannel, turn: Turn): void {
+  turn.dispatch({ to: 'channel', channelIndex: index, event });
+}

@@ -1,0 +1,264 @@
+import { matchesState } from 'xstate';
+import { isStuck } from '../../../machines/channel/closing/simple-closes.ts';
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import type { Claim } from '../../../machines/onchain/claim.ts';
+import { isOpenOffer } from '../../../machines/onchain/spend.ts';
+import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { ChannelBump, ChannelClaim, FundingBump, Sweeper, SweepRequest } from '../../bitcoin/sweep/sweeper.ts';
+import { isPenalty } from '../../bitcoin/sweep/worth.ts';
+import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { isOwnRevoked } from '../../lightning/channels/lifecycle.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { commitmentBump, fundingBump } from './channel-bumps.ts';
+import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
+
+/** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
+const PATIENCE_BLOCKS = 6;
+
+/**
+ * While a claim has a deadline or an HTLC that we offered is open, the mempool is read and the claims are broadcast again this often. A peer that evicts a
+ * claim by replacement cycling must pay for that each time, and shows its preimage each time.
+ */
+const LOOK_INTERVAL_MS = 30_000;
+
+/** Returns the expiry of the incoming HTLC for which a channel offered the one with this id, if it is a forward. */
+export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
+
+export interface EndingsOptions {
+  readonly chain: Pick<Chain, 'mempoolSpends' | 'light'>;
+  readonly clock: Clock;
+  readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
+  readonly channels: ChannelManager;
+  /** Returns what stream channels may claim. */
+  readonly streamClaims: () => readonly ChannelClaim[];
+  /** Returns the script to which a channel's penalties pay. */
+  readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
+  /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
+  readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
+  readonly sweeper: Pick<Sweeper, 'update'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly logger: Logger;
+  readonly blockHeight: () => number;
+  /**
+   * Whether all blocks are processed. While old ones arrive there is nothing to claim yet: the next block may already
+   * hold the claim.
+   */
+  readonly isCurrent: () => boolean;
+  /** Calls back soon, so that all channels that one turn changes share one update. */
+  readonly schedule: (run: () => void) => void;
+}
+
+/** The alarm for each way in which a channel must not end. */
+const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDetails>> = {
+  revoked: {
+    code: 'peer_cheated',
+    message: 'the peer broadcast a commitment that it had revoked: the node is taking all of the money',
+  },
+  ownRevoked: {
+    code: 'funding_lost',
+    message: 'a block holds a commitment that this node had revoked: the peer may take all of the money',
+    advice:
+      "find out whether an old copy of this node's data folder is running, or who else has its keys, and stop that",
+  },
+  unknown: {
+    code: 'funding_lost',
+    message: 'a transaction that this node cannot explain has spent the funding: find out who else has the keys',
+  },
+  ahead: {
+    code: 'state_lost',
+    message:
+      'this node has lost the latest state of the channel: the peer closed it, which pays us our balance without the HTLCs',
+    advice:
+      'keep the node running: it sweeps our balance, and this alarm ends when the close is final; never start the node on an old copy of its data folder',
+  },
+  orphaned: {
+    code: 'funding_lost',
+    message:
+      'a reorg has removed the funding from the chain, and it has not come back: the channel takes no payments, and money received over it may be lost',
+    advice:
+      'wait: the channel goes on once its funding is in a block again; only if the coins of the funding were spent otherwise is the channel lost',
+  },
+  stuck: {
+    code: 'close_stuck',
+    message: 'the closing transaction of the peer is locked or cannot be relayed, so it will not confirm',
+  },
+  fallenBehind: {
+    code: 'state_lost',
+    message: 'this node has lost the latest state of the channel and waits for the peer to close it',
+  },
+};
+
+const frozen: (typeof alarming)[string] = {
+  code: 'channel_frozen',
+  message:
+    'a fault in this node has frozen the channel: it ignores blocks and messages until the node is restarted; report the fault',
+};
+
+/**
+ * Gives the sweeper what ending channels may claim, and the commitments and fundings that wait for a block.
+ * This happens after each
+ * block and after each turn that changed such a channel. Nothing is remembered here: all of it follows from the
+ * channels on disk and from the mempool.
+ */
+export class Endings {
+  readonly #options: EndingsOptions;
+  #upstreamExpiries: UpstreamExpiries = () => undefined;
+  #isScheduled = false;
+  #isStopped = false;
+  /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
+  #looks = 0;
+  #lastAnswered = 0;
+  #cancelLook: () => void = () => {};
+
+  constructor(options: EndingsOptions) {
+    this.#options = options;
+  }
+
+  start(upstreamExpiries: UpstreamExpiries): void {
+    this.#upstreamExpiries = upstreamExpiries;
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    this.#warn(channel);
+    if (isEnding(channel)) this.update();
+  }
+
+  /** Must be called after each block and at the start. */
+  update(): void {
+    if (this.#isScheduled || this.#isStopped || !this.#options.isCurrent()) return;
+    this.#isScheduled = true;
+    this.#options.schedule(() => {
+      this.#isScheduled = false;
+      if (this.#isStopped) return;
+      for (const channel of this.#options.channels.all()) this.#warn(channel);
+      void this.#look();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelLook();
+  }
+
+  async #look(): Promise<void> {
+    const { chain, clock, logger, sweeper, submit, isCurrent } = this.#options;
+    const look = ++this.#looks;
+    const watched = this.#ending().flatMap(watchedInMempool);
+    let mempool = new MempoolView();
+    try {
+      const likely = chain.light === undefined ? [] : this.#ending().flatMap(likelyInMempool);
+      if (watched.length > 0) mempool = await MempoolView.of(chain, watched, likely);
+    } catch (error) {
+      if (!(error instanceof ChainUnavailableError))
+        logger.warn(
+          { err: error },
+          `the mempool could not be read, so a peer can pin claims${chain.light ? '' : ': allow gettxspendingprevout in bitcoind'}`,
+        );
+    }
+    if (this.#isStopped) return;
+    for (const channel of this.#ending()) {
+      for (const { row, paymentPreimage } of mempool.peerClaims(channel))
+        if (row.paymentPreimage === undefined) submit(channel.index, { type: 'preimageSeen', paymentPreimage });
+    }
+    if (look < this.#lastAnswered || !isCurrent()) return;
+    this.#lastAnswered = look;
+    const request = this.#request(mempool);
+    void sweeper.update(request);
+    this.#cancelLook();
+    const waiting = [...request.claims.map(({ claim }) => claim), ...request.bumps.map(({ bump }) => bump)];
+    const hasOpenOffer = this.#ending().some(({ data }) => data.outputs.some(isOpenOffer));
+    if (hasOpenOffer || waiting.some(({ deadline }) => deadline !== undefined))
+      this.#cancelLook = clock.setTimer(LOOK_INTERVAL_MS, () => this.update());
+  }
+
+  #ending(): LiveChannel[] {
+    return [...this.#options.channels.all()].filter(isEnding);
+  }
+
+  #request(mempool: MempoolView): SweepRequest {
+    const claims: ChannelClaim[] = [];
+    const bumps: ChannelBump[] = [];
+    const fundings: FundingBump[] = [];
+    const { chain, channels, blockHeight, streamClaims } = this.#options;
+    const height = blockHeight();
+    for (const channel of channels.all()) {
+      const { index: channelIndex } = channel;
+      const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
+      try {
+        const funding = fundingBump(channel, upstreamExpiryOf);
+        if (funding !== undefined) fundings.push(funding);
+        if (!isEnding(channel)) continue;
+        // With the preimage nothing is at stake in such an HTLC any more, so outbidding the peer would only pay miners.
+        const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
+        const ours = channel
+          .claimsBeside(upstreamExpiryOf)
+          .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
+        claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
+        const bump = commitmentBump(channel, mempool, upstreamExpiryOf, chain.light && height);
+        if (bump !== undefined) bumps.push(bump);
+      } catch (error) {
+        // A fault in one channel must not keep the others from their money.
+        this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
+      }
+    }
+    return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
+  }
+
+  #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
+    const { penaltyScript, sweepScript } = this.#options;
+    const payoutScript = isPenalty(claim) ? penaltyScript(channel) : sweepScript(channel);
+    return { channelIndex: channel.index, claim, ...(payoutScript && { payoutScript }) };
+  }
+
+  #warn(channel: LiveChannel): void {
+    const { alarms } = this.#options;
+    const {
+      index,
+      isEnded,
+      value: { lifecycle },
+    } = channel;
+    const state = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
+    const ending = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
+    const place = this.#isOrphaned(channel) ? 'orphaned' : this.#hasOnlyStuckCloses(channel) ? 'stuck' : ending;
+    const isFrozen = this.#options.channels.isFrozen(index);
+    const due = isFrozen ? frozen : typeof place === 'string' && !isEnded ? alarming[place] : undefined;
+    const key = `channel-${index}`;
+    for (const { code } of [frozen, ...Object.values(alarming)]) if (code !== due?.code) alarms.clear(code, key);
+    if (due !== undefined)
+      alarms.raise(due.code, key, {
+        message: `channel ${nameOf(channel)}: ${due.message}`,
+        advice: due.advice,
+        channelIndex: index,
+      });
+  }
+
+  /** Whether no signed simple close can confirm soon. A peer whose chain is ahead may lock one for a few blocks. */
+  #hasOnlyStuckCloses({ isConfirmed, value, data }: LiveChannel): boolean {
+    if (!isConfirmed || !matchesState({ closing: 'simple' }, value.lifecycle)) return false;
+    const height = this.#options.blockHeight() + PATIENCE_BLOCKS;
+    return data.simpleClose?.signed?.every((close) => isStuck(data, close, height)) === true;
+  }
+
+  /** Whether a reorg has removed the channel's funding from the chain, apparently for good. */
+  #isOrphaned({ isConfirmed, lifecycle, data: { shortChannelId } }: LiveChannel): boolean {
+    if (isConfirmed || shortChannelId === undefined || lifecycle === 'closing') return false;
+    return this.#options.blockHeight() >= scidToParts(shortChannelId).blockHeight + PATIENCE_BLOCKS;
+  }
+}
+
+/** The channel's name for people. Its index in this node means nothing to them. */
+export const nameOf = ({ data }: LiveChannel): string =>
+  data.shortChannelId === undefined ? hexOf(channelIdOf(data)).slice(0, 16) : formatScid(data.shortChannelId);
+
+const isEnding = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'failed' || lifecycle === 'closing';

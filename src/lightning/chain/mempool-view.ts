@@ -1,0 +1,87 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import type { Funding } from '../../../machines/channel/data.ts';
+import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import type { Outpoint } from '../../../machines/onchain/claim.ts';
+import type { OutputRow } from '../../../machines/onchain/output.ts';
+import { isOpenOffer, preimageIn } from '../../../machines/onchain/spend.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+
+/** Returns the outputs of a channel whose spends matter before a block holds them. */
+export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {
+  const htlcs = data.outputs.filter(isOpenOffer).flatMap(({ outpoint }) => outpoint ?? []);
+  const fundings = awaitsCommitment ? [data, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []) : [];
+  return [...fundings, ...htlcs];
+}
+
+/** Returns the txids that a light chain should ask its peers for: the peer's commitments, and the pending splices. */
+export function likelyInMempool({ awaitsCommitment, rivalTxids, data }: LiveChannel): DisplayTxid[] {
+  return awaitsCommitment ? [...rivalTxids, ...splicesOf(data).map(({ funding }) => displayTxid(funding.txid))] : [];
+}
+
+/** The mempool holds this attempt of a splice, which has this weight with its witnesses. */
+export interface WaitingSplice {
+  readonly splice: Splice;
+  readonly weight: number;
+}
+
+/**
+ * What the backend's mempool showed of the channels that end on chain, at one moment. A light chain may show several
+ * spends of one output, and any of them may be made up.
+ */
+export class MempoolView {
+  readonly #spends = new Map<string, { readonly transaction: Transaction; readonly witness: Uint8Array[] }[]>();
+
+  constructor(transactions: readonly Transaction[] = []) {
+    for (const transaction of transactions) {
+      for (const { hash, index, witness } of transaction.ins) {
+        const key = outpointKey({ txid: hash, outputIndex: index });
+        this.#spends.set(key, [...(this.#spends.get(key) ?? []), { transaction, witness }]);
+      }
+    }
+  }
+
+  /** Asks the backend who spends these outputs. Rejects as the chain does. */
+  static async of(
+    chain: Pick<Chain, 'mempoolSpends'>,
+    outpoints: readonly Outpoint[],
+    likely: readonly DisplayTxid[],
+  ): Promise<MempoolView> {
+    const named = outpoints.map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
+    return new MempoolView(await chain.mempoolSpends(named, likely));
+  }
+
+  /** Returns the transactions that would end the channel on its funding, or on a pending splice. */
+  endings({ data }: LiveChannel, splice?: Splice): Transaction[] {
+    return this.#spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
+  }
+
+  waitingSplice({ data }: LiveChannel): WaitingSplice | undefined {
+    const shown = this.#spendsOf(data.funding).flatMap((transaction) => {
+      const splice = spliceNamed(data, transaction.getHash());
+      return splice === undefined ? [] : { splice, weight: transaction.weight() };
+    });
+    // A light chain may show several attempts, or one with a padded witness. Miners prefer the best feerate.
+    return shown.toSorted((a, b) => b.splice.feeratePerKw - a.splice.feeratePerKw || a.weight - b.weight)[0];
+  }
+
+  #spendsOf(funding: Funding | undefined): Transaction[] {
+    return (funding && this.#spends.get(outpointKey(funding)))?.map(({ transaction }) => transaction) ?? [];
+  }
+
+  /** Returns the HTLCs that we offered and that the peer claims in the mempool, each with the preimage that it shows. */
+  peerClaims({ data }: LiveChannel): { key: string; row: OutputRow; paymentPreimage: Uint8Array }[] {
+    return data.outputs.filter(isOpenOffer).flatMap((row) => {
+      const key = row.outpoint === undefined ? '' : outpointKey(row.outpoint);
+      const preimage = this.#spends
+        .get(key)
+        ?.map(({ witness }) => preimageIn(row, witness))
+        .find((each) => each !== undefined);
+      return preimage === undefined ? [] : [{ key, row, paymentPreimage: Uint8Array.from(preimage) }];
+    });
+  }
+}

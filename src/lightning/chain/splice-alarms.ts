@@ -1,0 +1,134 @@
+import { equals } from 'uint8arrays/equals';
+import { matchesState } from 'xstate';
+import { hasDeferredLock } from '../../../machines/channel/splice/fundings.ts';
+import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { Txid } from '../../../protocols/units.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { PeerManager } from '../peers/peer-manager.ts';
+import { leadingSplice, whyNotReplaceable } from '../../api/answers/events/splice-progress.ts';
+import { areCoinsFree, isSigningSplice, isWithoutCoins, SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
+import { nameOf } from './endings.ts';
+import { PATIENCE_BLOCKS } from './unconfirmed.ts';
+
+/** Signing takes moments. This leaves time for a pause to end and for the peer to connect again, more than once. */
+export const SIGNING_PATIENCE_MS = 5 * 60_000;
+
+export interface SpliceAlarmsOptions {
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly peers: Pick<PeerManager, 'features'>;
+  readonly wallet: Pick<Wallet, 'listUnspent'>;
+  readonly clock: Clock;
+  readonly blockHeight: () => number;
+}
+
+/**
+ * Raises an alarm for a splice that stays unsigned, and for one that no block takes. The second counts even if the chain
+ * refuses the splice, since it keeps the channel from a cooperative close all the same.
+ */
+export class SpliceAlarms {
+  readonly #options: SpliceAlarmsOptions;
+  /** Each channel that a splice keeps from payments has a timer, by its index. The entry stays when the timer has run. */
+  readonly #timers = new Map<number, () => void>();
+  /** These attempts wait for a block, by the index of their channel. */
+  readonly #waiting = new Map<number, { readonly txid: Txid; readonly sinceHeight: number }>();
+
+  constructor(options: SpliceAlarmsOptions) {
+    this.#options = options;
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    this.#followStall(channel);
+    this.#followWaiting(channel);
+  }
+
+  /** Must be called when all blocks up to `height` are processed. */
+  watch(height: number): void {
+    for (const channel of this.#options.channels.all()) {
+      this.changed(channel);
+      const splice = waitingSplice(channel);
+      const waited = height - (this.#waiting.get(channel.index)?.sinceHeight ?? height);
+      if (splice === undefined || waited < PATIENCE_BLOCKS) continue;
+      this.#options.alarms.raise('unconfirmed', keyOf(channel), {
+        message: `channel ${nameOf(channel)}: no block has taken the splice ${displayTxid(splice.funding.txid)} for ${waited} blocks`,
+        advice: waitingAdvice(channel, splice, this.#options.peers),
+        channelIndex: channel.index,
+      });
+    }
+  }
+
+  #followStall(channel: LiveChannel): void {
+    const { alarms, clock } = this.#options;
+    const { index, data } = channel;
+    const cancel = this.#timers.get(index);
+    const isDeferred = hasDeferredLock(data) && isOpen(channel);
+    if (!isDeferred && (data.splices === undefined || !isSigningSplice(channel))) {
+      cancel?.();
+      if (this.#timers.delete(index)) alarms.clear('splice_stalled', keyOf(channel));
+      return;
+    }
+    if (cancel === undefined)
+      this.#timers.set(
+        index,
+        clock.setTimer(SIGNING_PATIENCE_MS, () => this.#stalled(index)),
+      );
+    if (isDeferred || isWithoutCoins(channel)) this.#stalled(index);
+  }
+
+  #stalled(channelIndex: number): void {
+    const { channels, alarms, wallet } = this.#options;
+    const channel = channels.get(channelIndex);
+    if (channel === undefined) return;
+    const message = `channel ${nameOf(channel)} takes no payments: ${whyStalled(channel, wallet)}`;
+    alarms.raise('splice_stalled', keyOf(channel), { message, channelIndex });
+  }
+
+  #followWaiting(channel: LiveChannel): void {
+    const { index } = channel;
+    const txid = waitingSplice(channel)?.funding.txid;
+    const known = this.#waiting.get(index);
+    if (known !== undefined && txid !== undefined && equals(known.txid, txid)) return;
+    if (this.#waiting.delete(index)) this.#options.alarms.clear('unconfirmed', keyOf(channel));
+    if (txid !== undefined) this.#waiting.set(index, { txid, sinceHeight: this.#options.blockHeight() });
+  }
+}
+
+const keyOf = ({ index }: LiveChannel): string => `splice-${index}`;
+
+const isOpen = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'normal' || lifecycle === 'shuttingDown';
+
+function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet']): string {
+  if (hasDeferredLock(channel.data))
+    return 'a reorg has removed a splice that both sides have locked, and it has to get its confirmations again';
+  if (matchesState({ signing: 'signedFirst' }, channel.value.funding ?? 'single'))
+    return "this node has signed a splice, and the peer's signatures have not come; the peer can broadcast it at any time, so it cannot be given up";
+  const unsigned = 'the peer has not finished signing a splice';
+  if (!isWithoutCoins(channel)) return unsigned;
+  return areCoinsFree(channel, wallet)
+    ? `${unsigned}; its coins were freed after ${SIGNING_MINUTES} minutes, but it can be finished only while they stay unspent`
+    : `${unsigned}, and the wallet has used its coins since; if the peer has signed, only a force close ends this`;
+}
+
+/** A channel that has failed waits for its commitment instead, which has an alarm of its own. */
+function waitingSplice(channel: LiveChannel): Splice | undefined {
+  const splice = leadingSplice(channel.data);
+  if (splice === undefined || splice.confirmation !== undefined || isSigningSplice(channel)) return undefined;
+  return isOpen(channel) ? splice : undefined;
+}
+
+function waitingAdvice(channel: LiveChannel, splice: Splice, peers: SpliceAlarmsOptions['peers']): string {
+  if (!hasViableSplice(channel.data))
+    return `the splice can never confirm, since a block has spent one of its coins otherwise. It limits no payments, but unless the peer replaces it, only \`runnel close ${nameOf(channel)} --force\` ends the channel`;
+  const why = whyNotReplaceable(channel, splice, peers);
+  if (why === undefined)
+    return `replace it with \`runnel bumpfee ${displayTxid(splice.funding.txid)}\` while the peer is online, or wait until feerates fall: payments go on`;
+  const meanwhile = channel.lifecycle === 'normal' ? 'Payments go on, but a' : 'The';
+  return `wait, since this node cannot replace it: ${why}. ${meanwhile} cooperative close waits for the splice; if it never confirms, only \`runnel close ${nameOf(channel)} --force\` ends the channel`;
+}

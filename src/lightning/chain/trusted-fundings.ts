@@ -1,0 +1,123 @@
+import { equals } from 'uint8arrays';
+import { negotiated } from '../../../machines/channel/context.ts';
+import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import { failureWords } from '../channels/entry-words.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { nameOf } from './endings.ts';
+import { PATIENCE_BLOCKS } from './unconfirmed.ts';
+
+/** A funding may take this many blocks to reach the mempool of our backend. Its opener may broadcast it late. */
+const RELAY_BLOCKS = 3;
+/** A light node sees no mempool, so it trusts the peer's funding for this many blocks and then waits for a block. */
+const LIGHT_TRUST_BLOCKS = 12;
+
+export interface TrustedFundingsOptions {
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
+  readonly wallet: Pick<Wallet, 'conflictHeight'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  /** No reorg removes a block with this many confirmations. */
+  readonly irrevocableDepth: number;
+  readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
+}
+
+/**
+ * Watches the fundings of zero-conf channels until a block holds them, tells each channel whether its funding can still
+ * confirm, and raises the alarms. The opener's wallet sees when the funding's coins are spent otherwise. The accepter
+ * does not know these coins: it sees only that the mempool lacks the funding.
+ */
+export class TrustedFundings {
+  readonly #options: TrustedFundingsOptions;
+  readonly #absent = new WeakSet<LiveChannel>();
+
+  constructor(options: TrustedFundingsOptions) {
+    this.#options = options;
+  }
+
+  /** Must be called when all blocks up to `height` are processed. Rejects if the chain does not answer. */
+  async watch(height: number): Promise<void> {
+    const waiting = [...this.#options.channels.all()].flatMap((channel) => {
+      const { isZeroConf, funding } = channel.data;
+      const isWaiting = isZeroConf === true && channel.lifecycle !== 'opening' && !channel.isConfirmed;
+      return isWaiting && funding !== undefined ? [this.#look(channel, funding, height)] : [];
+    });
+    await Promise.all(waiting);
+  }
+
+  /** Tells whether the mempool lacked the funding after the last block, also if its opener still has time to broadcast it. */
+  isAbsent(channel: LiveChannel): boolean {
+    return !channel.isConfirmed && this.#absent.has(channel);
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    const { index, data, lifecycle, value } = channel;
+    if (data.isZeroConf !== true) return;
+    const { alarms, chain } = this.#options;
+    const key = keyOf(channel);
+    const isMissing = value.announcement === 'missing' && !channel.isEnded;
+    if (!isMissing) alarms.clear('funding_missing', key);
+    if (channel.isConfirmed || channel.isEnded) alarms.clear('unconfirmed', key);
+    if (isMissing) {
+      const mempool =
+        chain.light === undefined ? ' and not in the mempool' : ', and a light node cannot see the mempool';
+      const message = `channel ${nameOf(channel)}: its funding is in no block${mempool}, so it takes no payments`;
+      alarms.raise('funding_missing', key, { message, channelIndex: index });
+    }
+    if (lifecycle === 'abandoned' && losesBalance(data)) {
+      const message = `channel ${nameOf(channel)}: ${data.failure && failureWords(data.failure)}; our balance of ${data.toLocalMsat} msat is lost`;
+      alarms.raise('funding_lost', key, { message });
+    }
+  }
+
+  async #look(channel: LiveChannel, { txid }: Funding, height: number): Promise<void> {
+    const { chain, wallet, alarms, irrevocableDepth, submit } = this.#options;
+    const { index, data } = channel;
+    const waited = height - data.openedAtHeight;
+    this.changed(channel);
+    const conflictHeight = data.isOpener ? wallet.conflictHeight(displayTxid(txid)) : undefined;
+    if (conflictHeight !== undefined) {
+      const isFinal = height - conflictHeight + 1 >= irrevocableDepth;
+      submit(index, { type: isFinal ? 'fundingDoubleSpent' : 'fundingMissing' });
+      return;
+    }
+    // The wallet raises this alarm for a funding of its own.
+    if (!data.isOpener && waited >= PATIENCE_BLOCKS) {
+      const message = `channel ${nameOf(channel)}: no block has taken the peer's funding for ${waited} blocks`;
+      alarms.raise('unconfirmed', keyOf(channel), { message, channelIndex: index });
+    }
+    if (chain.light !== undefined) {
+      const isTrusted = data.isOpener || waited < LIGHT_TRUST_BLOCKS;
+      submit(index, { type: isTrusted ? 'fundingSeen' : 'fundingMissing' });
+      return;
+    }
+    const isThere = await hasFunding(chain, channel);
+    if (isThere) this.#absent.delete(channel);
+    else this.#absent.add(channel);
+    // The output of a channel that ends is also gone if the mempool holds the transaction that spends it.
+    const mayBeSpent = channel.lifecycle === 'failed' || channel.lifecycle === 'closing';
+    if (isThere) submit(index, { type: 'fundingSeen' });
+    else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
+  }
+}
+
+/** Tells whether this node loses money when it gives the channel up. Only a peer's zero-conf channel can have some. */
+export const losesBalance = (data: ChannelData): data is ChannelData & { readonly funding: Funding } =>
+  data.isZeroConf === true && data.localReady && !data.isOpener && data.funding !== undefined && data.toLocalMsat > 0n;
+
+/** Tells whether a block or the mempool has the channel's funding output, with its amount and script. */
+export async function hasFunding(chain: Pick<Chain, 'unspentOutput'>, { data }: LiveChannel): Promise<boolean> {
+  if (data.funding === undefined) return false;
+  const output = await chain.unspentOutput(displayTxid(data.funding.txid), data.funding.outputIndex);
+  const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey);
+  return output?.amountSat === data.fundingSatoshis && equals(output.script, scriptPubkey);
+}
+
+const keyOf = ({ index }: LiveChannel): string => `zero-conf-${index}`;

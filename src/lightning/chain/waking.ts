@@ -1,0 +1,191 @@
+import { createActor, type Actor } from 'xstate';
+import { deadlineFailure, FORCEABLE } from '../../../machines/channel/commitments/deadlines.ts';
+import { READING_MS, wakingMachine } from '../../../machines/waking/waking.machine.ts';
+import type { WakingEffect, WakingEvent, WakingTimer } from '../../../machines/waking/waking.machine.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { SleepWatch } from '../../common/runtime/sleep-watch.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { Discovery } from '../discovery/discovery.ts';
+import type { PeerManager } from '../peers/peer-manager.ts';
+import type { ChainFeed } from './chain-feed.ts';
+import type { ChainFollower } from './chain-follower.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+type Options = Pick<NodeOptions, 'clock' | 'chain' | 'logger' | 'isChainOld' | 'lostAddress'>;
+
+interface Parts {
+  readonly channels: ChannelManager;
+  readonly dispatcher: Dispatcher;
+  readonly feed: ChainFeed;
+  readonly follower: Pick<ChainFollower, 'isCurrent'>;
+  readonly peers: PeerManager;
+  readonly discovery: Discovery | undefined;
+}
+
+/** On some systems timers run on during a sleep. The chart's timers run in such steps, so a sleep takes at most one. */
+const STEP_MS = 5_000;
+/** A call that waits for the chain looks this often. */
+const CALL_LOOK_MS = 250;
+
+/**
+ * Runs the chart that brings a node back after a start or a sleep. Each question to it first looks at the clock, so
+ * that nothing acts on the state from before a sleep which no timer has noticed yet.
+ */
+export class Waking {
+  readonly #options: Options;
+  readonly #parts: Parts;
+  readonly #watch: SleepWatch;
+  readonly #actor: Actor<typeof wakingMachine>;
+  readonly #effects: WakingEffect[] = [];
+  readonly #timers = new Map<WakingTimer, () => void>();
+
+  constructor(options: Options, parts: Parts) {
+    const { clock, lostAddress } = (this.#options = options);
+    this.#parts = parts;
+    this.#watch = new SleepWatch({ clock, lostAddress, onWake: (reason) => this.#send({ type: 'woke', reason }) });
+    this.#actor = createActor(wakingMachine, { input: { emit: (effect) => void this.#effects.push(effect) } }).start();
+  }
+
+  /** Must be called before the node reads its first block. */
+  start(): void {
+    this.#send({ type: 'start' });
+    this.#watch.start();
+  }
+
+  stop(): void {
+    this.#watch.stop();
+    for (const cancel of this.#timers.values()) cancel();
+    this.#actor.stop();
+  }
+
+  /** Whether the chain may have later blocks than the node has read, so that no HTLC may be sent or accepted. */
+  get isChainOld(): boolean {
+    const { cause, phase } = this.#state();
+    const isReading = phase === 'reading' ? cause === 'waking' : ['woken', 'stalled', 'behind'].includes(phase);
+    return isReading || this.#isBackendOld;
+  }
+
+  /**
+   * Returns the height from which something new counts its blocks, such as a blinded path or a stream channel. Throws
+   * `chain_old` if there may be later blocks, so it must be called before anything is made.
+   */
+  currentHeight(): number {
+    if (!this.isChainOld) return this.#parts.feed.height;
+    throw new RunnelError('chain_old', 'this node lacks the latest blocks, so it cannot tell when this would expire');
+  }
+
+  /** Resolves with true once a node that has woken knows the height. Resolves with false if that takes too long. */
+  async awaitChain(): Promise<boolean> {
+    for (let waitedMs = 0; this.isChainOld; waitedMs += CALL_LOOK_MS) {
+      const { status, value } = this.#actor.getSnapshot();
+      if (status !== 'active' || value.cause === 'start' || value.phase === 'awake' || waitedMs >= READING_MS)
+        return false;
+      await new Promise<void>((resolve) => void this.#options.clock.setTimer(CALL_LOOK_MS, resolve));
+    }
+    return true;
+  }
+
+  /** Whether the node has woken, and is still waiting for the first peer of its channels. */
+  get awaitsPeers(): boolean {
+    const { cause, phase } = this.#state();
+    if (cause === 'start' || phase === 'awake') return false;
+    const { channels, peers } = this.#parts;
+    const all = [...channels.all()];
+    return phase === 'woken' || (all.length > 0 && !all.some(({ nodeId }) => peers.isUp(nodeId)));
+  }
+
+  /** Whether the node has just started, and this channel has been offline ever since. */
+  isAwaitedAtStart(channelIndex: number): boolean {
+    const channel = this.#parts.channels.get(channelIndex);
+    if (channel === undefined || channel.hasBeenOnline || channel.lifecycle !== 'normal') return false;
+    const { cause, phase } = this.#state();
+    if (cause !== 'start' || !['reading', 'meeting'].includes(phase) || !channel.isFunded) return false;
+    // Channels are restored before their peers are dialled, so a peer need not be sought yet.
+    return !this.#parts.peers.list().some(({ nodeId, isApart }) => isApart && nodeId === channel.nodeId);
+  }
+
+  /**
+   * Whether a block counts as one that the node has missed: see `BlockConnected.wasMissed`. After a sleep the backend
+   * may get such blocks late, since it lost its network too.
+   */
+  get postponesDeadlines(): boolean {
+    const { cause, phase } = this.#state();
+    return phase !== 'awake' && !(cause === 'start' && phase === 'meeting');
+  }
+
+  /** Must be called each time that the node has read all blocks of its backend. */
+  caughtUp(): void {
+    if (this.#actor.getSnapshot().value.phase !== 'awake')
+      this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue: this.#isOverdue });
+    // If the backend's answer is from before a sleep, this takes the chart back before anybody can act on it.
+    this.#watch.check();
+  }
+
+  get #isBackendOld(): boolean {
+    return this.#options.isChainOld?.() === true;
+  }
+
+  get #isOverdue(): boolean {
+    const { channels, feed } = this.#parts;
+    return [...channels.all()].some(
+      (channel) => FORCEABLE.has(channel.lifecycle) && deadlineFailure(channel, feed.height) !== undefined,
+    );
+  }
+
+  #state() {
+    this.#watch.check();
+    return this.#actor.getSnapshot().value;
+  }
+
+  #send(event: WakingEvent): void {
+    if (this.#actor.getSnapshot().status !== 'active') return;
+    this.#actor.send(event);
+    for (const effect of this.#effects.splice(0)) this.#perform(effect);
+  }
+
+  #perform(effect: WakingEffect): void {
+    const { chain, logger } = this.#options;
+    const { channels, dispatcher, feed, peers, discovery } = this.#parts;
+    switch (effect.type) {
+      case 'endLinks':
+        logger.info(`${effect.reason}: the node reads the chain, and then connects to its peers again`);
+        peers.suspend();
+        discovery?.suspend();
+        chain.refresh?.();
+        return;
+      case 'dialPeers':
+        peers.resume();
+        discovery?.resume();
+        // Payments may wait for a channel that is online already. Any turn continues them.
+        if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
+        return;
+      case 'awaitChannels':
+        for (const channel of channels.all())
+          channel.isAwaitedAfterSleep = effect.isAwaited && peers.isSought(channel.nodeId);
+        return;
+      case 'judgeDeadlines':
+        dispatcher.run((turn) => feed.checkDeadlines(turn));
+        return;
+      case 'cancelTimer':
+        this.#timers.get(effect.timer)?.();
+        this.#timers.delete(effect.timer);
+        return;
+      case 'setTimer':
+        this.#setTimer(effect.timer, effect.delayMs);
+    }
+  }
+
+  #setTimer(timer: WakingTimer, leftMs: number): void {
+    const cancel = this.#options.clock.setTimer(Math.min(leftMs, STEP_MS), () => {
+      this.#watch.check();
+      // A sleep that has only now been noticed may have ended the state that set the timer.
+      if (this.#timers.get(timer) !== cancel) return;
+      if (leftMs > STEP_MS) return this.#setTimer(timer, leftMs - STEP_MS);
+      // The backend may have caught up with many blocks that the node has not read yet.
+      const isChainOld = this.#isBackendOld || !this.#parts.follower.isCurrent;
+      this.#send({ type: timer, isChainOld, isOverdue: this.#isOverdue });
+    });
+    this.#timers.set(timer, cancel);
+  }
+}

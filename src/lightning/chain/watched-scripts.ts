@@ -1,0 +1,69 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { possibleFundings } from '../../../machines/channel/ending/found-splices.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { p2wsh } from '../../../machines/commitment/scripts.ts';
+import { returnScript, streamScript } from '../../../machines/stream/script.ts';
+import type { StreamTerms } from '../../../machines/stream/terms.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { Streams } from '../streams/streams.ts';
+import type { OutsideStore } from '../../features/cold/outside-store.ts';
+
+export interface WatchedScriptsOptions {
+  readonly wallet: Pick<Wallet, 'watchedScripts'>;
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly streams: Pick<Streams, 'all'>;
+  readonly outsideStore: Pick<OutsideStore, 'watchedScripts'>;
+}
+
+/**
+ * Makes the function that lists the node's output scripts for `Chain.follow`. A filter has the scripts that a block pays
+ * to and those that it spends from (BIP 158, "Contents"), so one script finds both the making and the spend of an
+ * output. The node's own transactions and their rivals spend these outputs too.
+ *
+ * The list follows from the present state alone, and spent outputs stay in it. So it is right after a reorg as well.
+ */
+export function watchedScripts({
+  wallet,
+  channels,
+  streams,
+  outsideStore,
+}: WatchedScriptsOptions): () => Uint8Array[] | undefined {
+  const ofChannel = remembered(scriptsOfChannel);
+  const ofStream = remembered(scriptsOfStream);
+  return () =>
+    wallet.watchedScripts()?.concat(
+      [...channels.all()].flatMap(({ data }) => ofChannel(data)),
+      streams.all().flatMap(({ terms }) => ofStream(terms)),
+      outsideStore.watchedScripts(),
+    );
+}
+
+/** Returns the scripts of all outputs for which `BlockWatch` looks: the fundings, and those of the channel's ending. */
+function scriptsOfChannel(data: ChannelData): Uint8Array[] {
+  const { local, remote, outputs, confirmation, splices = [], formerFundings = [] } = data;
+  if (remote === undefined) return [];
+  const others = [...(confirmation === undefined ? formerFundings : []), ...splices];
+  const keys = [remote.fundingPubkey, ...others.map(({ remoteFundingPubkey }) => remoteFundingPubkey)];
+  return [
+    ...keys.map((key) => fundingOutput(local.fundingPubkey, key).scriptPubkey),
+    ...possibleFundings(data).map(({ script }) => Uint8Array.from(script)),
+    ...outputs.flatMap(({ outpoint, witnessScript }) => (outpoint === undefined ? [] : [p2wsh(witnessScript)])),
+  ];
+}
+
+/** Returns the scripts of a stream channel's output, and of the output that pays the rest back. */
+export const scriptsOfStream = (terms: StreamTerms): Uint8Array[] => [
+  p2wsh(streamScript(terms)),
+  p2wsh(returnScript(terms.refundKey)),
+];
+
+/** Keeps the result for each immutable object, since the scripts are listed for each of thousands of blocks. */
+function remembered<Key extends object>(scriptsOf: (key: Key) => Uint8Array[]): (key: Key) => Uint8Array[] {
+  const known = new WeakMap<Key, Uint8Array[]>();
+  return (key) => {
+    const scripts = known.get(key) ?? scriptsOf(key);
+    known.set(key, scripts);
+    return scripts;
+  };
+}

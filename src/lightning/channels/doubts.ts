@@ -1,0 +1,213 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/reestablish.ts';
+import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
+import { unsecuredSat } from '../../../machines/onchain/claims.ts';
+import { toSatFloor } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import { pastUnknownIndexes } from '../backup/restore.ts';
+import type { ChannelManager } from './channel-manager.ts';
+import { DoubtStore, EVERY_CHANNEL } from './doubt-store.ts';
+import type { LiveChannel } from './live-channel.ts';
+import { nameOf, type Endings } from '../chain/endings.ts';
+import type { Funding } from '../chain/funding.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+/** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
+const COMMITMENT_LOCKTIME = 0x20;
+
+/** A snapshot may be older than so many channels, whose indexes must not be used again. */
+const UNCLEAN_STOP_INDEXES = 1_000;
+
+interface Parts {
+  readonly channels: ChannelManager;
+  readonly repairedIndexes: readonly number[];
+  readonly dispatcher: Dispatcher;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly funding: Pick<Funding, 'broadcastEnding'>;
+  readonly endings: Pick<Endings, 'update'>;
+}
+
+type Options = Pick<NodeOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
+
+/**
+ * Withholds our commitment of each channel whose latest state may be missing, as machines/doubt decides. The peer could
+ * take the whole channel for a revoked one. Any doubt ends when the peer's `channel_reestablish` agrees with our state
+ * (BOLT 2, "Message Retransmission"), or when the owner says so.
+ */
+export class Doubts {
+  readonly #options: Options;
+  readonly #parts: Parts;
+  readonly #store: DoubtStore;
+  #doubts: Map<number, Doubt>;
+  readonly #withheld = new Map<number, Transaction>();
+
+  constructor(options: Options, parts: Parts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#store = new DoubtStore(options.database);
+    this.#doubts = this.#store.all();
+  }
+
+  /** Must be called before any channel hears of a block or a peer. */
+  async start(): Promise<void> {
+    const { channels } = this.#parts;
+    this.#tellRepairs();
+    const due = this.#doubts.get(EVERY_CHANNEL);
+    if (due !== undefined) await this.#doubtEach(due);
+    for (const [index, doubt] of this.#doubts) {
+      const channel = channels.get(index);
+      if (channel === undefined || isSettled(channel)) this.#send(index, { type: 'settled' });
+      else if (doubt === 'suspect' && !isSpent(channel)) this.#alarm(channel);
+    }
+  }
+
+  /** Returns the state as the owner sees it. Before `start`, the doubt about all channels counts. */
+  stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer'> {
+    const both = [this.#doubts.get(index), this.#doubts.get(EVERY_CHANNEL)];
+    if (both.includes('suspect')) return 'suspect';
+    return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
+  }
+
+  /** Tells whether a transaction is our commitment of a channel in doubt, and must not be broadcast. */
+  withholds(transaction: Transaction): boolean {
+    const [input] = transaction.ins;
+    if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
+    const isInput = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
+      funding?.outputIndex === input.index && equals(funding.txid, input.hash);
+    // A commitment is offered again with each block, also when a splice or a reorg has changed the channel's funding.
+    const channel = this.#channels().find(({ data }) =>
+      [data, ...(data.splices ?? []), ...(data.formerFundings ?? [])].some(isInput),
+    );
+    if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
+    const { index, data } = channel;
+    if (data.failure?.code === 'peer_error' && this.#send(index, { type: 'peerAsksToClose' })) return false;
+    const stakeSat = unsecuredSat(channel);
+    if (this.#send(index, { type: 'broadcast', stakeSat, balanceSat: toSatFloor(data.toLocalMsat) })) return false;
+    this.#withheld.set(index, transaction);
+    this.#alarm(channel);
+    return true;
+  }
+
+  has({ index }: LiveChannel): boolean {
+    return this.#doubts.has(index);
+  }
+
+  /**
+   * Judges the peer's `channel_reestablish`. The chart does so too, but not once the channel has failed, which an HTLC
+   * that expires during the doubt brings about.
+   */
+  heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
+    if (!this.has(channel)) return;
+    const { data, index: channelIndex, lifecycle } = channel;
+    const localPoint = (number: number): Uint8Array => channel.keys.channel.perCommitmentPoint(number);
+    if (reestablishViolation(data, message, localPoint) === undefined)
+      turn.afterCommit(() => this.end('peerAgrees', [channel]));
+    else if (message.nextRevocationNumber <= data.localCommitmentNumber)
+      turn.afterCommit(() => this.end('peerAsksToClose', [channel]));
+    else if (lifecycle === 'failed' && hasFallenBehind(data, message, localPoint))
+      turn.dispatch({ to: 'channel', channelIndex, event: { type: 'outdated' } });
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    if (!this.has(channel)) return;
+    if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
+    else if (isSpent(channel)) {
+      // The doubt stays, since a reorg may undo the spend. The commitment is then offered, and withheld, again.
+      this.#withheld.delete(channel.index);
+      this.#parts.alarms.clear('state_unconfirmed', String(channel.index));
+    }
+  }
+
+  /** Must be called with the channels on which a tower of the owner agrees, before it is told of any other. */
+  compared(agreed: LiveChannel[]): void {
+    this.end('towerAgrees', agreed);
+    for (const index of this.#doubts.keys()) this.#send(index, { type: 'towerLacks' });
+  }
+
+  /** Ends the doubts about these channels for which the reason suffices, and broadcasts what was withheld. Returns those channels. */
+  end(
+    reason: Exclude<DoubtEvent['type'], 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
+    channels = this.#channels(),
+  ): LiveChannel[] {
+    const ended = channels.filter(({ index }) => {
+      const commitment = this.#withheld.get(index);
+      const isOver = this.#send(index, { type: reason });
+      if (isOver && commitment !== undefined) this.#parts.funding.broadcastEnding(commitment);
+      return isOver;
+    });
+    if (ended.length > 0) this.#parts.endings.update();
+    return ended;
+  }
+
+  /** Replaces the doubt about all channels by one about each that may have had a later state. */
+  async #doubtEach(doubt: Doubt): Promise<void> {
+    const { channels, dispatcher } = this.#parts;
+    const { database, chainHash, randomBytes } = this.#options;
+    // The lost commits may have given indexes to channels, and no keys may be used twice. The same old state may be
+    // started from again, so the jump is random. It is short after a crash, which may happen very often.
+    const [high = 0, low = 0] = randomBytes(2);
+    const nextIndex =
+      doubt === 'suspect'
+        ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
+        : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
+    // A channel that had failed or was closing took no update afterwards, so its commitment is the latest.
+    const open = [...channels.all()].filter(({ lifecycle }) => lifecycle !== 'failed' && lifecycle !== 'closing');
+    await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
+    const event = { type: doubt === 'suspect' ? 'evidence' : 'uncleanStop' } as const;
+    database.transaction(() => {
+      this.#store.save(EVERY_CHANNEL, 'trusted');
+      for (const { index } of open) this.#store.save(index, nextDoubt(this.#doubts.get(index) ?? 'trusted', event));
+    });
+    this.#doubts = this.#store.all();
+  }
+
+  #channels(): LiveChannel[] {
+    return [...this.#doubts.keys()].flatMap((index) => this.#parts.channels.get(index) ?? []);
+  }
+
+  /** Gives an event to the chart of a channel in doubt, and tells whether that has ended the doubt. */
+  #send(index: number, event: DoubtEvent): boolean {
+    const doubt = this.#doubts.get(index);
+    if (doubt === undefined) return false;
+    const next = nextDoubt(doubt, event);
+    if (next !== doubt) this.#store.save(index, next);
+    if (next !== 'trusted') {
+      this.#doubts.set(index, next);
+      return false;
+    }
+    this.#doubts.delete(index);
+    this.#withheld.delete(index);
+    this.#parts.alarms.clear('state_unconfirmed', String(index));
+    return true;
+  }
+
+  #alarm(channel: LiveChannel): void {
+    const why =
+      this.stateOf(channel) === 'suspect'
+        ? 'its latest state may be missing'
+        : 'its peer has not confirmed its state since an unclean stop';
+    this.#parts.alarms.raise('state_unconfirmed', String(channel.index), {
+      message: `channel ${nameOf(channel)}: ${why}, so the node does not force close it`,
+      channelIndex: channel.index,
+    });
+  }
+
+  #tellRepairs(): void {
+    const { alarms, repairedIndexes } = this.#parts;
+    const rows = `the rows of ${repairedIndexes.length} of its channels were damaged, and their journals had them whole`;
+    const repairs = [this.#options.repaired ?? [], repairedIndexes.length > 0 ? rows : []].flat();
+    if (repairs.length > 0)
+      alarms.raise('storage_repaired', 'database', { message: `the database was repaired: ${repairs.join('; ')}` });
+  }
+}
+
+/** The chart of such a channel makes no commitment any more. A reorg may still undo a spend, so that does not count. */
+const isSettled = ({ isEnded, lifecycle }: LiveChannel): boolean => isEnded || lifecycle === 'fallenBehind';
+
+const isSpent = ({ data }: LiveChannel): boolean => data.fundingSpend !== undefined;

@@ -1,0 +1,161 @@
+import { awaitedAnswers, promptAnswers } from '../../../machines/channel/connection/awaited-answers.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { ChannelManager } from './channel-manager.ts';
+import type { LiveChannel } from './live-channel.ts';
+import { nameOf } from '../chain/endings.ts';
+
+/** A new connection mends most faults, so a channel may end this many in a row at once. */
+export const FREE_HANG_UPS = 2;
+/** The next connection lasts at least this long, and each later one twice as long as the one before. */
+export const FIRST_LINK_MS = 60_000;
+/** A fault may pass by itself, as a refused feerate does. So the channel gets a new connection at least this often. */
+export const LONGEST_LINK_MS = 3_600_000;
+/** The trouble is over when the channel has worked for this long. */
+export const RECOVERY_MS = 5 * 60_000;
+
+export interface HangUpsOptions {
+  readonly channels: Pick<ChannelManager, 'ofPeer' | 'get'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly clock: Clock;
+  /** Tells whether something other than a Lightning channel needs the connection to a peer. */
+  readonly isNeeded: (nodeId: NodeId) => boolean;
+  readonly hangUp: (nodeId: NodeId, reason: string) => void;
+  /** Tells a channel that it has no connection, although its peer stays connected. */
+  readonly takeOffline: (channelIndex: number) => void;
+}
+
+interface Trouble {
+  readonly nodeId: NodeId;
+  /** The channel has asked to end this many connections in a row. */
+  count: number;
+  hasAskedOnThisLink: boolean;
+  linkSinceMs: number;
+  cancelHangUp: (() => void) | undefined;
+  cancelRecovery: (() => void) | undefined;
+}
+
+/**
+ * Keeps one channel's trouble in that channel. A channel asks to hang up after a warning, and when its peer lets it wait
+ * too long (BOLT 1, "The error and warning Messages"). A peer that repeats the fault on each connection would keep all its
+ * channels offline that way. So the connection then stays for a growing time, and only the troubled channel is offline.
+ *
+ * The chart is `offline` from its request on, whenever the connection ends. It ignores the peer's messages there, and
+ * still goes to the chain for an HTLC at its deadline. The timers are here because the chart has no clock.
+ */
+export class HangUps {
+  readonly #options: HangUpsOptions;
+  readonly #troubles = new Map<number, Trouble>();
+
+  constructor(options: HangUpsOptions) {
+    this.#options = options;
+  }
+
+  /** Ends the connection for a channel, now or later. Call this once the turn that asks for it is on disk. */
+  request(channel: LiveChannel, reason: string): void {
+    const { clock, hangUp, takeOffline } = this.#options;
+    const { index, nodeId } = channel;
+    const isShared = this.#isShared(channel);
+    if (isOver(channel)) {
+      // Only a channel that has lost state gains by a new connection, on which it asks the peer to close.
+      if (!isShared || channel.lifecycle === 'fallenBehind') hangUp(nodeId, reason);
+      return;
+    }
+    const trouble = this.#note(channel, reason);
+    if (trouble.cancelHangUp !== undefined) return;
+    const waitMs = isShared ? trouble.linkSinceMs + leastLinkMs(trouble.count) - clock.now() : 0;
+    if (waitMs <= 0) return hangUp(nodeId, reason);
+    trouble.cancelHangUp = clock.setTimer(waitMs, () => hangUp(nodeId, reason));
+    if (channel.value.connection !== 'offline') takeOffline(index);
+  }
+
+  /** Call this when a connection begins or ends. */
+  peerChanged(nodeId: NodeId): void {
+    for (const trouble of this.#troubles.values()) {
+      if (trouble.nodeId !== nodeId) continue;
+      cancelTimers(trouble);
+      trouble.hasAskedOnThisLink = false;
+      trouble.linkSinceMs = this.#options.clock.now();
+    }
+  }
+
+  /** Call this for each channel that a turn touched, once the turn is on disk. */
+  changed(channel: LiveChannel): void {
+    const trouble = this.#troubles.get(channel.index);
+    if (trouble === undefined) return;
+    if (isOver(channel)) this.#forget(channel.index, trouble);
+    else if (isOnline(channel) && trouble.cancelRecovery === undefined) this.#awaitRecovery(channel, trouble);
+  }
+
+  #isShared({ index, nodeId }: LiveChannel): boolean {
+    const { channels, isNeeded } = this.#options;
+    return isNeeded(nodeId) || channels.ofPeer(nodeId).some((other) => other.index !== index && !isOver(other));
+  }
+
+  #note(channel: LiveChannel, reason: string): Trouble {
+    const { alarms, clock } = this.#options;
+    const { index, nodeId } = channel;
+    const trouble = this.#troubles.get(index) ?? {
+      nodeId,
+      count: 0,
+      hasAskedOnThisLink: false,
+      linkSinceMs: clock.now(),
+      cancelHangUp: undefined,
+      cancelRecovery: undefined,
+    };
+    this.#troubles.set(index, trouble);
+    if (trouble.hasAskedOnThisLink) return trouble;
+    cancelTimers(trouble);
+    trouble.hasAskedOnThisLink = true;
+    trouble.count += 1;
+    if (trouble.count > FREE_HANG_UPS) {
+      const name = nameOf(channel);
+      alarms.raise('channel_stalled', String(index), {
+        message: `channel ${name} takes no payments, since it has met a fault on each of the last ${trouble.count} connections to its peer: ${reason}`,
+        advice: `ask the operator of the peer to mend the fault, or end the channel with \`runnel close ${name} --force\`; the node tries again at least once an hour`,
+        channelIndex: index,
+      });
+    }
+    return trouble;
+  }
+
+  /** A channel that is online does not work while it is paused, or waits for one answer all the time. */
+  #awaitRecovery(channel: LiveChannel, trouble: Trouble): void {
+    const before = awaitedBy(channel);
+    trouble.cancelRecovery = this.#options.clock.setTimer(RECOVERY_MS, () => {
+      trouble.cancelRecovery = undefined;
+      const now = this.#options.channels.get(channel.index);
+      if (now === undefined || !isOnline(now)) return;
+      const awaited = awaitedBy(now);
+      const isWaiting = promptAnswers.some((name) => awaited[name] !== undefined && awaited[name] === before[name]);
+      if (isWaiting || now.isPaused) this.#awaitRecovery(now, trouble);
+      else this.#forget(now.index, trouble);
+    });
+  }
+
+  #forget(channelIndex: number, trouble: Trouble): void {
+    cancelTimers(trouble);
+    this.#troubles.delete(channelIndex);
+    this.#options.alarms.clear('channel_stalled', String(channelIndex));
+  }
+}
+
+const leastLinkMs = (count: number): number =>
+  count <= FREE_HANG_UPS ? 0 : Math.min(FIRST_LINK_MS * 2 ** (count - FREE_HANG_UPS - 1), LONGEST_LINK_MS);
+
+const isOnline = ({ value }: LiveChannel): boolean => value.connection === 'online';
+
+/** The channel has nothing left to agree on with its peer. */
+const isOver = ({ isEnded, value, data }: LiveChannel): boolean =>
+  isEnded || value.connection === 'refusing' || data.fundingSpend !== undefined;
+
+const awaitedBy = ({ value, data, htlcs }: LiveChannel): ReturnType<typeof awaitedAnswers> =>
+  awaitedAnswers(value, data, htlcs.size > 0);
+
+function cancelTimers(trouble: Trouble): void {
+  trouble.cancelHangUp?.();
+  trouble.cancelRecovery?.();
+  trouble.cancelHangUp = undefined;
+  trouble.cancelRecovery = undefined;
+}

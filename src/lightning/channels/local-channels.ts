@@ -1,0 +1,27 @@
+import { affordableMsat } from '../../../machines/channel/commitments/balances.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
+import { inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
+import type { ChannelManager } from './channel-manager.ts';
+import type { LocalChannel } from '../routing/route-request.ts';
+
+/**
+ * The node's own channels as the router sees them, with the amount that each can send. A channel that is full or
+ * being spliced counts too, since payments wait for it.
+ */
+export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>): LocalChannel[] {
+  return [...channels.all()].flatMap((channel) => {
+    const { data, htlcs } = channel;
+    const online = channel.takesPayments && !channels.isFrozen(channel.index);
+    const shortChannelId = ownIdOf(data);
+    if (channel.lifecycle !== 'normal' || data.remote === undefined || shortChannelId === undefined) return [];
+    return {
+      shortChannelId,
+      inboundId: inboundIdOf(channel) ?? shortChannelId,
+      peer: channel.nodeId,
+      spendableMsat: affordableMsat(negotiated(data), htlcs, 'local'),
+      htlcMinimumMsat: data.remote.htlcMinimumMsat,
+      htlcMaximumMsat: data.remote.maxHtlcValueInFlightMsat,
+      online,
+    };
+  });
+}

@@ -1,0 +1,155 @@
+import { equals, fromString } from 'uint8arrays';
+import { hasVariation } from '../../../../machines/channel/channel-type.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/commitments/deadlines.ts';
+import { withEstimate } from '../../../../machines/channel/commitments/fee-exposure.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import { ALL_CHANNELS } from '../../../../protocols/wire/bolt1.ts';
+import { encodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../../common/runtime/turn.ts';
+import type { ChannelManager } from '../channel-manager.ts';
+import type { LiveChannel } from '../live-channel.ts';
+import type { RiskAccount } from '../../risk/risk-account.ts';
+import { acceptedTerms, typeRefusal } from './opening-terms.ts';
+
+export interface ChannelAccepterOptions {
+  readonly channels: ChannelManager;
+  readonly dispatcher: Dispatcher;
+  readonly clock: Clock;
+  readonly chainHash: Uint8Array;
+  /** Returns the features of channels that are negotiated with a connected peer. */
+  readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
+  readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
+  /** A new script of the wallet, to which the channel pays at its end. */
+  readonly newScript: () => Uint8Array;
+  readonly newAlias: () => bigint;
+  /** The owner lets these peers use their channels before the funding confirms. */
+  readonly zeroConfPeers: readonly NodeId[];
+  /** Tells whether a just-in-time invoice waits for this channel, which is then used before it confirms too. */
+  readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
+  readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
+  readonly blockHeight: () => number;
+  /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
+  readonly feeEstimate: () => number;
+}
+
+/**
+ * So many channels opened by peers may wait for their funding: of one peer, and of all peers without a funded channel
+ * with us. Such a channel costs the peer nothing, since it may name a funding that does not exist, but the node
+ * remembers it for two weeks.
+ */
+const MAX_UNFUNDED_PER_PEER = 4;
+const MAX_UNFUNDED = 100;
+
+const OVER_RISK =
+  'the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel';
+
+/** Accepts the channels that peers open, or refuses them. */
+export class ChannelAccepter {
+  readonly #options: ChannelAccepterOptions;
+  /** Cancels the timers of the channels whose opening has begun, by their index. */
+  readonly #timers = new Map<number, () => void>();
+
+  constructor(options: ChannelAccepterOptions) {
+    this.#options = options;
+  }
+
+  /** Answers a peer's `open_channel`. Must be called within a turn. */
+  accept(nodeId: NodeId, message: MessageOf<'open_channel'>, bytes: Uint8Array, turn: Turn): void {
+    const { channels, clock, dispatcher, send, newScript, chainHash, blockHeight } = this.#options;
+    const { temporaryChannelId } = message;
+    const namesake = channels.find(nodeId, temporaryChannelId);
+    if (namesake !== undefined) {
+      // BOLT 2, "The `open_channel` Message": the temporary id must differ from that of every other channel with this
+      // peer. The channel that has the id already answers.
+      turn.dispatch({ to: 'channel', channelIndex: namesake.index, event: { type: 'message', message }, bytes });
+      return;
+    }
+    const isJit = this.#options.isJit(nodeId, message);
+    const isAllowed = isJit || this.#options.zeroConfPeers.includes(nodeId);
+    // At a limit on the money at risk, a channel that need not be zero-conf waits for its confirmations.
+    const isTrusted = isAllowed && this.#options.risk.mayUseUnconfirmed(nodeId, message.pushMsat, isJit);
+    const isOverRisk = isAllowed && !isTrusted && (isJit || hasVariation(message, 'option_zeroconf'));
+    const refusal = isOverRisk
+      ? OVER_RISK
+      : (typeRefusal(message, isTrusted) ?? this.#refusal(nodeId, temporaryChannelId, turn));
+    if (refusal !== undefined) {
+      const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
+      turn.afterCommit(() => send(nodeId, [error]));
+      return;
+    }
+    const { index: channelIndex } = channels.create({
+      isOpener: false,
+      openedAtHeight: blockHeight(),
+      remoteNodeId: bytesOf(nodeId),
+      chainHash,
+      temporaryChannelId,
+      fundingSatoshis: message.fundingSatoshis,
+      ...acceptedTerms(this.#options.featuresWith(nodeId), message, isTrusted),
+      ...(isJit && { isJit, isZeroConf: true }),
+      localAlias: this.#options.newAlias(),
+      announce: false,
+      ...withEstimate(this.#options.feeEstimate()),
+      feeratePerKw: message.feeratePerKw,
+      openingFeeratePerKw: message.feeratePerKw,
+      shutdownScript: newScript(),
+    });
+    const cancelTimer = clock.setTimer(OPENING_TIMEOUT_MS, () => {
+      dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'openingTimedOut' } });
+    });
+    this.#timers.set(channelIndex, cancelTimer);
+    turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
+  }
+
+  /** Stops the timer of a channel whose opening has ended. Must be called when a turn changed it. */
+  changed({ index, lifecycle }: LiveChannel): void {
+    if (lifecycle !== 'opening') this.#forget(index);
+  }
+
+  /** Forgets the openings of channels that were lost with a discarded turn. */
+  forgetLost(): void {
+    for (const index of this.#timers.keys()) if (this.#options.channels.get(index) === undefined) this.#forget(index);
+  }
+
+  /** Stops all timers, since the node stops. */
+  stop(): void {
+    for (const index of this.#timers.keys()) this.#forget(index);
+  }
+
+  #forget(channelIndex: number): void {
+    this.#timers.get(channelIndex)?.();
+    this.#timers.delete(channelIndex);
+  }
+
+  /** The reason why a peer may not open another channel now, found before any work is spent on the channel. */
+  #refusal(nodeId: NodeId, temporaryChannelId: Uint8Array, turn: Turn): string | undefined {
+    // An error message with this id would mean all channels (BOLT 1).
+    if (equals(temporaryChannelId, ALL_CHANNELS)) return 'expected a temporary_channel_id other than zero';
+    const theirs = this.#options.channels.ofPeer(nodeId);
+    if (!hasRoom(theirs, MAX_UNFUNDED_PER_PEER, turn))
+      return `at most ${MAX_UNFUNDED_PER_PEER} channels may wait for their funding at once`;
+    if (theirs.some(({ data }) => data.shortChannelId !== undefined)) return undefined;
+    const all = [...this.#options.channels.all()];
+    return hasRoom(all, MAX_UNFUNDED, turn) ? undefined : 'too many channels wait for their funding: try again later';
+  }
+}
+
+/**
+ * Tells whether one more channel may wait for its funding. If there are too many, the oldest that failed is forgotten,
+ * since its opener may have given it up without a funding transaction.
+ */
+function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): boolean {
+  const unfunded = channels.filter(isUnfunded);
+  if (unfunded.length < limit) return true;
+  const failed = unfunded.find(({ canMakeRoom }) => canMakeRoom);
+  if (failed === undefined) return false;
+  turn.dispatch({ to: 'channel', channelIndex: failed.index, event: { type: 'placeNeeded' } });
+  return true;
+}
+
+/** Whether the peer opened the channel and no block has held its funding yet. */
+const isUnfunded = ({ data, isEnded }: LiveChannel): boolean =>
+  !data.isOpener && data.shortChannelId === undefined && !isEnded;

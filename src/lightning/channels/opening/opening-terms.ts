@@ -1,0 +1,53 @@
+/** Decides which type a new channel has, and whether this node uses it before its funding confirms. */
+import { hasVariation, variations, variedType, type Variation } from '../../../../machines/channel/channel-type.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import { wantsAnnouncement } from '../../../../machines/channel/opening/opening.ts';
+import { hasFeature } from '../../../../protocols/wire/features.ts';
+import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+
+type Terms = Pick<ChannelData, 'features' | 'channelType' | 'isZeroConf'>;
+type OpenChannel = MessageOf<'open_channel'>;
+
+/** Other implementations may ask for these kinds of channel, which Runnel lacks. */
+const LACKING = ['option_simple_taproot', 'zero_fee_commitments'] as const;
+
+/** Returns the terms of a channel that this node opens. A private one hides its real id if the peer can do so. */
+export function offeredTerms(
+  features: ChannelData['features'],
+  { announce, isZeroConf = false }: { readonly announce: boolean; readonly isZeroConf?: boolean },
+): Terms {
+  const isWanted: Record<Variation, boolean> = {
+    option_scid_alias: !announce && hasNegotiated({ features }, 'option_scid_alias'),
+    option_zeroconf: isZeroConf,
+  };
+  return { features, ...variedType(variations.filter((name) => isWanted[name])), ...(isZeroConf && { isZeroConf }) };
+}
+
+/** Returns the reason why this node refuses the channel type that a peer asks for (BOLT 2, "The open_channel Message"). */
+export function typeRefusal(message: OpenChannel, isTrusted: boolean): string | undefined {
+  const { channelType = new Uint8Array(), nextLocalNonce } = message;
+  // Taproot channels had other bits before they were specified, but always the nonce.
+  const lacking = nextLocalNonce === undefined ? LACKING.find((name) => hasFeature(channelType, name)) : LACKING[0];
+  if (lacking !== undefined)
+    return `the accepter does not support the channel_type ${lacking}: open a channel with option_anchors`;
+  if (hasVariation(message, 'option_zeroconf') && !isTrusted)
+    return (
+      'the accepter takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
+      'ask its owner to add your node id, or open an ordinary channel'
+    );
+  if (hasVariation(message, 'option_scid_alias') && wantsAnnouncement(message))
+    return 'expected a channel_type without option_scid_alias for a channel that is to be announced';
+  return undefined;
+}
+
+/**
+ * Returns the terms of a channel that a peer opens. A trusted peer need not ask for zero-conf by the channel's type,
+ * since LDK cannot: it takes a `minimum_depth` of 0 as the offer.
+ */
+export function acceptedTerms(features: ChannelData['features'], message: OpenChannel, isTrusted: boolean): Terms {
+  const isZeroConf =
+    isTrusted && (hasVariation(message, 'option_zeroconf') || hasNegotiated({ features }, 'option_zeroconf'));
+  const type = variedType(variations.filter((name) => hasVariation(message, name)));
+  return { features, ...type, ...(isZeroConf && { isZeroConf }) };
+}

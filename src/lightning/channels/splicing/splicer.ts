@@ -1,0 +1,323 @@
+import { equals } from 'uint8arrays/equals';
+import { matchesState } from 'xstate';
+import type { ChannelStateValue } from '../../../../machines/channel/channel.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { requestFault, withdrawableSat } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import type { Contribution, Splice } from '../../../../machines/channel/splice/splice-data.ts';
+import { fundingOutput } from '../../../../machines/commitment/funding.ts';
+import type { Output } from '../../../../machines/interactive/construction.ts';
+import { isWitnessProgram, LEGACY_DUST_SAT } from '../../../../machines/interactive/rules.ts';
+import { SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { maxOf, type Sat } from '../../../../protocols/units.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
+import type { Outpoint } from '../../../bitcoin/wallet/records.ts';
+import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
+import type { Turn } from '../../../common/runtime/turn.ts';
+import type { ChannelManager } from '../channel-manager.ts';
+import type { LiveChannel } from '../live-channel.ts';
+import type { PeerManager } from '../../peers/peer-manager.ts';
+import type { RiskAccount } from '../../risk/risk-account.ts';
+import { leastFeerateAfter, replacementOf, replacementOfAll, spliceIn, spliceOut } from './splice-plans.ts';
+import { whyNotReplaceable } from '../../../api/answers/events/splice-progress.ts';
+
+/** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
+export type SpliceOrder = { readonly feeratePerKw: number } & (
+  | { readonly kind: 'in'; readonly amountSat: Sat }
+  | { readonly kind: 'out'; readonly output: Output; readonly isAll?: boolean }
+  | { readonly kind: 'replace' }
+);
+
+export interface SplicePlan {
+  readonly contribution: Contribution;
+  readonly feeSat: Sat;
+}
+
+/** The splice is signed by both and broadcast, unless the connection ended while they signed. That goes on by itself. */
+export interface SpliceOutcome {
+  readonly splice: Splice;
+  readonly isBroadcast: boolean;
+}
+
+/** `splice_refused` means that nothing was sent, and `splice_failed` that the attempt ended. No money has moved. */
+export class SpliceError extends RunnelError {
+  declare readonly code: 'splice_refused' | 'splice_failed';
+}
+
+export interface SplicerOptions {
+  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn' | 'submit'>;
+  readonly risk: Pick<RiskAccount, 'spliceFault'>;
+  readonly clock: Clock;
+  readonly peers: Pick<PeerManager, 'features'>;
+  readonly wallet: Wallet;
+  readonly chain: Chain;
+  readonly policy: ChannelPolicy;
+}
+
+interface Waiter {
+  readonly feeratePerKw: number;
+  readonly resolve: (outcome: SpliceOutcome) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** A peer that has not signed after this time ties up our coins no longer. */
+export const SIGNING_MINUTES = 30;
+
+/** The coins of a channel's splice are reserved under this name. */
+export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
+
+export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
+  matchesState('signing', value.funding ?? 'single');
+
+export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
+  matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
+
+/** Tells whether the wallet still has all coins of the channel's last attempt, and no other use for them. */
+export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
+  const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
+  return coinsOf(data).every(({ txid, outputIndex }) =>
+    free.some((coin) => coin.txid === txid && coin.outputIndex === outputIndex),
+  );
+}
+
+const coinsOf = ({ splices }: ChannelData): Outpoint[] =>
+  (splices?.at(-1)?.contribution.inputs ?? []).map(({ txid, outputIndex }) => ({
+    txid: displayTxid(txid),
+    outputIndex,
+  }));
+
+const holdsCoins = (channel: Pick<LiveChannel, 'value'>): boolean =>
+  isSigningSplice(channel) && !isWithoutCoins(channel);
+
+/** Begins the splices that the owner asks for. It reserves their coins until the wallet knows the transaction. */
+export class Splicer {
+  readonly #options: SplicerOptions;
+  /** A call for each of these channels is under way. It has a waiter once the channel has its request. */
+  readonly #calls = new Map<number, Waiter | undefined>();
+  /** Each channel that signs a splice with coins of the wallet has a timer, by its index. */
+  readonly #cancelTimers = new Map<number, () => void>();
+
+  constructor(options: SplicerOptions) {
+    this.#options = options;
+  }
+
+  /** Returns what the splice would do, and changes nothing. Throws `SpliceError` or `WalletError`. */
+  preview(channel: LiveChannel, order: SpliceOrder): SplicePlan {
+    const contribution = this.#options.wallet.rehearse(() => this.#plan(channel, order));
+    return { contribution, feeSat: feeOf(contribution) };
+  }
+
+  /** Returns the most that a splice can pay to the script now, after its fee. */
+  mostOutSat({ data, htlcs }: LiveChannel, script: Uint8Array, feeratePerKw: number): Sat {
+    const freeSat = withdrawableSat({ data, htlcs, environment: this.#options });
+    return maxOf(freeSat + spliceOut({ script, amountSat: 0n }, feeratePerKw).amountSat, 0n);
+  }
+
+  /**
+   * Splices the channel. It ends within the minute that a pause may last. Rejects with `SpliceError`, `WalletError`, or
+   * as the chain does.
+   */
+  async splice(channel: LiveChannel, order: SpliceOrder): Promise<SpliceOutcome> {
+    const { wallet, chain, dispatcher, channels } = this.#options;
+    const { index: channelIndex } = channel;
+    const { feeratePerKw } = order;
+    this.preview(channel, order);
+    const contribution = this.#plan(channel, order);
+    this.#calls.set(channelIndex, undefined);
+    try {
+      const previousTransactions: Uint8Array[] = [];
+      for (const { txid } of contribution.inputs) previousTransactions.push(await wallet.parents.find(txid, chain));
+      const request = { contribution, previousTransactions, feeratePerKw, locktime: wallet.tipHeight() ?? 0 };
+      return await new Promise((resolve, reject) => {
+        const asked = dispatcher.inTurn((turn) => {
+          this.#check(channels.get(channelIndex) ?? channel, contribution, feeratePerKw);
+          this.#calls.set(channelIndex, { feeratePerKw, resolve, reject });
+          turn.dispatch({ to: 'channel', channelIndex, event: { type: 'splice', ...request } });
+        });
+        asked.catch(reject);
+      });
+    } finally {
+      this.#calls.delete(channelIndex);
+      this.#release(channels.get(channelIndex) ?? channel);
+    }
+  }
+
+  /** Must be called just before the channel gets the peer's `tx_signatures`. Takes freed coins back if it can. */
+  signed(channel: LiveChannel, turn: Turn): void {
+    const { wallet, channels } = this.#options;
+    const { index: channelIndex } = channel;
+    if (!isWithoutCoins(channel) || !areCoinsFree(channel, wallet)) return;
+    // The peer repeats its signatures on each connection, so the splice is finished when these HTLCs have ended.
+    if (!wallet.reserve.sparesHtlcs(coinsOf(channel.data), channelIndex)) return;
+    wallet.reserveCoins(coinsOf(channel.data), spliceReference(channelIndex));
+    turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
+    // The channel ignores signatures that come before the peer's commitment_signed.
+    turn.afterCommit(() => {
+      if (isWithoutCoins(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
+    });
+  }
+
+  /** Must be called when an attempt has ended before this node signed it. */
+  failed({ index }: LiveChannel, reason: string): void {
+    this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the splice failed: ${reason}`));
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel, before: ChannelStateValue): void {
+    const { index, value, data } = channel;
+    const waiter = this.#calls.get(index);
+    if (!this.#calls.has(index) && isSigningSplice({ value: before })) this.#release(channel);
+    this.#limitSigning(channel);
+    const splice = data.splices?.at(-1);
+    // A replacement that fails leaves the attempt before it, which has a lower feerate.
+    if (waiter === undefined || splice?.feeratePerKw !== waiter.feeratePerKw) return;
+    if (!isSigningSplice(channel) || value.connection !== 'online')
+      waiter.resolve({ splice, isBroadcast: splice.remoteSignatures !== undefined });
+  }
+
+  /** Rejects the calls that are under way. */
+  stop(): void {
+    for (const cancel of this.#cancelTimers.values()) cancel();
+    for (const waiter of this.#calls.values()) waiter?.reject(new RunnelError('node_stopping', 'the node is stopping'));
+  }
+
+  #limitSigning(channel: LiveChannel): void {
+    const { clock, dispatcher } = this.#options;
+    const { index: channelIndex, data } = channel;
+    const cancel = this.#cancelTimers.get(channelIndex);
+    // A replacement ties up nothing, since the attempt before it has spent its coins.
+    if (data.splices?.length !== 1 || coinsOf(data).length === 0 || !holdsCoins(channel)) {
+      cancel?.();
+      this.#cancelTimers.delete(channelIndex);
+    } else if (cancel === undefined) {
+      const free = (): void => dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'spliceCoinsFreed' } });
+      this.#cancelTimers.set(channelIndex, clock.setTimer(SIGNING_MINUTES * 60_000, free));
+    }
+  }
+
+  #release(channel: LiveChannel): void {
+    if (!holdsCoins(channel)) this.#options.wallet.release(spliceReference(channel.index));
+  }
+
+  #plan(channel: LiveChannel, order: SpliceOrder): Contribution {
+    const { feeratePerKw } = order;
+    checkFeerate(feeratePerKw);
+    if (this.#calls.has(channel.index)) throw refused('another splice of this channel is being negotiated');
+    requireReady(channel);
+    const pending = channel.data.splices?.at(-1);
+    if (order.kind !== 'replace' && pending !== undefined)
+      throw refused('a splice of this channel is pending, and has to be locked first');
+    const contribution =
+      order.kind === 'in'
+        ? this.#fromWallet(channel, order.amountSat, feeratePerKw)
+        : order.kind === 'out'
+          ? {
+              ...outOfChannel(channel, order.output, feeratePerKw),
+              ...(order.isAll === true && { isAll: true as const }),
+            }
+          : replacing(channel, pending, feeratePerKw, this.#options);
+    this.#check(channel, contribution, feeratePerKw);
+    return contribution;
+  }
+
+  #check(channel: LiveChannel, contribution: Contribution, feeratePerKw: number): void {
+    const { data, htlcs, index } = channel;
+    requireReady(channel);
+    if (this.#options.channels.isFrozen(index)) throw refused('the channel is frozen');
+    // A peer could merge the two splices into one transaction, pay the output once, and keep the other amount.
+    const others = [...this.#options.channels.all()].filter((other) => other.index !== index).flatMap(pendingOutputs);
+    const isPending = ({ script, amountSat }: Output): boolean =>
+      others.some((other) => other.amountSat === amountSat && equals(other.script, script));
+    if (contribution.outputs.some(isPending))
+      throw refused('a pending splice of another channel pays the same amount to that address: change one of the two');
+    const exposure = this.#options.risk.spliceFault(channel);
+    if (exposure !== undefined) throw refused(exposure);
+    const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
+    if (fault !== undefined) throw refused(fault);
+  }
+
+  /** The wallet chooses coins and change as for a new channel, with room for the fee of the shared input. */
+  #fromWallet(channel: LiveChannel, amountSat: Sat, feeratePerKw: number): Contribution {
+    const { wallet } = this.#options;
+    const { local, remote } = negotiated(channel.data);
+    const { scriptPubkey: script } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
+    const waiting = wallet.ownChange();
+    const { transaction, outputIndexes } = wallet.fundTransaction({
+      outputs: [{ script, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feeratePerKw) }],
+      feeratePerKw,
+      reference: spliceReference(channel.index),
+    });
+    const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
+      const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
+      if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
+      // The peer may demand this (BOLT 2, "The splice_ack Message"). A replaced parent would also void the splice.
+      if (waiting.some((each) => each.txid === displayTxid(txid)))
+        throw refused('a splice takes only confirmed coins, and this amount needs change that waits for a block');
+      const path = { chain: coin.chain, index: coin.index };
+      return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
+    });
+    if (!wallet.reserve.sparesHtlcs([], channel.index))
+      throw refused(
+        `the HTLCs in flight may need ${wallet.reserve.htlcNeedSat(channel.index)} sat in confirmed coins, which this splice would take: add less, deposit another coin, or try again when they have ended`,
+      );
+    const change = transaction.outs
+      .filter((_, index) => !outputIndexes.includes(index))
+      .map((output) => ({ script: output.script, amountSat: output.value }));
+    return spliceIn(amountSat, inputs, change, dustLimitOf(channel));
+  }
+}
+
+const refused = (reason: string): SpliceError => new SpliceError('splice_refused', reason);
+
+const pendingOutputs = ({ data: { spliceRequest, splices = [] } }: LiveChannel): Output[] =>
+  [spliceRequest, ...splices].flatMap((each) => each?.contribution.outputs ?? []);
+
+function requireReady({ lifecycle, value, isPaused }: LiveChannel): void {
+  if (lifecycle !== 'normal') throw refused(`expected an open channel, but it is ${lifecycle}`);
+  if (value.connection !== 'online') throw refused(`the channel is ${value.connection}`);
+  if (isPaused || value.funding === 'aborting') throw refused('the channel is paused, for a minute at most');
+}
+
+/** The peer may refuse an output below either side's limit (BOLT 2, "The tx_add_output Message"). */
+const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
+  maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
+
+function outOfChannel(channel: LiveChannel, output: Output, feeratePerKw: number): Contribution {
+  const leastSat = leastOutputSat(channel, output);
+  if (output.amountSat < leastSat) throw refused(`expected at least ${leastSat} sat, got ${output.amountSat}`);
+  return spliceOut(output, feeratePerKw);
+}
+
+const leastOutputSat = (channel: LiveChannel, { script }: Output): Sat =>
+  maxOf(dustLimitOf(channel), isWitnessProgram(script) ? 0n : LEGACY_DUST_SAT);
+
+function replacing(
+  channel: LiveChannel,
+  pending: Splice | undefined,
+  feeratePerKw: number,
+  { peers, policy }: SplicerOptions,
+): Contribution {
+  if (pending === undefined) throw refused('no splice of this channel is pending');
+  const why = whyNotReplaceable(channel, pending, peers);
+  if (why !== undefined) throw refused(`the splice cannot be replaced, since ${why}`);
+  const leastFeeratePerKw = leastFeerateAfter(pending);
+  if (feeratePerKw < leastFeeratePerKw) {
+    const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
+    throw new SpliceError('splice_refused', reason, { leastFeeratePerKw });
+  }
+  const { contribution } = pending;
+  if (contribution.isAll !== true) return replacementOf(contribution, feeratePerKw, dustLimitOf(channel));
+  const mostSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });
+  const replacement = replacementOfAll(contribution, feeratePerKw, mostSat);
+  if (replacement.outputs.every((output) => output.amountSat >= leastOutputSat(channel, output))) return replacement;
+  throw refused('the fee would take all that the splice pays out: name a lower feerate');
+}

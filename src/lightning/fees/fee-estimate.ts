@@ -1,0 +1,63 @@
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/commitments/fee-exposure.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { OPEN } from './fee-updater.ts';
+import { boundingEstimate, isNear, type FeeChain } from './feerates.ts';
+
+export interface FeeEstimateOptions {
+  readonly chain: FeeChain;
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
+  readonly logger: Pick<Logger, 'debug'>;
+}
+
+/**
+ * Keeps the estimate by which channels bound the fees of their commitments. Each channel gets it as an event, so that
+ * its journal replays without a chain.
+ */
+export class FeeEstimate {
+  readonly #options: FeeEstimateOptions;
+  #feeratePerKw = USUAL_FEERATE_PER_KW;
+  #isAsking = false;
+  #isDue = false;
+
+  constructor(options: FeeEstimateOptions) {
+    this.#options = options;
+  }
+
+  /** A new channel begins with this estimate. */
+  get feeratePerKw(): number {
+    return this.#feeratePerKw;
+  }
+
+  /** Asks the chain again. Peers can cause this, so only one question is open at a time. */
+  refresh(): void {
+    this.#isDue = true;
+    if (!this.#isAsking) void this.#ask();
+  }
+
+  async #ask(): Promise<void> {
+    const { chain, channels, logger } = this.#options;
+    this.#isAsking = true;
+    while (this.#isDue) {
+      this.#isDue = false;
+      try {
+        this.#feeratePerKw = await boundingEstimate(chain);
+        for (const channel of channels.all()) this.#tell(channel);
+      } catch (error) {
+        logger.debug({ err: error }, 'the chain gave no feerate: the bounds of the channels stay as they are');
+      }
+    }
+    this.#isAsking = false;
+  }
+
+  #tell({ index, data, lifecycle, value }: LiveChannel): void {
+    const feeratePerKw = this.#feeratePerKw;
+    const [known, next] = [estimateOf(data), nextEstimate(data, feeratePerKw)];
+    // A peer that is away may repeat an update_fee from the time of the higher estimate.
+    if (!OPEN.has(lifecycle) || isNear(next, known) || (next < known && value.connection !== 'online')) return;
+    this.#options.submit(index, { type: 'feeEstimate', feeratePerKw });
+  }
+}

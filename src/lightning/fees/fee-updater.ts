@@ -1,0 +1,128 @@
+import { highestProposal } from '../../../machines/channel/commitments/fee-exposure.ts';
+import { namesClosingFee } from '../../../machines/channel/closing/negotiating.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import { perVbyte } from '../../common/feerates.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { nameOf } from '../chain/endings.ts';
+import {
+  CLOSING_TARGET_BLOCKS,
+  COMMITMENT_TARGET_BLOCKS,
+  commitmentFeerateAt,
+  estimateFor,
+  highestClosingFeerate,
+  isNear,
+} from './feerates.ts';
+
+/**
+ * Six hours, after which a feerate that the peer refused is proposed again. Some peers answer each proposal by closing
+ * the connection, and with it all channels on it.
+ */
+const PATIENCE_BLOCKS = 36;
+
+/** The states of a channel that a mutual close can still end. */
+export const OPEN: ReadonlySet<string> = new Set([
+  'confirming',
+  'normal',
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+]);
+
+export interface FeeUpdaterOptions {
+  readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
+  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly dispatcher: Pick<Dispatcher, 'submit'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+}
+
+/**
+ * Proposes the chain's present feerates for the commitments and the mutual close of each channel that this node opened,
+ * since the opener pays these fees, and for a simple close that this node asked for. If a peer refuses one, its owner
+ * gets an alarm and the proposal is repeated later.
+ */
+export class FeeUpdater {
+  readonly #options: FeeUpdaterOptions;
+  readonly #alarms: RoundAlarms;
+  /** The height at which each refusal began. */
+  readonly #refusedSince = new Map<string, number>();
+
+  constructor(options: FeeUpdaterOptions) {
+    this.#options = options;
+    this.#alarms = new RoundAlarms(options.alarms);
+  }
+
+  /** Must be called with each block. Without an estimate the feerates stay, unless the mempool's floor passes them. */
+  async update(height: number): Promise<void> {
+    const { chain, channels } = this.#options;
+    const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && OPEN.has(lifecycle));
+    if (paid.length > 0) {
+      const commitment = await estimateFor(chain, COMMITMENT_TARGET_BLOCKS);
+      const closing = await estimateFor(chain, CLOSING_TARGET_BLOCKS);
+      const floor = await chain.floorFeeratePerKw();
+      for (const channel of paid) {
+        const { data } = channel;
+        if (data.isOpener)
+          this.#updateCommitment(channel, commitmentFeerateAt(commitment ?? data.feeratePerKw, floor), height);
+        this.#updateClosing(channel, closing ?? Math.max(data.closing.feeratePerKw, floor), height);
+      }
+    }
+    this.#alarms.settle();
+  }
+
+  #updateCommitment(channel: LiveChannel, todays: number, height: number): void {
+    // The channel still has the estimate of the block before, and so may the peer.
+    const wanted = Math.min(todays, Math.max(highestProposal(channel.data), channel.data.feeratePerKw));
+    const {
+      index,
+      data: { feeratePerKw, refusedFeeratePerKw },
+    } = channel;
+    const isWanted = !isNear(wanted, feeratePerKw);
+    const isRefused = isWanted && refusedFeeratePerKw !== undefined && isNear(wanted, refusedFeeratePerKw);
+    if (isRefused) {
+      const message = `channel ${nameOf(channel)}: the peer refuses ${perVbyte(refusedFeeratePerKw)} for its commitments, which stay at ${perVbyte(feeratePerKw)}`;
+      this.#alarms.raise('feerate_refused', index, message);
+    }
+    const isPutOff = this.#isPutOff(`commitment ${index}`, isRefused, height);
+    if (isWanted && !isPutOff && channel.isUsable) this.#submit(channel, 'setFeerate', wanted);
+  }
+
+  #updateClosing(channel: LiveChannel, todays: number, height: number): void {
+    const {
+      index,
+      data: {
+        closing: { feeratePerKw, refusedFeeratePerKw },
+      },
+    } = channel;
+    // A close that has begun keeps its feerate, to which the owner may have agreed.
+    const isBegun = channel.lifecycle !== 'confirming' && channel.lifecycle !== 'normal';
+    const wanted = Math.min(todays, Math.max(highestClosingFeerate(channel.data), isBegun ? feeratePerKw : 0));
+    const isRefused = feeratePerKw === refusedFeeratePerKw;
+    if (isRefused) {
+      this.#alarms.raise(
+        'closing_fee_refused',
+        index,
+        `channel ${nameOf(channel)}: the peer refuses to close it at ${perVbyte(feeratePerKw)}`,
+      );
+    }
+    const isPutOff = this.#isPutOff(`closing ${index}`, isRefused, height);
+    if (!isNear(wanted, feeratePerKw)) this.#submit(channel, 'closingFeerate', wanted);
+    else if (isRefused && !isPutOff) this.#submit(channel, 'closingFeerate', feeratePerKw);
+  }
+
+  #submit({ index: channelIndex }: LiveChannel, type: 'setFeerate' | 'closingFeerate', feeratePerKw: number): void {
+    this.#options.dispatcher.submit({ to: 'channel', channelIndex, event: { type, feeratePerKw } });
+  }
+
+  /** Whether a refused feerate must wait: it is proposed once in `PATIENCE_BLOCKS`. */
+  #isPutOff(key: string, isRefused: boolean, height: number): boolean {
+    const since = this.#refusedSince.get(key) ?? height;
+    const isOver = height - since >= PATIENCE_BLOCKS;
+    if (!isRefused) this.#refusedSince.delete(key);
+    else this.#refusedSince.set(key, isOver ? height : since);
+    return isRefused && !isOver;
+  }
+}

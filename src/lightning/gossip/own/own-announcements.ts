@@ -1,0 +1,79 @@
+import { unsignedAnnouncement } from '../../../../machines/channel/announcement/announcing.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import type { AnnouncementSignatures, NegotiatedChannel } from '../../../../machines/channel/data.ts';
+import { formerIdsOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
+import { signChannelAnnouncement } from '../../../../protocols/gossip/channel-announcement.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { toMsat } from '../../../../protocols/units.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { AnnouncedChannel, Announcer } from '../announcer.ts';
+import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
+
+/** Gives the announcer this node's channels with their policies. */
+export class OwnAnnouncements {
+  readonly #policies: ForwardingPolicies;
+  readonly #announcer: Announcer;
+  /** The short channel id under which the announcer knows each channel. */
+  readonly #told = new Map<number, bigint>();
+
+  constructor(policies: ForwardingPolicies, announcer: Announcer) {
+    this.#policies = policies;
+    this.#announcer = announcer;
+  }
+
+  /** Gives the announcer the present state of the channel. */
+  update(channel: LiveChannel): void {
+    const { data, lifecycle, index } = channel;
+    const id = lifecycle === 'normal' ? ownIdOf(data) : undefined;
+    const before = this.#told.get(index);
+    // The id changes when the funding of a zero-conf channel confirms, and when a reorg moves a funding.
+    if (before !== undefined && before !== id) {
+      // The id from before a splice still forwards, and payers know no other until the new one is announced.
+      if (id !== undefined && formerIdsOf(data).includes(before)) this.#announcer.forgetChannel(before);
+      else this.#announcer.removeChannel(before);
+    }
+    if (id === undefined) {
+      this.#told.delete(index);
+      return;
+    }
+    this.#told.set(index, id);
+    this.#announcer.setChannel(this.#announced(channel, negotiated(data), id));
+  }
+
+  /**
+   * Announces at once that the channel is disabled. A forward has just failed because its peer is away, and the payer
+   * must get an update that says so.
+   */
+  disable(channel: LiveChannel): void {
+    this.update(channel);
+    const id = this.#told.get(channel.index);
+    if (id !== undefined) this.#announcer.disableNow(id);
+  }
+
+  /** Publishes the channel's announcement, which both peers have signed. */
+  publish(channel: LiveChannel, shortChannelId: bigint, theirs: AnnouncementSignatures): void {
+    const { keys, data } = channel;
+    const unsigned = unsignedAnnouncement(negotiated(data), shortChannelId);
+    const ours = signChannelAnnouncement(
+      unsigned,
+      (hash) => keys.node.signGossip(hash),
+      (hash) => keys.channel.signChannelAnnouncement(hash),
+    );
+    this.#announcer.announceChannel(unsigned, ours, theirs);
+  }
+
+  #announced(channel: LiveChannel, data: NegotiatedChannel, shortChannelId: bigint): AnnouncedChannel {
+    const { remote } = data;
+    return {
+      shortChannelId,
+      peer: hexOf(data.remoteNodeId),
+      announced: channel.value.announcement === 'announced',
+      isPublic: data.announce,
+      // A pause is over before the network would have heard of it.
+      online: channel.isUsable || (channel.isPaused && channel.value.connection === 'online'),
+      capacityMsat: toMsat(data.fundingSatoshis),
+      maxHtlcValueInFlightMsat: remote.maxHtlcValueInFlightMsat,
+      policy: { ...this.#policies.of(channel.index), htlcMinimumMsat: remote.htlcMinimumMsat },
+    };
+  }
+}

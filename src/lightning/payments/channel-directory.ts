@@ -1,0 +1,149 @@
+import { affordableMsat, isFull, spendableMsat } from '../../../machines/channel/commitments/balances.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
+import { exceedsDustExposure } from '../../../machines/channel/commitments/dust.ts';
+import { isNearExposureLimit } from '../../../machines/channel/commitments/fee-exposure.ts';
+import { lossOf } from '../../../machines/channel/ending/lost-htlcs.ts';
+import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
+import { breaksPeerReserve, receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
+import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { ChannelDirectory, OwnChannel } from './directory.ts';
+import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
+import { channelsInto } from '../routing/graph/channels-into.ts';
+import type { ChannelUpdates } from '../gossip/own/channel-updates.ts';
+import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
+import type { RiskAccount } from '../risk/risk-account.ts';
+
+export interface DirectoryOptions {
+  readonly channels: ChannelManager;
+  readonly policies: ForwardingPolicies;
+  readonly updates: ChannelUpdates;
+  readonly graph: ChannelGraph;
+  readonly channelPolicy: ChannelPolicy;
+  readonly risk: Pick<RiskAccount, 'mayAccept' | 'mayForward'>;
+  /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
+  readonly featuresOf: (nodeId: NodeId) => Uint8Array;
+  readonly blockHeight: () => number;
+  /** Sends a `channel_update` that disables the channel, if it takes no HTLCs now. */
+  readonly announceUnusable: (channel: LiveChannel) => void;
+  /** Whether the chain must have later blocks than the one at `blockHeight`. */
+  readonly isChainOld: () => boolean;
+  /** See `Waking.currentHeight`. */
+  readonly currentHeight: () => number;
+}
+
+const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
+
+export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
+  const { channels, policies, updates, channelPolicy, blockHeight, announceUnusable, isChainOld } = options;
+  const view = (channel: LiveChannel): OwnChannel[] => {
+    const { data, lifecycle, htlcs } = channel;
+    const { remote } = data;
+    // A channel has its alias from the beginning, but is unknown to payers until it is funded.
+    if (remote === undefined || (data.shortChannelId === undefined && !data.localReady)) return [];
+    const peer = channel.nodeId;
+    const capacityMsat = toMsat(data.fundingSatoshis);
+    const allowedMsat = remote.maxHtlcValueInFlightMsat;
+    const theirs = updates.theirs(channel);
+    const shortChannelId = inboundIdOf(channel);
+    return [
+      {
+        channelIndex: channel.index,
+        peer,
+        policy: {
+          htlcMinimumMsat: remote.htlcMinimumMsat,
+          htlcMaximumMsat: allowedMsat < capacityMsat ? allowedMsat : capacityMsat,
+          ...policies.of(channel.index),
+        },
+        olderFees: policies.olderFees(channel.index),
+        // The `channel_update` of a closing channel disables it too, so the failure must name the channel as disabled
+        // and not as unknown.
+        isDisabled: lifecycle !== 'normal',
+        isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
+        isOffline: channel.value.connection !== 'online',
+        isAnnounced: channel.value.announcement === 'announced',
+        isDisabledByPeer: theirs?.disabled === true,
+        receivableMsat:
+          lifecycle === 'normal' && channel.isFunded ? receivableMsat(negotiated(data), htlcs, channelPolicy) : 0n,
+        inbound:
+          shortChannelId === undefined
+            ? undefined
+            : theirs && {
+                shortChannelId,
+                feeBaseMsat: theirs.feeBaseMsat,
+                feeProportionalMillionths: theirs.feeProportionalMillionths,
+                cltvExpiryDelta: theirs.cltvExpiryDelta,
+              },
+        inboundLimits: theirs && { htlcMinimumMsat: theirs.htlcMinimumMsat, htlcMaximumMsat: theirs.htlcMaximumMsat },
+      },
+    ];
+  };
+  const usableTo = (peer: NodeId): LiveChannel[] =>
+    channels
+      .ofPeer(peer)
+      .filter(({ takesPayments }) => takesPayments)
+      .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
+  return {
+    blockHeight,
+    isChainOld,
+    currentHeight: options.currentHeight,
+    byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => answersTo(data, scid)).flatMap(view)[0],
+    byPeer(peer) {
+      const [best] = usableTo(peer);
+      const [channel] = best === undefined ? [] : view(best);
+      return channel && { shortChannelId: (best && ownIdOf(best.data)) ?? 0n, channel };
+    },
+    toPeer: (peer) => usableTo(peer).flatMap(view),
+    hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
+    channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
+    channels: () => [...channels.all()].flatMap(view),
+    peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
+    isPaused: (channelIndex) => channels.get(channelIndex)?.isPausedBriefly === true,
+    mayForward(channelIndex, forward, asked) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined || options.risk.mayForward(channel, forward, asked);
+    },
+    slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
+    freeMsat(channelIndex) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
+    },
+    fullChannels() {
+      // An HTLC that is sent with an old height may have expired already, and would take its channel to the chain.
+      const isOld = isChainOld();
+      return [...channels.all()]
+        .filter((each) =>
+          each.isUsable && !isOld ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments,
+        )
+        .flatMap(({ data }) => ownIdOf(data) ?? []);
+    },
+    channelUpdate(channelIndex, scid) {
+      const own = channels.get(channelIndex);
+      if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
+      return (own && updates.ours(own, scid)) ?? new Uint8Array();
+    },
+    isUnwelcome(channelIndex, htlc, isForward) {
+      // An old height makes an expired HTLC look valid. Its sender could take the money back after we have paid the
+      // next node.
+      if (isChainOld()) return true;
+      const channel = channels.get(channelIndex);
+      if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
+      if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
+      if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
+        return true;
+      if (breaksPeerReserve(negotiated(channel.data), channel.htlcs, htlc, channelPolicy)) return true;
+      return !options.risk.mayAccept(channel, htlc, isForward);
+    },
+    lossOf({ channelIndex, id }) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined ? 'confirmed' : lossOf(channel, id);
+    },
+    offeredHtlcs: (channelIndex) =>
+      [...(channels.get(channelIndex)?.htlcs.rows() ?? [])]
+        .map(({ details }) => details)
+        .filter(({ direction }) => direction === 'offered'),
+  };
+}

@@ -1,0 +1,59 @@
+import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../../../machines/channel/policy.ts';
+import {
+  combineFeatures,
+  encodeFeatureBits,
+  encodeFeatures,
+  featureBits,
+  FEATURES,
+} from '../../../protocols/wire/features.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+
+/**
+ * The features that this node supports (BOLT 9). Those that it cannot work without are required. Anchors are needed as
+ * well, but announced as optional, as other nodes expect.
+ */
+const spoken = {
+  option_data_loss_protect: 'required',
+  option_upfront_shutdown_script: 'optional',
+  gossip_queries: 'optional',
+  var_onion_optin: 'required',
+  gossip_queries_ex: 'optional',
+  option_static_remotekey: 'required',
+  payment_secret: 'required',
+  basic_mpp: 'optional',
+  option_anchors: 'optional',
+  option_route_blinding: 'optional',
+  option_shutdown_anysegwit: 'optional',
+  option_onion_messages: 'optional',
+  option_quiesce: 'optional',
+  option_attribution_data: 'optional',
+  option_provide_storage: 'optional',
+  option_channel_type: 'optional',
+  option_scid_alias: 'optional',
+  option_zeroconf: 'optional',
+  option_simple_close: 'optional',
+  option_splice: 'optional',
+} as const;
+
+/** Adds option_support_large_channel if the owner allows such channels, since the feature invites peers to open one. */
+const withLargeChannels = (features: Uint8Array, { maxFundingSatoshis }: ChannelPolicy): Uint8Array =>
+  maxFundingSatoshis < LARGE_CHANNEL_SATOSHIS
+    ? features
+    : combineFeatures(features, encodeFeatures({ option_support_large_channel: 'optional' }));
+
+export const initFeatures = encodeFeatures(spoken);
+
+/** The features in `node_announcement`: those of `init`, and keysend (bLIP 3). */
+export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
+
+/** Adds and removes the features that depend on the owner's settings. */
+export function asChosen(
+  features: Uint8Array,
+  options: Pick<NodeOptions, 'channelPolicy' | 'legacyClose' | 'selling'>,
+): Uint8Array {
+  const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
+  const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
+  // bLIP 50, "Lightning Feature Bit": only providers set this bit.
+  if (options.selling !== undefined) bits.push(FEATURES.option_supports_lsps.bit + 1);
+  return encodeFeatureBits(bits);
+}

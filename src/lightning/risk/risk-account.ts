@@ -1,0 +1,253 @@
+import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
+import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
+import type { Purchase } from '../../../machines/liquidity/purchase.ts';
+import {
+  MAX_MSAT,
+  maxOf,
+  minOf,
+  sumOf,
+  toMsat,
+  toSatCeil,
+  type Msat,
+  type NodeId,
+  type Sat,
+} from '../../../protocols/units.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+import {
+  awaitsSplice,
+  exceedsSpliceExposure,
+  exposedMsat,
+  exposureFault,
+  exposureMsat,
+} from '../channels/splicing/splice-exposure.ts';
+import type { FeeReserve } from '../fees/fee-reserve.ts';
+import type { Capital } from '../../features/selling/capital.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
+import {
+  countedMsat,
+  nodeCeilingMsat,
+  riskLimits,
+  type LimitOptions,
+  type RiskLimit,
+  type RiskLimits,
+} from './limits.ts';
+import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
+import { channelStakes, htlcStake, purchaseStakes, type Channels, type Stake, type Threat } from './stakes.ts';
+import { isChosenFunding, limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
+
+const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
+
+export interface RiskParts {
+  readonly channels: Channels;
+  readonly reserve: Pick<FeeReserve, 'backing' | 'isShort' | 'maxUnbackedSat'>;
+  readonly blockHeight: () => number;
+  readonly accepted: () => AcceptedHtlc[];
+  readonly purchases: () => readonly Purchase[];
+  /** The provider's budget limits the dust in the channels that it has sold. */
+  readonly mayCarryDust: Capital['mayCarryDust'];
+}
+
+export interface LimitedSum extends RiskSum {
+  /** The limit counts this much of the total. */
+  readonly countedSat: Sat;
+  readonly limitSat: Sat;
+}
+
+export interface RiskReport extends LimitedSum {
+  /** A forward is in the sums of both its peers, since either could take it. The node's sum has it once. */
+  readonly peers: ReadonlyMap<NodeId, LimitedSum>;
+}
+
+/**
+ * Knows what the node can lose if its peers cheat now, and decides whether it may risk more. Every feature that takes on
+ * risk asks here. The account stores nothing: it reads channels, forwards, invoices and purchases as they are in the
+ * present turn, so an amount counts until it is safe or lost.
+ */
+export class RiskAccount {
+  readonly #options: Pick<NodeOptions, 'channelPolicy' | 'logger'>;
+  readonly #parts: RiskParts;
+  readonly #limits: RiskLimits;
+  /** A peer can cause refusals at will, so only the first one after each block is logged. */
+  #refusedAtHeight: number | undefined;
+
+  constructor(options: LimitOptions & Pick<NodeOptions, 'logger'>, parts: RiskParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#limits = riskLimits(options);
+  }
+
+  /** Returns the most that the node loses if all peers cheat now, beside on-chain fees. */
+  totalSat(): Sat {
+    return riskSum(this.#stakes(this.#conditions())).totalSat;
+  }
+
+  report(): RiskReport {
+    const sum = (stakes: readonly Stake[], peer?: NodeId): LimitedSum => {
+      const limit = peer === undefined ? this.#limits.node : this.#limits.peer;
+      const countedSat = toSatCeil(countedMsat(stakes, limit, peer));
+      return { ...riskSum(stakes, peer), countedSat, limitSat: limit.maxSat };
+    };
+    const all = this.#stakes(this.#conditions());
+    return { ...sum(all), peers: new Map(Array.from(stakesByPeer(all), ([peer, own]) => [peer, sum(own, peer)])) };
+  }
+
+  /** Tells whether a received HTLC may be accepted for an invoice or a forward. */
+  mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
+    const { reserve } = this.#parts;
+    const { id, amountMsat } = htlc;
+    if (exceedsSpliceExposure(channel, htlc, reserve.maxUnbackedSat))
+      return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
+    const backing = reserve.backing(channel, htlc, isForward);
+    if (backing === 'refused') return this.#refuse(amountMsat, 'the wallet has too few confirmed coins to claim it');
+    if (backing === 'backed' && this.#isOrdinary(channel, amountMsat)) return true;
+    if (amountMsat < dustLimitMsat(channel.data)) {
+      const { mayCarryDust } = this.#parts;
+      // Of many HTLCs that come together, the first ones fit.
+      const fits =
+        mayCarryDust(channel, () => 0n) ||
+        mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
+      if (!fits) return this.#refuse(amountMsat, OVER_BUDGET);
+    }
+    return this.#admits(
+      channel,
+      { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat },
+      0n,
+    );
+  }
+
+  /** Returns the largest HTLC above dust that the limits on the sum let the node accept over a channel now. */
+  receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
+    // A node without coins has a limit of its own on such HTLCs, which is lower by default.
+    if (partOfHtlc(data, MAX_MSAT, this.#conditions(false)) === 'htlcs') return MAX_MSAT;
+    const conditions = this.#conditions();
+    const stakes = this.#stakes(conditions);
+    const leftOf = (limit: RiskLimit, of?: NodeId): Msat =>
+      limit.isDefault && isChosenFunding(data, conditions)
+        ? MAX_MSAT
+        : toMsat(limit.maxSat) - countedMsat(stakes, limit, of);
+    return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
+  }
+
+  /** Tells whether a forward may leave over this channel. `asked` lists the others that are on their way to a channel. */
+  mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean {
+    const { amountMsat } = outgoing;
+    if (this.#isOrdinary(channel, amountMsat)) return true;
+    const leaving = { ...outgoing, channelIndex: channel.index };
+    const added = [leaving, ...asked()].filter((each) => {
+      const other = this.#parts.channels.get(each.channelIndex ?? -1);
+      return other === undefined || !this.#isOrdinary(other, each.amountMsat);
+    });
+    if (awaitsSplice(channel.data) && exposedMsat(channel, amountMsat) > 0n) {
+      const own = added.filter(({ channelIndex }) => channelIndex === channel.index);
+      const thenMsat = exposureMsat(channel) + sumOf(own.map((each) => exposedMsat(channel, each.amountMsat)));
+      if (thenMsat > toMsat(this.#parts.reserve.maxUnbackedSat)) return false;
+    }
+    if (amountMsat < dustLimitMsat(channel.data)) {
+      const addedDust = dustByChannel(this.#parts.channels, added);
+      if (!this.#parts.mayCarryDust(channel, ({ index }) => addedDust.get(index) ?? 0n))
+        return this.#refuse(amountMsat, OVER_BUDGET);
+    }
+    const htlc = { incoming, valueMsat: amountMsat, outgoing: leaving };
+    return this.#admits(channel, htlc, sumOf(added.map((each) => each.amountMsat)));
+  }
+
+  /** Returns why no splice of the channel may begin now. The replacement of a pending one adds no risk. */
+  spliceFault(channel: LiveChannel): string | undefined {
+    if (hasViableSplice(channel.data)) return undefined;
+    const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
+    if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
+    const conditions = this.#conditions();
+    // The row has the peer's proposal already while it is being checked.
+    const stakesIf = (isSplicing: boolean): Stake[] =>
+      this.#stakes({ ...conditions, assumed: { channelIndex: channel.index, isSplicing } });
+    return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
+  }
+
+  /** Tells whether a new channel, which puts `amountMsat` at risk from the start, may be used before it confirms. */
+  mayUseUnconfirmed(peer: NodeId, amountMsat: Msat, isJit: boolean): boolean {
+    // A channel that could not receive the smallest amount is of no use before it confirms.
+    const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;
+    const fault = this.#addedFault(amountMsat + 1n, threat);
+    return fault === undefined || this.#refuse(amountMsat, fault, 'a zero-conf channel');
+  }
+
+  /** Returns why the node may not trust a provider with this much more until a channel has confirmed. */
+  purchaseFault(provider: NodeId, amountMsat: Msat): string | undefined {
+    return this.#addedFault(amountMsat, { peer: provider, part: 'purchases' });
+  }
+
+  #addedFault(amountMsat: Msat, threat: Threat): string | undefined {
+    const before = this.#stakes(this.#conditions());
+    return this.#excess(threat.peer, before, [...before, { amountMsat, threats: [threat] }]);
+  }
+
+  /** Tells whether no limit counts such an HTLC if the coins back it. Most are decided here. */
+  #isOrdinary({ data }: LiveChannel, amountMsat: Msat): boolean {
+    return partOfHtlc(data, amountMsat, this.#conditions(false)) === 'htlcs';
+  }
+
+  /**
+   * Checks an HTLC against the limits of a channel's peer and of the node. The channels' running sums give a bound, and
+   * single HTLCs are looked at only if that exceeds a limit. `unlistedMsat` is not in these sums yet.
+   */
+  #admits({ nodeId: peer }: LiveChannel, htlc: AcceptedHtlc, unlistedMsat: Msat): boolean {
+    const { channels, accepted } = this.#parts;
+    const conditions = this.#conditions();
+    if (this.#isFarFromLimits(peer, unlistedMsat, conditions)) return true;
+    const { channelIndex, id } = htlc.incoming;
+    const others = accepted().filter(({ incoming }) => incoming.id !== id || incoming.channelIndex !== channelIndex);
+    const before = this.#stakes(conditions, others);
+    const excess = this.#excess(peer, before, [...before, htlcStake(channels, htlc, conditions)]);
+    return excess === undefined || this.#refuse(htlc.incoming.amountMsat, excess);
+  }
+
+  #isFarFromLimits(peer: NodeId, unlistedMsat: Msat, conditions: Conditions): boolean {
+    const { channels, purchases } = this.#parts;
+    const limits = this.#limits;
+    let peerMsat = unlistedMsat + sumOf(purchaseStakes(purchases()).map(({ amountMsat }) => amountMsat));
+    if (conditions.isReserveShort) peerMsat += toMsat(limits.peer.maxUnbackedSat);
+    let nodeMsat = peerMsat;
+    const exempt = new Map<NodeId, Msat>();
+    for (const channel of channels.all()) {
+      const { nodeId, data } = channel;
+      const boundMsat = limitedBoundMsat(channel, conditions);
+      if (boundMsat === 0n) continue;
+      nodeMsat += boundMsat;
+      if (nodeId === peer) peerMsat += boundMsat;
+      if (isChosenFunding(data, conditions)) exempt.set(nodeId, maxOf(exempt.get(nodeId) ?? 0n, boundMsat));
+    }
+    if (limits.peer.isDefault) peerMsat -= exempt.get(peer) ?? 0n;
+    if (limits.node.isDefault) nodeMsat -= sumOf([...exempt.values()]);
+    return peerMsat <= toMsat(limits.peer.maxSat) && nodeMsat <= nodeCeilingMsat(limits.node, peerMsat);
+  }
+
+  /** Names the limit that a change exceeds. A change that adds nothing to a sum passes, however high that is. */
+  #excess(peer: NodeId, before: readonly Stake[], after: readonly Stake[]): string | undefined {
+    const { peer: own, node } = this.#limits;
+    const peerMsat = countedMsat(after, own, peer);
+    if (peerMsat > toMsat(own.maxSat) && peerMsat > countedMsat(before, own, peer))
+      return `${toSatCeil(peerMsat)} sat would be at risk with this peer, and ${own.setting} is ${own.maxSat}`;
+    const nodeMsat = countedMsat(after, node);
+    if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
+    // A peer whose splice is declined reads this too, and must not learn what the node risks with others.
+    return `the money at risk with all peers would exceed ${node.setting}`;
+  }
+
+  #stakes(conditions: Conditions, accepted: readonly AcceptedHtlc[] = this.#parts.accepted()): Stake[] {
+    return [...channelStakes(this.#parts.channels, accepted, conditions), ...purchaseStakes(this.#parts.purchases())];
+  }
+
+  #conditions(isReserveShort: boolean = this.#parts.reserve.isShort()): Conditions {
+    return { height: this.#parts.blockHeight(), policy: this.#options.channelPolicy, isReserveShort };
+  }
+
+  #refuse(amountMsat: Msat, reason: string, what: string = 'an HTLC'): false {
+    const height = this.#parts.blockHeight();
+    if (this.#refusedAtHeight !== height) this.#options.logger.info({ amountMsat }, `refused ${what}, since ${reason}`);
+    this.#refusedAtHeight = height;
+    return false;
+  }
+}

@@ -1,0 +1,40 @@
+import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
+import type { BackupStream } from '../backup/backup-stream.ts';
+import { isEnded, type PayerStream, type Stream } from './stream.ts';
+
+/** Whether the backup must know the channel: it may still owe this node money. */
+export const isBackedUp = (stream: Stream): stream is PayerStream => stream.role === 'payer' && !isEnded(stream);
+
+export function toBackup({ channelIndex, terms, payee, payeeSalt, ...stream }: PayerStream): BackupStream {
+  const { outpoint: funding, capacitySat, expiryHeight, payeeKey } = terms;
+  const { openedAtHeight, createdAtMs } = stream;
+  return {
+    channelIndex,
+    funding,
+    capacitySat,
+    expiryHeight,
+    payee,
+    payeeKey,
+    payeeSalt,
+    openedAtHeight,
+    createdAtMs,
+  };
+}
+
+/** Makes the row of a restored channel. The blocks since it was opened then say what has become of it. */
+export function fromBackup(backup: BackupStream, signer: Pick<StreamSigner, 'payerKeys'>): PayerStream {
+  const { channelIndex, funding: outpoint, capacitySat, expiryHeight, payeeKey, ...rest } = backup;
+  return {
+    ...rest,
+    role: 'payer',
+    channelIndex,
+    terms: { outpoint, capacitySat, expiryHeight, payeeKey, ...signer.payerKeys(channelIndex) },
+    state: 'funding',
+    data: { spentHeight: undefined, returned: undefined },
+    confirmedHeight: undefined,
+    spend: undefined,
+    funding: undefined,
+    tokenId: undefined,
+    sweptHeight: undefined,
+  };
+}

@@ -1,0 +1,37 @@
+import { fromString } from 'uint8arrays';
+import type { Outpoint } from '../../../../machines/onchain/claim.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import { encodeMessage, type StreamMessage } from '../../../../protocols/wire/messages.ts';
+import type { PeerManager } from '../../peers/peer-manager.ts';
+
+/** Sends messages about stream channels to peers, over whatever link there is. */
+export class PeerLink {
+  readonly #peers: Pick<PeerManager, 'isUp' | 'send'>;
+
+  constructor(peers: Pick<PeerManager, 'isUp' | 'send'>) {
+    this.#peers = peers;
+  }
+
+  isUp(nodeId: NodeId): boolean {
+    return this.#peers.isUp(nodeId);
+  }
+
+  send(nodeId: NodeId, message: StreamMessage): void {
+    this.#peers.send(nodeId, [encodeMessage(message)]);
+  }
+
+  refuse(nodeId: NodeId, outpoint: Outpoint, reason: string): void {
+    const data = fromString(reason.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_REASON_CHARACTERS), 'ascii');
+    this.send(nodeId, { type: 'stream_refused', outpoint, data });
+  }
+}
+
+const MAX_REASON_CHARACTERS = 500;
+
+/** This outpoint of zeros stands for the question on which terms a peer takes channels. */
+export const NO_CHANNEL: Outpoint = { txid: new Uint8Array(32), outputIndex: 0 };
+
+const NODE_ID = /^0[23][0-9a-f]{64}$/;
+
+/** Whether a payee or payer is a node, and not a server or shop. */
+export const isNodeId = (peer: string): peer is NodeId => NODE_ID.test(peer);

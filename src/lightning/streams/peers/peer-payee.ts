@@ -1,0 +1,206 @@
+import { derivePublicKey } from '../../../../machines/commitment/keys.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
+import type { StreamSigner } from '../../../bitcoin/keys/signer-api.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import type { Clock, RandomBytes } from '../../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
+import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
+import type { PeerLog } from '../../peers/peer-log.ts';
+import { StreamError } from '../errors.ts';
+import { askedToClose, raised } from '../payee-steps.ts';
+import type { StreamAccepter } from '../stream-accepter.ts';
+import type { PayeeStream } from '../stream.ts';
+import type { Streams } from '../streams.ts';
+import { isSigned } from '../vouchers.ts';
+import { PaymentInbox, type Arrived } from './payment-inbox.ts';
+import { NO_CHANNEL, type PeerLink } from './peer-link.ts';
+
+/** A payment that a peer made through a stream channel. */
+export interface PeerPayment {
+  readonly channel: string;
+  readonly nodeId: NodeId;
+  readonly amountMsat: Msat;
+  /** All that the peer has paid through the channel, this payment included. */
+  readonly totalMsat: Msat;
+  readonly text: Uint8Array | undefined;
+}
+
+export interface PeerPayeeOptions {
+  readonly streams: Streams;
+  readonly accepter: Pick<StreamAccepter, 'accept' | 'recover' | 'refusal'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly signer: Pick<StreamSigner, 'payeePoint'>;
+  readonly link: PeerLink;
+  readonly clock: Clock;
+  readonly peerLog: PeerLog;
+  readonly randomBytes: RandomBytes;
+  readonly blockHeight: () => number;
+  /** Whether blocks are missing, in which any channel may have expired. */
+  readonly isChainOld: () => boolean;
+  /** Called once a payment is on disk. After a crash in between it is not called: the total in the row counts. */
+  readonly onPayment: (payment: PeerPayment) => void;
+}
+
+/** A peer may have so many channels that have not ended. */
+export const MAX_CHANNELS_OF_PEER = 20;
+const SALT_BYTES = 16;
+/** Questions and new channels cost this node a key and a call of the chain, so a peer has few of them. */
+const QUESTIONS = { burst: 2 * MAX_CHANNELS_OF_PEER, perSecond: 0.1 };
+const MAX_ASKING_PEERS = 1_000;
+
+/** Is paid by peers through stream channels. Each answer says what is on disk, so it leaves after the commit. */
+export class PeerPayee {
+  readonly #options: PeerPayeeOptions;
+  readonly #questions: RateLimiter;
+  readonly #inboxes = new Map<string, PaymentInbox>();
+  /** The channels that are being checked, by their payers. */
+  readonly #offered = new Map<string, NodeId>();
+
+  constructor(options: PeerPayeeOptions) {
+    this.#options = options;
+    this.#questions = new RateLimiter(options.clock, QUESTIONS, MAX_ASKING_PEERS);
+  }
+
+  tellTerms(nodeId: NodeId): void {
+    const { streams, accepter, signer, link, randomBytes } = this.#options;
+    if (!this.#questions.take(nodeId)) return link.refuse(nodeId, NO_CHANNEL, TOO_MANY_QUESTIONS);
+    const { refusal } = accepter;
+    if (refusal !== undefined) return link.refuse(nodeId, NO_CHANNEL, refusal.message);
+    const { minCapacitySat: minCapacitySatoshis, leastBlocks, mostBlocks } = streams.steps.margins;
+    const payeeSalt = randomBytes(SALT_BYTES);
+    const payeeKey = derivePublicKey(signer.payeePoint, payeeSalt);
+    link.send(nodeId, { type: 'stream_terms', payeeKey, payeeSalt, minCapacitySatoshis, leastBlocks, mostBlocks });
+  }
+
+  /** Takes a channel, or says what this node has on disk of one that it knows. */
+  async takeOffer(nodeId: NodeId, { outpoint, payeeSalt, ...offer }: MessageOf<'offer_stream'>) {
+    const { streams, accepter, link, peerLog } = this.#options;
+    const channel = outpointKey(outpoint);
+    const known = streams.payeeOf(channel);
+    const { capacitySatoshis: capacitySat, expiryHeight, payerKey, refundKey, totalMsat, signature } = offer;
+    const voucher = { totalMsat, signature };
+    if (known?.shop === nodeId) {
+      // While the channel takes payments, the payer sends those again that this node lacks, with their texts.
+      const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
+      // Each late total can cost the fee of a new closing transaction, so a peer may show only one.
+      if (!isBehind || known.lateMsat !== undefined) return this.tellTotal(known);
+      if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
+      return this.tellTotal(await accepter.recover(known, voucher));
+    }
+    if (this.#offered.has(channel)) return;
+    if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
+    if (this.#channelsOf(nodeId) >= MAX_CHANNELS_OF_PEER)
+      return link.refuse(nodeId, outpoint, `expected at most ${MAX_CHANNELS_OF_PEER} channels of one peer`);
+    this.#offered.set(channel, nodeId);
+    try {
+      const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
+      // Only a channel that this node has forgotten was paid through before its offer.
+      const isServed = totalMsat > 0n;
+      this.tellTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
+    } catch (error) {
+      if (!(error instanceof RunnelError)) throw error;
+      peerLog(nodeId)?.info({ peer: nodeId, channel, code: error.code }, 'a stream channel was refused');
+      const reason = error instanceof StreamError ? error.message : 'it cannot be checked now';
+      link.refuse(nodeId, outpoint, reason);
+    } finally {
+      this.#offered.delete(channel);
+    }
+  }
+
+  takePayment(nodeId: NodeId, message: MessageOf<'stream_payment' | 'close_stream'>): void {
+    const { streams, link } = this.#options;
+    const { outpoint, totalMsat, signature } = message;
+    const channel = outpointKey(outpoint);
+    if (streams.payeeOf(channel)?.shop !== nodeId)
+      return link.refuse(nodeId, outpoint, 'no open stream channel of this payer has this outpoint');
+    const inbox = this.#inboxes.get(channel) ?? new PaymentInbox((batch) => this.#take(channel, nodeId, batch));
+    this.#inboxes.set(channel, inbox);
+    const text = message.type === 'stream_payment' ? message.text : undefined;
+    void inbox.add({ totalMsat, signature, text, close: message.type === 'close_stream' });
+  }
+
+  /** Tells the payer what this node has on disk, and whether it takes more. */
+  tellTotal(stream: PayeeStream): void {
+    const { terms, voucher, shop } = stream;
+    const status = STREAM_STATUS[this.#statusOf(stream)];
+    this.#options.link.send(shop, { type: 'stream_total', outpoint: terms.outpoint, status, ...voucher });
+  }
+
+  /**
+   * Tells the payer that the channel has opened or closes. While payments are being written, the answer to them says it:
+   * the payer must not take them for refused.
+   */
+  stateChanged(stream: PayeeStream): void {
+    if (this.#inboxes.get(outpointKey(stream.terms.outpoint))?.isBusy !== true) this.tellTotal(stream);
+  }
+
+  ended({ terms }: PayeeStream): void {
+    this.#inboxes.delete(outpointKey(terms.outpoint));
+  }
+
+  /** Takes payments that came together. Only the highest total counts, and its signature stands for all of them. */
+  async #take(channel: string, nodeId: NodeId, batch: readonly Arrived[]): Promise<void> {
+    const { streams, dispatcher, link, peerLog, blockHeight } = this.#options;
+    const before = streams.payeeOf(channel);
+    if (before === undefined) return;
+    const close = batch.some((payment) => payment.close);
+    const { totalMsat, signature } = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
+    const voucher = { totalMsat, signature };
+    // The wish to close is a payment like any other: it lowers no total, and raises only one that this node can collect.
+    const pays = (stream: PayeeStream): boolean =>
+      this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
+    const isPayment = pays(before);
+    if (!isPayment && !close) return this.tellTotal(before);
+    if (isPayment && !isSigned(before.terms, voucher))
+      return link.refuse(nodeId, before.terms.outpoint, `the signature is not that of a total of ${totalMsat} msat`);
+    try {
+      const { after, raisedFromMsat } = await dispatcher.inTurn(() => {
+        // A block or the owner may have closed the channel meanwhile.
+        const stream = streams.payeeOf(channel);
+        if (stream?.shop !== nodeId) return {};
+        const isPaid = isPayment && pays(stream);
+        const paid = isPaid ? raised(stream, voucher, blockHeight(), streams.steps) : stream;
+        const next = close ? askedToClose(paid, streams.steps) : paid;
+        streams.put(next);
+        return { after: next, raisedFromMsat: isPaid ? stream.voucher.totalMsat : undefined };
+      });
+      if (after === undefined) return;
+      if (raisedFromMsat !== undefined) this.#announce(channel, nodeId, batch, raisedFromMsat);
+      // Another part of the node may have closed the channel in the same turn.
+      this.tellTotal(streams.payeeOf(channel) ?? after);
+    } catch (error) {
+      // Nothing of it is on disk. The payer sends it again after the next connection, or more with the next payment.
+      peerLog(nodeId)?.warn(
+        { peer: nodeId, channel, err: error },
+        'payments over a stream channel could not be written',
+      );
+    }
+  }
+
+  #announce(channel: string, nodeId: NodeId, batch: readonly Arrived[], beforeMsat: Msat): void {
+    let paidMsat = beforeMsat;
+    for (const { totalMsat, text } of batch) {
+      if (totalMsat <= paidMsat) continue;
+      this.#options.onPayment({ channel, nodeId, amountMsat: totalMsat - paidMsat, totalMsat, text });
+      paidMsat = totalMsat;
+    }
+  }
+
+  #statusOf({ state, terms }: PayeeStream): keyof typeof STREAM_STATUS {
+    const { streams, blockHeight, isChainOld } = this.#options;
+    if (state === 'funding') return 'waiting';
+    const isServed = blockHeight() < terms.expiryHeight - streams.steps.margins.serviceEndsBlocks;
+    if (state !== 'open' || !isServed) return 'closing';
+    return isChainOld() ? 'waiting' : 'open';
+  }
+
+  #channelsOf(nodeId: NodeId): number {
+    const theirs = this.#options.streams.all().filter((stream) => stream.role === 'payee' && stream.shop === nodeId);
+    return theirs.length + [...this.#offered.values()].filter((payer) => payer === nodeId).length;
+  }
+}
+
+const TOO_MANY_QUESTIONS = 'too many questions: ask again in a minute';

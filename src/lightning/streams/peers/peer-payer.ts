@@ -1,0 +1,221 @@
+import { lifeBlocks, spendableMsat } from '../../../../machines/stream/terms.ts';
+import { toSatCeil, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
+import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
+import { printableText } from '../../../../protocols/wire/text.ts';
+import type { StreamSigner } from '../../../bitcoin/keys/signer-api.ts';
+import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
+import { peersWords } from '../../channels/entry-words.ts';
+import { PeerError } from '../../peers/errors.ts';
+import type { PeerLog } from '../../peers/peer-log.ts';
+import { StreamError } from '../errors.ts';
+import { paidMsat } from '../money.ts';
+import { isLocked, payerAnnounced } from '../payer-steps.ts';
+import type { StreamFunder } from '../stream-funder.ts';
+import type { PayerStream } from '../stream.ts';
+import type { Streams } from '../streams.ts';
+import { Answers } from './answers.ts';
+import { PaidChannel } from './paid-channel.ts';
+import { isNodeId, NO_CHANNEL, type PeerLink } from './peer-link.ts';
+
+export interface PeerPayerOptions {
+  readonly streams: Streams;
+  readonly funder: Pick<StreamFunder, 'fund'>;
+  readonly signer: Pick<StreamSigner, 'payerSecret'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly link: PeerLink;
+  readonly clock: Clock;
+  readonly peerLog: PeerLog;
+}
+
+export interface PeerStreamRequest {
+  readonly nodeId: NodeId;
+  readonly capacitySat: Sat;
+  readonly feeratePerKw: number | undefined;
+  readonly tokenId: number | undefined;
+}
+
+const TERMS_TIMEOUT_MS = 15_000;
+
+/**
+ * Pays peers through stream channels. The total that this node has signed is on disk before it leaves, so a payment that
+ * a crash or a lost connection has kept from the peer gets there later, and none is made twice.
+ */
+export class PeerPayer {
+  readonly #options: PeerPayerOptions;
+  readonly #channels = new Map<string, PaidChannel>();
+  readonly #questions = new Map<NodeId, Answers<MessageOf<'stream_terms'>>>();
+
+  constructor(options: PeerPayerOptions) {
+    this.#options = options;
+  }
+
+  /** Locks coins for a peer on its terms. Rejects with `PeerError`, and as `StreamFunder.fund` does. */
+  async open({ nodeId, ...request }: PeerStreamRequest): Promise<PayerStream> {
+    this.#requireUp(nodeId);
+    const { payeeKey, payeeSalt, minCapacitySatoshis, leastBlocks, mostBlocks } = await this.#askTerms(nodeId);
+    if (request.capacitySat < minCapacitySatoshis) {
+      const expected = `expected at least ${minCapacitySatoshis} sat for a stream channel to ${nodeId}`;
+      throw new StreamError('stream_terms', `${expected}, got ${request.capacitySat}`);
+    }
+    const blocks = lifeBlocks(leastBlocks, mostBlocks);
+    return this.#options.funder.fund({ ...request, payee: nodeId, payeeKey, payeeSalt, blocks });
+  }
+
+  /** Resolves with the new total when the peer has it on disk. Rejects with `StreamError` and `PeerError`. */
+  async pay({ channelIndex }: PayerStream, amountMsat: Msat, text: Uint8Array | undefined): Promise<PayerStream> {
+    const { streams, dispatcher } = this.#options;
+    const { stream, channel } = await dispatcher.inTurn(() => {
+      const before = this.#lockedStream(channelIndex);
+      if (before.state !== 'open') throw paysNoMore(before);
+      this.#requireUp(before.payee);
+      const itsChannel = this.#channel(before);
+      itsChannel.requireOpen();
+      const signedMsat = paidMsat(before) + amountMsat;
+      if (signedMsat > spendableMsat(before.terms)) {
+        const left = formatMsat(spendableMsat(before.terms) - paidMsat(before));
+        throw new StreamError('stream_exhausted', `the stream channel has ${left} sat left`);
+      }
+      const paid = { ...before, signedMsat };
+      streams.put(paid);
+      return { stream: paid, channel: itsChannel };
+    });
+    await channel.pay(paidMsat(stream), text);
+    return stream;
+  }
+
+  /** Asks the peer to close a channel. Resolves with the channel when it does. Rejects as `pay` does. */
+  async close({ channelIndex }: PayerStream): Promise<PayerStream> {
+    const stream = this.#lockedStream(channelIndex);
+    this.#requireUp(stream.payee);
+    await this.#channel(stream).close(paidMsat(stream));
+    return this.#lockedStream(channelIndex);
+  }
+
+  /** An answer of an earlier connection may have come after its end, so all channels are offered anew. */
+  connected(nodeId: NodeId): void {
+    for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();
+    this.offer(nodeId);
+  }
+
+  /** Offers the peer its channels that a block has, unless it has taken them. */
+  offer(nodeId: NodeId): void {
+    const { streams, link } = this.#options;
+    if (!link.isUp(nodeId)) return;
+    for (const stream of streams.all())
+      if (stream.role === 'payer' && isLocked(stream) && stream.payee === nodeId)
+        this.#channel(stream).offer(paidMsat(stream));
+  }
+
+  /** Returns the nodes to which this node has channels. */
+  payees(): Set<NodeId> {
+    const paying = this.#options.streams.all().filter(({ role }) => role === 'payer') as PayerStream[];
+    return new Set(paying.map(({ payee }) => payee).filter(isNodeId));
+  }
+
+  disconnected(nodeId: NodeId): void {
+    for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();
+    this.#questions.get(nodeId)?.refuseAll(notConnected(nodeId));
+  }
+
+  ended({ terms }: PayerStream): void {
+    this.#channels.delete(outpointKey(terms.outpoint));
+  }
+
+  stop(error: Error): void {
+    for (const channel of this.#channels.values()) channel.stop(error);
+    for (const question of this.#questions.values()) question.refuseAll(error);
+  }
+
+  takeTerms(nodeId: NodeId, terms: MessageOf<'stream_terms'>): void {
+    this.#questions.get(nodeId)?.answer(terms);
+  }
+
+  takeRefusal(nodeId: NodeId, { outpoint, data }: MessageOf<'stream_refused'>): void {
+    const reason = peersWords(printableText(data));
+    if (outpointKey(outpoint) === outpointKey(NO_CHANNEL))
+      this.#questions.get(nodeId)?.refuse(new StreamError('stream_refused', `${nodeId} refuses: ${reason}`));
+    else this.#channelWith(nodeId, outpoint)?.refused(reason);
+  }
+
+  /**
+   * Hears what the peer has on disk. A higher total than this node remembers is true only if this node has signed it,
+   * which happens after the database was replaced by an old one. One signature stands for all totals that need the same
+   * number of satoshis, so a difference of less than one proves nothing.
+   */
+  async takeTotal(nodeId: NodeId, message: MessageOf<'stream_total'>): Promise<void> {
+    const { outpoint, status, totalMsat } = message;
+    const { streams, dispatcher, peerLog } = this.#options;
+    const channel = this.#channelWith(nodeId, outpoint);
+    const known = channel && streams.get(channel.channelIndex);
+    if (channel === undefined || known?.role !== 'payer') return;
+    const isHigher = toSatCeil(totalMsat) > toSatCeil(paidMsat(known));
+    const isLast = status !== STREAM_STATUS.waiting && status !== STREAM_STATUS.open;
+    if ((isHigher || isLast) && !channel.hasSigned(message)) {
+      peerLog(nodeId)?.warn({ peer: nodeId, totalMsat }, 'a peer claims a payment that this node has not signed');
+      channel.refused('it claims a payment that this node has not signed');
+      return;
+    }
+    const signedMsat = await dispatcher.inTurn(() => {
+      const stream = streams.get(channel.channelIndex);
+      if (stream?.role !== 'payer') return 0n;
+      const isMissed = isHigher && totalMsat > paidMsat(stream);
+      // The peer takes no more, so payments that it has not taken were not made.
+      const isUntaken = isLast && totalMsat < paidMsat(stream);
+      const agreed = isMissed || isUntaken ? { ...stream, signedMsat: totalMsat } : stream;
+      streams.put(isLast ? payerAnnounced(agreed, paidMsat(agreed), streams.steps) : agreed);
+      return agreed === stream ? paidMsat(stream) : totalMsat;
+    });
+    channel.answered(status, totalMsat, signedMsat);
+  }
+
+  #askTerms(nodeId: NodeId): Promise<MessageOf<'stream_terms'>> {
+    const { clock, link } = this.#options;
+    const question = this.#questions.get(nodeId) ?? new Answers(clock);
+    this.#questions.set(nodeId, question);
+    link.send(nodeId, { type: 'ask_stream_terms' });
+    return question.next(
+      TERMS_TIMEOUT_MS,
+      () => new StreamError('stream_no_answer', `${nodeId} did not say on which terms it takes stream channels`),
+    );
+  }
+
+  #requireUp(nodeId: NodeId): void {
+    if (!this.#options.link.isUp(nodeId)) throw notConnected(nodeId);
+  }
+
+  #lockedStream(channelIndex: number): PayerStream {
+    const stream = this.#options.streams.get(channelIndex);
+    if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel has ended');
+    if (isLocked(stream)) return stream;
+    const isEarly = stream.state === 'preparing' || stream.state === 'funding';
+    throw isEarly
+      ? new StreamError('stream_waiting', 'no block has the funding of the stream channel yet')
+      : paysNoMore(stream);
+  }
+
+  #channelWith(nodeId: NodeId, outpoint: PayerStream['terms']['outpoint']): PaidChannel | undefined {
+    const channel = this.#channels.get(outpointKey(outpoint));
+    return channel?.nodeId === nodeId ? channel : undefined;
+  }
+
+  #channel({ channelIndex, payee, terms, payeeSalt }: PayerStream): PaidChannel {
+    const { signer, link, clock } = this.#options;
+    const key = outpointKey(terms.outpoint);
+    const known = this.#channels.get(key);
+    if (known !== undefined) return known;
+    const payerSecret = signer.payerSecret(channelIndex);
+    const channel = new PaidChannel({ channelIndex, nodeId: payee, terms, payeeSalt, payerSecret, link, clock });
+    this.#channels.set(key, channel);
+    return channel;
+  }
+}
+
+const paysNoMore = ({ state }: PayerStream): StreamError =>
+  new StreamError('stream_closing', `the stream channel is ${state}, and pays for nothing more`);
+
+const notConnected = (nodeId: NodeId): PeerError =>
+  new PeerError('peer_not_connected', `${nodeId} is not connected, so it cannot be paid now`);

@@ -1,0 +1,209 @@
+import { equals } from 'uint8arrays/equals';
+import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
+import { derivePublicKey } from '../../../machines/commitment/keys.ts';
+import { scriptHashOutput, streamScript } from '../../../machines/stream/script.ts';
+import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { BlockRef, Chain, UnspentOutput } from '../../bitcoin/chain/chain.ts';
+import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import { StreamError } from './errors.ts';
+import { lacksTotal, opened, recovered, stepPayee } from './payee-steps.ts';
+import { isNodeId } from './peers/peer-link.ts';
+import type { PayeeStream } from './stream.ts';
+import type { Streams } from './streams.ts';
+import { isSigned } from './vouchers.ts';
+
+/** A payer offers a channel with these facts. The payee's key derives from the salt. */
+export interface StreamOffer {
+  readonly terms: Omit<StreamTerms, 'payeeKey'>;
+  readonly payeeSalt: Uint8Array;
+  readonly voucher: Voucher;
+  /** The shop that is paid for, or the id of the node that pays. */
+  readonly shop: string;
+  /** Whether the channel is said to have paid already, which this node has forgotten since. */
+  readonly isServed?: boolean;
+}
+
+export interface StreamAccepterOptions {
+  readonly streams: Streams;
+  readonly channels: Pick<ChannelManager, 'takeIndex'>;
+  readonly signer: Pick<StreamSigner, 'payeePoint'>;
+  readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly clock: Clock;
+  /** The last block that the node has processed. */
+  readonly tip: () => BlockRef | undefined;
+  /** Returns the height from which a new channel counts its blocks. Throws `chain_old` if there may be later blocks. */
+  readonly currentHeight: () => number;
+}
+
+/**
+ * Strangers pay for each channel that this node takes, since the output must exist. But while no block has it, they can
+ * still spend its coins otherwise. So of those, only the latest are kept.
+ */
+const MAX_UNCONFIRMED = 100;
+const MAX_CHANNELS = 10_000;
+
+/** The chain's answer and the blocks that the node has processed must belong together. Mostly the first answer does. */
+const TRIES = 5;
+const RETRY_MS = 500;
+
+/** Takes the stream channels that peers and customers of paywalls open, once all that the payee relies on is checked. */
+export class StreamAccepter {
+  readonly #options: StreamAccepterOptions;
+
+  constructor(options: StreamAccepterOptions) {
+    this.#options = options;
+  }
+
+  /** Says why this node takes no new channel at all, if that is so. A payer must hear it before it locks coins. */
+  get refusal(): StreamError | undefined {
+    if (this.#options.chain.light === undefined) return undefined;
+    const why = 'a light node accepts no stream channels, since it cannot check that their funding is unspent';
+    return new StreamError('stream_terms', `${why}: pay by invoice, or run the payee with --chain-backend bitcoind`);
+  }
+
+  /** Returns the channel, which may be known already. Rejects with `StreamError` and the errors of the chain. */
+  async accept(offer: StreamOffer): Promise<PayeeStream> {
+    const stream = await this.#findOrAdd(offer);
+    if (stream.shop === offer.shop) return stream;
+    // Each shop counts for itself what was spent, so one total would pay twice. A paywall may have served for a peer's
+    // channel all the same, while this node had forgotten whose it is. It must stop, but what it has earned is kept.
+    if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
+      await this.recover(stream, offer.voucher);
+    throw new StreamError('stream_terms', 'the stream channel already pays for something else here: open a new one');
+  }
+
+  /** Keeps a signed total that a known channel has paid without this node's knowledge. Returns the channel as it is then. */
+  async recover(known: PayeeStream, voucher: Voucher): Promise<PayeeStream> {
+    const { streams, dispatcher, tip } = this.#options;
+    if (!lacksTotal(known, voucher) || !isSigned(known.terms, voucher)) return known;
+    return dispatcher.inTurn(() => {
+      const stream = streams.get(known.channelIndex);
+      if (stream?.role !== 'payee') return known;
+      const after = recovered(stream, voucher, tip()?.height ?? 0, streams.steps);
+      streams.put(after);
+      return after;
+    });
+  }
+
+  async #findOrAdd({ terms: offered, payeeSalt, voucher, shop, isServed = false }: StreamOffer): Promise<PayeeStream> {
+    const { streams, signer, chain, dispatcher, clock, tip } = this.#options;
+    const terms = { ...offered, payeeKey: derivePublicKey(signer.payeePoint, payeeSalt) };
+    const known = streams.payeeOf(outpointKey(terms.outpoint));
+    // With other keys, a payer could have the paywall believe signatures that are worth nothing on chain.
+    if (known !== undefined && isSame(known.terms, terms)) return known;
+    const { refusal } = this;
+    if (refusal !== undefined) throw refusal;
+    this.#check(terms, voucher, isServed);
+    const { txid, outputIndex } = terms.outpoint;
+    for (let attempt = 1; attempt <= TRIES; attempt++) {
+      const output = await chain.unspentOutput(displayTxid(txid), outputIndex);
+      checkOutput(terms, output);
+      // No closing transaction could spend it, and any reorg of its block would undo it for good.
+      if (output.isCoinbase === true && output.confirmations < COINBASE_MATURITY) {
+        const problem = `a coinbase funds the stream channel: offer it once that has ${COINBASE_MATURITY} confirmations`;
+        throw new StreamError('stream_unfunded', problem);
+      }
+      const accepted = await dispatcher.inTurn(() =>
+        tip()?.hash === output.tipHash
+          ? this.#add({ terms, payeeSalt, voucher, shop }, output.confirmations, isServed)
+          : undefined,
+      );
+      if (accepted !== undefined) return accepted;
+      await new Promise<void>((resolve) => void clock.setTimer(RETRY_MS, resolve));
+    }
+    throw new StreamError('chain_moving', 'the node is processing new blocks: offer the channel again in a moment');
+  }
+
+  #check(terms: StreamTerms, voucher: Voucher, isServed: boolean): void {
+    const { streams, currentHeight } = this.#options;
+    const { minCapacitySat, leastBlocks, mostBlocks } = streams.steps.margins;
+    const { capacitySat, expiryHeight, payerKey, refundKey } = terms;
+    if (capacitySat < minCapacitySat) refuse(`of at least ${minCapacitySat} sat`, capacitySat);
+    if (!isServed) {
+      const blocks = expiryHeight - currentHeight();
+      if (blocks < leastBlocks || blocks > mostBlocks)
+        refuse(`that lasts ${leastBlocks} to ${mostBlocks} blocks more`, blocks);
+    }
+    if (![payerKey, refundKey].every((key) => secp256k1.isPublicKey(key))) refuse('with public keys', 'something else');
+    if (!isSigned(terms, voucher))
+      throw new StreamError('stream_signature', 'the payer has not signed for this total of this stream channel');
+  }
+
+  /**
+   * Money that is earned already can be taken however little time is left. The paywall is believed that it has earned
+   * some. A peer is believed only if this node could have taken the channel earlier, and been paid through it.
+   */
+  #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
+    const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;
+    const blocks = terms.expiryHeight - height;
+    if (blocks > mostBlocks) refuse(`that lasts at most ${mostBlocks} blocks more`, blocks);
+    if (!isNodeId(shop)) return;
+    if (confirmations < depth) refuse(`with ${depth} confirmations before its first payment`, confirmations);
+    const lifeBlocks = blocks + confirmations - 1;
+    if (lifeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its funding`, lifeBlocks);
+  }
+
+  /** Must be called within a turn. */
+  #add(offer: StreamOffer & { readonly terms: StreamTerms }, confirmations: number, isServed: boolean): PayeeStream {
+    const { streams, channels, clock, tip } = this.#options;
+    const known = streams.payeeOf(outpointKey(offer.terms.outpoint));
+    if (known !== undefined) return known;
+    const height = tip()?.height ?? 0;
+    if (isServed) this.#checkForgotten(offer, height, confirmations);
+    this.#makeRoom();
+    const isLate = isNodeId(offer.shop) && height >= offer.terms.expiryHeight - streams.steps.margins.closingBlocks;
+    const stream: PayeeStream = {
+      role: 'payee',
+      channelIndex: channels.takeIndex(),
+      ...offer,
+      state: 'funding',
+      data: { reason: undefined, spentHeight: undefined },
+      createdAtMs: clock.now(),
+      openedAtHeight: height,
+      confirmedHeight: confirmations === 0 ? undefined : height - confirmations + 1,
+      spend: undefined,
+      paidAtHeight: height,
+      wasOpen: false,
+      isAgreed: false,
+      ...(isLate && { lateMsat: offer.voucher.totalMsat }),
+    };
+    const added = opened(stream, height, streams.steps);
+    streams.put(added);
+    return added;
+  }
+
+  #makeRoom(): void {
+    const { streams } = this.#options;
+    const payees = streams.all().filter((stream): stream is PayeeStream => stream.role === 'payee');
+    if (payees.length >= MAX_CHANNELS)
+      throw new StreamError('stream_limit', `expected fewer than ${MAX_CHANNELS} stream channels that pay this node`);
+    const [oldest, ...others] = payees.filter(
+      ({ state, wasOpen, confirmedHeight }) => state === 'funding' && !wasOpen && confirmedHeight === undefined,
+    );
+    if (oldest !== undefined && others.length + 1 >= MAX_UNCONFIRMED)
+      streams.put(stepPayee(oldest, { type: 'timedOut' }, streams.steps));
+  }
+}
+
+function refuse(expected: string, got: unknown): never {
+  throw new StreamError('stream_terms', `expected a stream channel ${expected}, got ${String(got)}`);
+}
+
+const isSame = (a: StreamTerms, b: StreamTerms): boolean =>
+  a.capacitySat === b.capacitySat &&
+  a.expiryHeight === b.expiryHeight &&
+  (['payeeKey', 'payerKey', 'refundKey'] as const).every((key) => equals(a[key], b[key]));
+
+function checkOutput(terms: StreamTerms, output: UnspentOutput | undefined): asserts output is UnspentOutput {
+  const script = scriptHashOutput(streamScript(terms));
+  if (output !== undefined && output.amountSat === terms.capacitySat && equals(output.script, script)) return;
+  const problem = output === undefined ? 'has no such output, or it is spent' : 'has another output there';
+  throw new StreamError('stream_unfunded', `the chain ${problem}: ${outpointKey(terms.outpoint)}`);
+}

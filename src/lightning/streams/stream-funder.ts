@@ -1,0 +1,215 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
+import { scriptHashOutput, streamScript } from '../../../machines/stream/script.ts';
+import type { StreamPayerEvent } from '../../../machines/stream/stream-payer.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import { toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
+import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
+import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
+import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import { StreamError } from './errors.ts';
+import { stepPayer } from './payer-steps.ts';
+import { isNodeId } from './peers/peer-link.ts';
+import type { PayerStream } from './stream.ts';
+import type { Streams } from './streams.ts';
+
+export interface StreamRequest {
+  readonly payee: string;
+  readonly payeeKey: Uint8Array;
+  readonly payeeSalt: Uint8Array;
+  /** Blocks until the expiry. */
+  readonly blocks: number;
+  readonly capacitySat: Sat;
+  readonly feeratePerKw: number | undefined;
+  readonly tokenId: number | undefined;
+  /** Hears the fee and feerate of the funding before anything is locked, and throws to prevent that. */
+  readonly onFee?: ((feeSat: Sat, feeratePerKw: number) => void) | undefined;
+}
+
+export interface StreamFunderOptions {
+  readonly streams: Streams;
+  readonly channels: Pick<ChannelManager, 'nextIndex' | 'takeIndex'>;
+  readonly signer: Pick<StreamSigner, 'payerKeys'>;
+  readonly wallet: Wallet;
+  readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
+  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly logger: Logger;
+  readonly blockHeight: () => number;
+  /** Returns the height from which a new channel counts its blocks. Throws `chain_old` if there may be later blocks. */
+  readonly currentHeight: () => number;
+  /** Broadcasts a transaction of the wallet. Rejects with the chain's error. */
+  readonly broadcast: (transaction: Transaction) => Promise<void>;
+  /** Throws if a token may not lock so much now. */
+  readonly checkLock: (tokenId: number, neededMsat: Msat) => void;
+}
+
+/** A funding should be in a block within an hour. */
+const TARGET_BLOCKS = 6;
+
+/**
+ * Locks coins for stream channels over which this node pays. All that a refund takes is on disk before the transaction
+ * leaves, in the database transaction that also records it in the wallet.
+ */
+export class StreamFunder {
+  readonly #options: StreamFunderOptions;
+
+  constructor(options: StreamFunderOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Opens a channel, or returns the one that has this payee's key already. Rejects with `StreamError`, `WalletError`,
+   * and `BroadcastRejectedError`; then nothing is locked.
+   */
+  async fund(request: StreamRequest): Promise<PayerStream> {
+    const { chain, dispatcher, wallet } = this.#options;
+    if (this.#known(request) === undefined) await checkRelayed(chain, request.feeratePerKw);
+    const feeratePerKw = request.feeratePerKw ?? (await chain.feeratePerKw(TARGET_BLOCKS));
+    let reference: string | undefined;
+    const { stream, isNew } = await dispatcher
+      .inTurn(() => {
+        const known = this.#known(request);
+        if (known !== undefined) return { stream: known, isNew: false };
+        const funded = this.#build(request, feeratePerKw);
+        reference = funded.reference;
+        return { stream: this.#add(request, funded), isNew: true };
+      })
+      .catch((error: unknown) => {
+        if (reference !== undefined) wallet.release(reference);
+        throw error;
+      });
+    return isNew ? this.#publish(stream) : stream;
+  }
+
+  /**
+   * Gives up fundings that can never be in a block, and broadcasts those again that the chain has not taken yet. The
+   * wallet does the same for all others. Call this when all blocks are processed.
+   */
+  async resume(): Promise<void> {
+    const { streams, logger } = this.#options;
+    for (const stream of streams.all()) {
+      if (stream.role !== 'payer' || (stream.state !== 'preparing' && stream.state !== 'funding')) continue;
+      if (this.#isImpossible(stream)) await this.#step(stream, { type: 'refused' });
+      else if (stream.state === 'preparing')
+        await this.#offer(stream).catch((error: unknown) =>
+          logger.warn({ err: error }, 'the funding of a stream channel waits: each block offers it to the chain again'),
+        );
+    }
+  }
+
+  #known({ payeeKey, tokenId }: StreamRequest): PayerStream | undefined {
+    const isIt = (stream: { readonly role: string }): stream is PayerStream =>
+      stream.role === 'payer' && equals((stream as PayerStream).terms.payeeKey, payeeKey);
+    const known = this.#options.streams.all().find(isIt);
+    if (known !== undefined && known.tokenId !== tokenId)
+      throw new StreamError('stream_terms', 'another token has opened a stream channel for this key of the payee');
+    return known;
+  }
+
+  /** Must be called within a turn. */
+  #build({ payee, payeeKey, blocks, capacitySat, tokenId, onFee }: StreamRequest, feeratePerKw: number): Funded {
+    const { streams, channels, signer, wallet, currentHeight, checkLock } = this.#options;
+    const { minCapacitySat, mostBlocks } = streams.steps.margins;
+    if (capacitySat < minCapacitySat)
+      throw new StreamError('stream_terms', `expected at least ${minCapacitySat} sat to lock, got ${capacitySat}`);
+    // A payee names the blocks, and one that lies or vanishes keeps the coins locked until then.
+    if (blocks > mostBlocks)
+      throw new StreamError('stream_terms', `expected at most ${mostBlocks} blocks until the expiry, got ${blocks}`);
+    // Nobody could pay with the purse of another payee. This node itself pays other nodes.
+    if (!/^https?:\/\/[^/]/.test(payee) && !isNodeId(payee))
+      throw new StreamError(
+        'stream_terms',
+        `expected the address of a server, such as https://radio.example, got ${payee}`,
+      );
+    const expiryHeight = currentHeight() + blocks;
+    const keys = { payeeKey, expiryHeight, ...signer.payerKeys(channels.nextIndex) };
+    const funded = wallet.fundTransaction({
+      outputs: [{ script: scriptHashOutput(streamScript(keys)), amountSat: capacitySat }],
+      feeratePerKw,
+      reference: `stream-${channels.nextIndex}`,
+    });
+    try {
+      if (tokenId !== undefined) checkLock(tokenId, toMsat(capacitySat + funded.feeSat));
+      onFee?.(funded.feeSat, feeratePerKw);
+    } catch (error) {
+      wallet.release(funded.reference);
+      throw error;
+    }
+    const outpoint = { txid: funded.transaction.getHash(), outputIndex: funded.outputIndexes[0] ?? 0 };
+    return { ...funded, terms: { ...keys, outpoint, capacitySat } };
+  }
+
+  /** Must be called within a turn. */
+  #add({ payee, payeeSalt, tokenId }: StreamRequest, { terms, transaction, feeSat }: Funded): PayerStream {
+    const { streams, channels, wallet, clock, blockHeight } = this.#options;
+    const stream: PayerStream = {
+      role: 'payer',
+      channelIndex: channels.takeIndex(),
+      terms,
+      payee,
+      payeeSalt,
+      state: 'preparing',
+      data: { spentHeight: undefined, returned: undefined },
+      createdAtMs: clock.now(),
+      openedAtHeight: blockHeight(),
+      confirmedHeight: undefined,
+      spend: undefined,
+      funding: { transaction: transaction.toBuffer(), feeSat },
+      tokenId,
+      sweptHeight: undefined,
+    };
+    streams.put(stream, () => wallet.recordTransaction(transaction));
+    return stream;
+  }
+
+  /** Broadcasts a new funding. If the chain refuses it, nobody else has it, so its coins are free again. */
+  async #publish(stream: PayerStream): Promise<PayerStream> {
+    try {
+      return await this.#offer(stream);
+    } catch (error) {
+      if (error instanceof BroadcastRejectedError) {
+        await this.#step(stream, { type: 'refused' });
+        throw error;
+      }
+      this.#options.logger.warn({ err: error }, 'the chain did not answer: the funding of a stream channel waits');
+      return stream;
+    }
+  }
+
+  async #offer(stream: PayerStream): Promise<PayerStream> {
+    const { broadcast } = this.#options;
+    if (stream.funding !== undefined) await broadcast(Transaction.fromBuffer(stream.funding.transaction));
+    return this.#step(stream, { type: 'published' });
+  }
+
+  /** Takes the channel as it is by now through an event, unless a block was faster. */
+  #step(given: PayerStream, event: StreamPayerEvent): Promise<PayerStream> {
+    const { streams, wallet, dispatcher } = this.#options;
+    const { channelIndex } = given;
+    return dispatcher.inTurn(() => {
+      const stream = streams.get(channelIndex);
+      if (stream?.role !== 'payer') return given;
+      if (stream.state !== 'preparing' && stream.state !== 'funding') return stream;
+      const next = stepPayer(stream, event, streams.steps);
+      const txid = displayTxid(stream.terms.outpoint.txid);
+      streams.put(next, event.type === 'refused' ? () => wallet.abandonTransaction(txid) : undefined);
+      return next;
+    });
+  }
+
+  /** Whether a block has spent the coins of the funding otherwise, so deep that no reorg changes it. */
+  #isImpossible({ terms }: PayerStream): boolean {
+    const { streams, wallet, blockHeight } = this.#options;
+    const height = wallet.conflictHeight(displayTxid(terms.outpoint.txid));
+    return height !== undefined && blockHeight() - height + 1 >= streams.steps.irrevocableDepth;
+  }
+}
+
+type Funded = FundedTransaction & { readonly terms: PayerStream['terms'] };

@@ -1,0 +1,159 @@
+import { ANSWER_MS } from '../../../../machines/tower/tower-link.machine.ts';
+import { LND_CODES, type LndMessage } from '../../../../protocols/watchtower/lnd-messages.ts';
+import type { LndOptions } from './lnd-options.ts';
+import { appliedOf, createSession, outOfTurn, SessionConnection, type Failure } from './session-connection.ts';
+import type { Session } from './session-store.ts';
+
+/** Each request needs a connection of its own, and a tower limits how many a host may make in a second. */
+const PAUSE_MS = 200;
+/** A check asks for so many closed sessions. The next check goes on with others. */
+const CHECKED_SESSIONS = 16;
+/** The node reads so many sessions at once to delete them. */
+const DELETED_AT_ONCE = 100;
+
+/** The tower has answered for these sessions. */
+interface Answers {
+  readonly sessions: readonly Session[];
+  /** Says that the tower has lost one of them and would not grant it again, if so. */
+  readonly refusal: string | undefined;
+}
+
+/**
+ * Checks and deletes the sessions that take no more updates. One task runs at a time, since a tower lets a session have
+ * only one connection.
+ */
+export class ClosedSessions {
+  readonly #options: LndOptions;
+  #tasks: Promise<unknown> = Promise.resolve();
+  #isAskingDoubted = false;
+  #abort: ((failure: Failure) => void) | undefined;
+  /** Every task ends with this failure after `stop`. */
+  #stopped: Failure | undefined;
+
+  constructor(options: LndOptions) {
+    this.#options = options;
+  }
+
+  /** Asks for the sessions whose turn it is. Returns the answers, or why the tower could not be asked. */
+  check(): Promise<Answers | Failure> {
+    return this.#inOrder(() => this.#ask(this.#options.sessions.toCheck(CHECKED_SESSIONS)));
+  }
+
+  /** Asks for all sessions that a loss has put in doubt, until the tower fails to answer. */
+  checkDoubted(): void {
+    if (this.#isAskingDoubted) return;
+    this.#isAskingDoubted = true;
+    void this.#askDoubted().finally(() => (this.#isAskingDoubted = false));
+  }
+
+  /** Deletes the sessions whose channels have all ended. Returns why it could not, if so. */
+  deleteEnded(): Promise<Failure | undefined> {
+    const { sessions, channels } = this.#options;
+    const live = (): number[] => [...channels.all()].map(({ index }) => index);
+    return this.#inOrder(() => this.#delete(() => sessions.without(live(), DELETED_AT_ONCE)));
+  }
+
+  /** Deletes every session. None may be in use. Returns why it could not, if so. */
+  deleteAll(): Promise<Failure | undefined> {
+    const { sessions, channels, database } = this.#options;
+    return this.#inOrder(() => {
+      // A node that crashes from here on still has the tower, and must not rely on it.
+      const exposed = [...channels.all()].filter(({ data }) => data.remoteRevocations > 0);
+      database.transaction(() => sessions.noteGaps(exposed.map(({ index }) => index)));
+      return this.#delete(() => sessions.all(DELETED_AT_ONCE));
+    });
+  }
+
+  /** Resolves once nothing more will be written. The tasks that are cut short give `problem` as the reason. */
+  async stop(problem: string): Promise<void> {
+    this.#stopped ??= { type: 'lost', problem };
+    this.#abort?.(this.#stopped);
+    await this.#tasks;
+  }
+
+  /** Each portion is a task of its own, so that a check or a removal does not wait for all of them. */
+  async #askDoubted(): Promise<void> {
+    for (;;) {
+      const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.doubted(CHECKED_SESSIONS)));
+      if ('problem' in answers || answers.sessions.length === 0) return;
+      // The question for a lost session makes an empty one, which counts against the quota.
+      await this.deleteEnded();
+    }
+  }
+
+  async #ask(asked: readonly Session[]): Promise<Answers | Failure> {
+    const { sessions, clock, onLoss } = this.#options;
+    let refusal: string | undefined;
+    for (const session of asked) {
+      // A session that gets no answer must not be the first again, and keep the others from their turn.
+      sessions.noteAsked(session, clock.now());
+      const reply = await this.#request(session, createSession(session), (message) =>
+        message.type === 'create_session_reply' ? message : outOfTurn(message),
+      );
+      if ('problem' in reply) return reply;
+      // A tower answers for a used session before it looks at quota or terms. So it refuses only one that it has lost.
+      const answer = appliedOf(reply);
+      const applied = typeof answer === 'number' ? answer : 0;
+      if (applied < session.applied) sessions.noteLoss(session, applied);
+      if (typeof answer === 'number') sessions.noteAnswered(session);
+      else {
+        refusal = `it has lost a session, and ${answer.problem}`;
+        sessions.remove(session);
+      }
+      if (applied < session.applied) onLoss();
+    }
+    return { sessions: asked, refusal };
+  }
+
+  async #delete(next: () => readonly Session[]): Promise<Failure | undefined> {
+    for (let some = next(); some.length > 0; some = next()) {
+      for (const session of some) {
+        const failure = await this.#request(session, { type: 'delete_session' }, deletionFailure);
+        if (failure !== undefined) return failure;
+        this.#options.sessions.remove(session);
+      }
+    }
+    return undefined;
+  }
+
+  #inOrder<T>(task: () => Promise<T>): Promise<T | Failure> {
+    const done = this.#tasks
+      .then<T | Failure>(() => this.#stopped ?? task())
+      .catch((error: unknown): Failure => {
+        this.#options.logger.warn({ err: error }, `a session at the tower ${this.#options.tower.name} was not noted`);
+        return { type: 'lost', problem: 'this node could not write its answer to the database' };
+      });
+    this.#tasks = done;
+    return done;
+  }
+
+  #request<T>(session: Session, message: LndMessage, read: (reply: LndMessage) => T): Promise<T | Failure> {
+    if (this.#stopped !== undefined) return Promise.resolve(this.#stopped);
+    const { clock } = this.#options;
+    return new Promise((resolve) => {
+      let connection: SessionConnection | undefined;
+      const end = (outcome: T | Failure): void => {
+        cancelTimer();
+        connection?.close();
+        resolve(outcome);
+      };
+      let cancelTimer = clock.setTimer(PAUSE_MS, () => {
+        const problem = `it has not answered within ${ANSWER_MS / 1_000} s`;
+        cancelTimer = clock.setTimer(ANSWER_MS, () => end({ type: 'lost', problem }));
+        connection = new SessionConnection(this.#options, session, {
+          onReply: (reply) => end(read(reply)),
+          onFailure: end,
+        });
+        connection.send([message]);
+      });
+      this.#abort = end;
+    });
+  }
+}
+
+/** Only a temporary failure is worth another try. A session that the tower does not know is gone too. */
+function deletionFailure(reply: LndMessage): Failure | undefined {
+  if (reply.type !== 'delete_session_reply') return outOfTurn(reply);
+  if (reply.code !== LND_CODES.temporaryFailure) return undefined;
+  return { type: 'refused', problem: 'it cannot delete a session now' };
+}

@@ -1,0 +1,158 @@
+import {
+  honestSat,
+  SESSION_FEERATES_PER_KW,
+  statesToRevoke,
+  type StateAtStake,
+} from '../../../../machines/tower/revoked-state.ts';
+import { MAX_SATOSHIS, type Sat } from '../../../../protocols/units.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { CoverOptions } from '../cover-options.ts';
+import { StateStore } from './state-store.ts';
+
+/** The node does other work for this long between two portions of tidying, and for this long after one that failed. */
+const PAUSE_MS = 10;
+const RETRY_MS = 60_000;
+
+interface RevokedStatesOptions extends Pick<CoverOptions, 'database' | 'channels' | 'clock' | 'logger' | 'minGainSat'> {
+  /** Whether the node has a tower that needs revoked states. */
+  readonly isWanted: () => boolean;
+  /** Called when the queue of a feerate has grown on disk. */
+  readonly onQueued: (feeratePerKw: number) => void;
+}
+
+/**
+ * Keeps what towers of other people need of each revoked commitment. It takes part in turns, since a channel forgets a
+ * commitment in the very step that revokes it.
+ */
+export class RevokedStates {
+  readonly store: StateStore;
+  readonly #options: RevokedStatesOptions;
+  /** These states may have been revoked in this turn, by channel and commitment number. */
+  readonly #noted = new Map<LiveChannel, Map<number, StateAtStake[]>>();
+  /** The states of these commitment numbers could not be noted in this turn. Each is the first of its channel. */
+  readonly #missed = new Map<LiveChannel, number>();
+  /** The rows of these channels may have to be queued or deleted. */
+  readonly #untidy = new Set<number>();
+  #cancelTidying: (() => void) | undefined;
+
+  constructor(options: RevokedStatesOptions) {
+    this.#options = options;
+    this.store = new StateStore(options.database);
+  }
+
+  /**
+   * Must be called before the channel gets a `revoke_and_ack`, which it may yet refuse. A fault in here would freeze
+   * the channel, so it only costs the channel its cover.
+   */
+  revoking(channel: LiveChannel): void {
+    if (!this.#options.isWanted()) return;
+    const byNumber = this.#noted.get(channel) ?? new Map<number, StateAtStake[]>();
+    const { index, data } = channel;
+    try {
+      this.#noted.set(channel, byNumber.set(data.remoteRevocations, statesToRevoke(data, channel.htlcs)));
+    } catch (error) {
+      this.#options.logger.error(
+        { err: error, channelIndex: index },
+        "a revoked state could not be kept for other people's towers: only a tower of your own covers this channel now",
+      );
+      if (!this.#missed.has(channel)) this.#missed.set(channel, data.remoteRevocations);
+    }
+  }
+
+  persist(): void {
+    const { minGainSat, clock } = this.#options;
+    for (const [{ index }, state] of this.#revoked()) {
+      if (minGainSat === 0n) this.store.queue(index, state, clock.now());
+      else this.store.hold(index, state);
+    }
+    for (const [{ index, data }, number] of this.#missed)
+      if (number < data.remoteRevocations) this.store.noteMissed(index);
+  }
+
+  committed(): void {
+    this.#missed.clear();
+    if (this.#noted.size === 0) return;
+    const channels = [...this.#noted.keys()];
+    const feerates = new Set(this.#revoked().map(([, { feeratePerKw }]) => feeratePerKw));
+    this.#noted.clear();
+    if (this.#options.minGainSat === 0n) feerates.forEach(this.#options.onQueued);
+    else this.tidy(channels.filter((channel) => this.#isOverdue(channel)).map(({ index }) => index));
+  }
+
+  reset(): void {
+    this.#missed.clear();
+    this.#noted.clear();
+  }
+
+  /** Soon deletes the rows of these channels that no tower needs, and queues those that must not be held any longer. */
+  tidy(channelIndexes: Iterable<number> = this.store.channels()): void {
+    for (const index of channelIndexes) this.#untidy.add(index);
+    if (this.#untidy.size > 0) this.#tidyAfter(PAUSE_MS);
+  }
+
+  /** Whether a state is still held that must be sent. Its channel stays untidy until the last of them is queued. */
+  get hasOverdue(): boolean {
+    const channels = [...this.#untidy].flatMap((index) => this.#options.channels.get(index) ?? []);
+    return channels.some((channel) => this.#isOverdue(channel));
+  }
+
+  /** Queues a last portion, which the links may still send. */
+  stop(): void {
+    if (this.#untidy.size > 0) this.#tidyPortion();
+    this.#cancelTidying?.();
+  }
+
+  #revoked(): (readonly [LiveChannel, StateAtStake])[] {
+    return [...this.#noted].flatMap(([channel, byNumber]) =>
+      [...byNumber.values()]
+        .flat()
+        .filter(({ commitmentNumber }) => commitmentNumber < channel.data.remoteRevocations)
+        .map((state) => [channel, state] as const),
+    );
+  }
+
+  /** A held state must be sent once it is worth this much. The setting may have been switched off since it was held. */
+  #dueWorthSat({ data, htlcs }: LiveChannel): Sat {
+    const { minGainSat } = this.#options;
+    return minGainSat === 0n ? -MAX_SATOSHIS : honestSat(data, htlcs) + minGainSat;
+  }
+
+  #isOverdue(channel: LiveChannel): boolean {
+    return this.store.holds(channel.index, this.#dueWorthSat(channel));
+  }
+
+  #tidyAfter(delayMs: number): void {
+    this.#cancelTidying ??= this.#options.clock.setTimer(delayMs, () => {
+      this.#cancelTidying = undefined;
+      this.#tidyPortion();
+    });
+  }
+
+  #tidyPortion(): void {
+    const { database, logger, onQueued } = this.#options;
+    try {
+      if (!database.transaction(() => this.#changePortion())) return;
+    } catch (error) {
+      logger.warn({ err: error }, 'the revoked states for towers could not be tidied');
+      return this.#tidyAfter(RETRY_MS);
+    }
+    SESSION_FEERATES_PER_KW.forEach((feeratePerKw) => onQueued(feeratePerKw));
+    this.#tidyAfter(PAUSE_MS);
+  }
+
+  /** Returns whether there was anything to do. */
+  #changePortion(): boolean {
+    const { channels, clock, isWanted } = this.#options;
+    for (const index of this.#untidy) {
+      const channel = channels.get(index);
+      if (channel === undefined || !isWanted()) {
+        if (this.store.dropChannel(index)) return true;
+      } else if (this.#isOverdue(channel)) {
+        this.store.release(index, this.#dueWorthSat(channel), clock.now());
+        return true;
+      }
+      this.#untidy.delete(index);
+    }
+    return SESSION_FEERATES_PER_KW.some((feeratePerKw) => this.store.dropConfirmed(feeratePerKw));
+  }
+}

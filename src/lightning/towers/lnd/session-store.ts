@@ -1,0 +1,213 @@
+import { SESSION_FEERATES_PER_KW } from '../../../../machines/tower/revoked-state.ts';
+import { lastRowId, type Database } from '../../../common/storage/database.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { QueuedState, StateStore } from './state-store.ts';
+
+/** A session takes this many updates. lnd's client asks for as many. */
+export const SESSION_UPDATES = 1_024;
+
+export interface Session {
+  readonly id: number;
+  readonly feeratePerKw: number;
+  /** The tower knows the session by the public key of this secret, which serves nothing else. */
+  readonly secretKey: Uint8Array;
+  /** The tower has confirmed so many updates. */
+  readonly applied: number;
+  /** The updates after those may have been sent, with the states of these ids. */
+  readonly pendingIds: readonly number[];
+}
+
+/** A tower will never have some states of this channel. */
+export interface Gap {
+  readonly channelIndex: number;
+  /** The peer had revoked so many commitments when the tower was added. */
+  readonly earlierStates: number;
+  /** The tower lacks later states, which the node does not have either. */
+  readonly hasLost: boolean;
+}
+
+interface SessionRow {
+  id: number;
+  feerate_per_kw: number;
+  secret_key: Uint8Array;
+  applied: number;
+  pending_ids: string;
+}
+
+/** Holds the sessions at one tower, and how far that tower has the queues of revoked states. */
+export class SessionStore {
+  readonly #database: Database;
+  readonly #states: StateStore;
+  readonly #towerId: number;
+
+  /** For a new tower this notes which states of the channels it comes too late for. */
+  constructor(database: Database, states: StateStore, towerId: number, channels: Iterable<LiveChannel>) {
+    this.#database = database;
+    this.#states = states;
+    this.#towerId = towerId;
+    if (database.get('SELECT 1 AS found FROM tower_cursors WHERE tower_id = ?', towerId) !== undefined) return;
+    database.transaction(() => {
+      for (const feeratePerKw of SESSION_FEERATES_PER_KW)
+        database.run('INSERT INTO tower_cursors VALUES (?, ?, 0)', towerId, feeratePerKw);
+      const sql = 'INSERT INTO tower_gaps (tower_id, channel_index, earlier_states) VALUES (?, ?, ?)';
+      for (const { index, data } of channels)
+        if (data.remoteRevocations > 0) database.run(sql, towerId, index, data.remoteRevocations);
+    });
+  }
+
+  /** Returns the id up to which the tower has confirmed the states of a feerate. */
+  cursor(feeratePerKw: number): number {
+    const sql = 'SELECT state_id FROM tower_cursors WHERE tower_id = ? AND feerate_per_kw = ?';
+    return this.#database.get<{ state_id: number }>(sql, this.#towerId, feeratePerKw)?.state_id ?? 0;
+  }
+
+  gaps(): Gap[] {
+    type Row = { channel_index: number; earlier_states: number; has_lost: number };
+    return this.#database.all<Row>('SELECT * FROM tower_gaps WHERE tower_id = ?', this.#towerId).map((row) => ({
+      channelIndex: row.channel_index,
+      earlierStates: row.earlier_states,
+      hasLost: row.has_lost === 1,
+    }));
+  }
+
+  hasGap(channelIndex: number): boolean {
+    const sql = 'SELECT 1 AS found FROM tower_gaps WHERE tower_id = ? AND channel_index = ?';
+    return this.#database.get(sql, this.#towerId, channelIndex) !== undefined;
+  }
+
+  open(feeratePerKw: number): Session | undefined {
+    return this.#sessions('is_open = 1 AND feerate_per_kw = ?', feeratePerKw)[0];
+  }
+
+  all(limit: number): Session[] {
+    return this.#sessions('1 LIMIT ?', limit);
+  }
+
+  /** Returns closed sessions that still matter, first those that have not been asked for the longest time. */
+  toCheck(limit: number): Session[] {
+    return this.#sessions('is_open = 0 AND applied > 0 ORDER BY asked_at_ms, id DESC LIMIT ?', limit);
+  }
+
+  /** Returns closed sessions that the tower has not answered for since it lost another. */
+  doubted(limit: number): Session[] {
+    return this.#sessions(
+      'is_open = 0 AND applied > 0 AND is_doubted = 1 ORDER BY asked_at_ms, id DESC LIMIT ?',
+      limit,
+    );
+  }
+
+  /** Returns closed sessions in which the tower has confirmed no state of these channels. */
+  without(channelIndexes: readonly number[], limit: number): Session[] {
+    const where = `is_open = 0 AND is_ahead = 0 AND (applied = 0 OR NOT EXISTS (
+      SELECT 1 FROM tower_session_channels
+      WHERE session_id = tower_sessions.id AND +channel_index IN (SELECT value FROM json_each(?)))) LIMIT ?`;
+    return this.#sessions(where, JSON.stringify(channelIndexes), limit);
+  }
+
+  channelsOf({ id }: Session): number[] {
+    const sql = 'SELECT channel_index FROM tower_session_channels WHERE session_id = ?';
+    return this.#database.all<{ channel_index: number }>(sql, id).map((row) => row.channel_index);
+  }
+
+  add(feeratePerKw: number, secretKey: Uint8Array): Session {
+    const sql = 'INSERT INTO tower_sessions (tower_id, feerate_per_kw, secret_key) VALUES (?, ?, ?)';
+    this.#database.run(sql, this.#towerId, feeratePerKw, secretKey);
+    return { id: lastRowId(this.#database), feeratePerKw, secretKey, applied: 0, pendingIds: [] };
+  }
+
+  /** Gives the session's next numbers to these states. They may be sent once this has returned. */
+  number(session: Session, states: readonly QueuedState[]): Session {
+    const pendingIds = states.map(({ id }) => id);
+    this.#database.transaction(() => {
+      const sql =
+        'UPDATE tower_sessions SET pending_ids = ?, first_state_id = min(coalesce(first_state_id, ?), ?) WHERE id = ?';
+      this.#database.run(sql, JSON.stringify(pendingIds), pendingIds[0], pendingIds[0], session.id);
+      for (const index of new Set(states.map(({ channelIndex }) => channelIndex)))
+        this.#database.run('INSERT OR IGNORE INTO tower_session_channels VALUES (?, ?)', session.id, index);
+    });
+    return { ...session, pendingIds };
+  }
+
+  /** Notes that the tower has the updates up to `applied`, and none of the pending ones after them. */
+  confirm(session: Session, applied: number): Session {
+    const { id, feeratePerKw, pendingIds } = session;
+    if (pendingIds.length === 0) return session;
+    this.#database.transaction(() => {
+      this.#database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]' WHERE id = ?", applied, id);
+      const lastId = pendingIds[applied - session.applied - 1];
+      // A cursor that was moved back meanwhile has states before it that must be sent again.
+      const [first] = this.#states.next(feeratePerKw, this.cursor(feeratePerKw), 1);
+      if (lastId === undefined || first === undefined || first.id < (pendingIds[0] ?? 0)) return;
+      this.#moveCursor(feeratePerKw, lastId);
+      this.#states.dropConfirmed(feeratePerKw);
+    });
+    return { ...session, applied, pendingIds: [] };
+  }
+
+  /**
+   * Notes that the tower has only `applied` updates, although it has confirmed more. The session's states are queued
+   * again if the node still has them. If not, its channels have a gap. All closed sessions are in doubt from then on.
+   */
+  noteLoss(session: Session, applied: number): void {
+    const { id, feeratePerKw } = session;
+    const database = this.#database;
+    database.transaction(() => {
+      const sql = 'SELECT first_state_id AS first, is_doubted FROM tower_sessions WHERE id = ?';
+      const row = database.get<{ first: number | null; is_doubted: number }>(sql, id);
+      const firstId = row?.first ?? 0;
+      // A loss that was suspected is part of the one before, so nothing is asked for a second time.
+      if (row?.is_doubted === 0)
+        database.run('UPDATE tower_sessions SET is_doubted = 1 WHERE tower_id = ? AND is_open = 0', this.#towerId);
+      this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));
+      // States are deleted in the order of their ids, so all are there if the first is.
+      if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.noteGaps(this.channelsOf(session));
+      database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_open = 0 WHERE id = ?", applied, id);
+    });
+  }
+
+  /** Notes that the tower has updates which the disk has not sent. The session then stays until the tower is removed. */
+  noteAhead({ id }: Session, applied: number): void {
+    const sql = "UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_ahead = 1, is_open = 0 WHERE id = ?";
+    this.#database.run(sql, applied, id);
+  }
+
+  noteAsked({ id }: Session, nowMs: number): void {
+    this.#database.run('UPDATE tower_sessions SET asked_at_ms = ? WHERE id = ?', nowMs, id);
+  }
+
+  noteAnswered({ id }: Session): void {
+    this.#database.run('UPDATE tower_sessions SET is_doubted = 0 WHERE id = ? AND is_doubted = 1', id);
+  }
+
+  close({ id }: Session): void {
+    this.#database.run('UPDATE tower_sessions SET is_open = 0 WHERE id = ?', id);
+  }
+
+  remove({ id }: Session): void {
+    this.#database.run('DELETE FROM tower_sessions WHERE id = ?', id);
+  }
+
+  /** Notes that the tower lacks states of these channels for good. Call this in a transaction. */
+  noteGaps(channelIndexes: readonly number[]): void {
+    const sql =
+      'INSERT INTO tower_gaps (tower_id, channel_index, has_lost) VALUES (?, ?, 1) ON CONFLICT DO UPDATE SET has_lost = 1';
+    for (const index of channelIndexes) this.#database.run(sql, this.#towerId, index);
+  }
+
+  #moveCursor(feeratePerKw: number, stateId: number): void {
+    const sql = 'UPDATE tower_cursors SET state_id = ? WHERE tower_id = ? AND feerate_per_kw = ?';
+    this.#database.run(sql, stateId, this.#towerId, feeratePerKw);
+  }
+
+  #sessions(where: string, ...parameters: readonly (number | string)[]): Session[] {
+    return this.#database
+      .all<SessionRow>(`SELECT * FROM tower_sessions WHERE tower_id = ? AND ${where}`, this.#towerId, ...parameters)
+      .map((row) => ({
+        id: row.id,
+        feeratePerKw: row.feerate_per_kw,
+        secretKey: row.secret_key,
+        applied: row.applied,
+        pendingIds: JSON.parse(row.pending_ids) as number[],
+      }));
+  }
+}

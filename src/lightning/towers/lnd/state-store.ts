@@ -1,0 +1,139 @@
+import type { RevokedState, StateAtStake } from '../../../../machines/tower/revoked-state.ts';
+import type { Sat, Txid } from '../../../../protocols/units.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import { lndTowerMigrations } from './schema.ts';
+
+/** No call changes more rows than this, so that no backlog stalls the node. */
+const MAX_ROWS = 256;
+
+export interface QueuedState extends RevokedState {
+  readonly id: number;
+  readonly channelIndex: number;
+  /** The towers have lacked the state since this time. */
+  readonly dueAtMs: number;
+}
+
+interface StateRow {
+  id: number;
+  channel_index: number;
+  commitment_number: number;
+  txid: Txid;
+  output_index: number;
+  amount_sat: Sat;
+  feerate_per_kw: number;
+  due_at_ms: number;
+}
+
+const COLUMNS = 'channel_index, commitment_number, txid, output_index, amount_sat, feerate_per_kw';
+const TABLES = ['revoked_states', 'held_states'] as const;
+
+/** Holds the revoked states that towers still lack, in one queue a feerate. All towers read the same rows. */
+export class StateStore {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    database.migrate('lnd-towers', lndTowerMigrations);
+    this.#database = database;
+  }
+
+  queue(channelIndex: number, state: RevokedState, nowMs: number): void {
+    const sql = `INSERT INTO revoked_states (${COLUMNS}, due_at_ms) VALUES (?, ?, ?, ?, ?, ?, ?)`;
+    this.#database.run(sql, channelIndex, ...valuesOf(state), nowMs);
+  }
+
+  hold(channelIndex: number, state: StateAtStake): void {
+    const sql = `INSERT OR IGNORE INTO held_states (${COLUMNS}, worth_sat) VALUES (?, ?, ?, ?, ?, ?, ?)`;
+    this.#database.run(sql, channelIndex, ...valuesOf(state), state.worthSat);
+  }
+
+  /** Notes that no tower will get some state of this channel. */
+  noteMissed(channelIndex: number): void {
+    const sql = `INSERT INTO tower_gaps (tower_id, channel_index, has_lost)
+      SELECT id, ?, 1 FROM towers WHERE is_own = 0 ON CONFLICT DO UPDATE SET has_lost = 1`;
+    this.#database.run(sql, channelIndex);
+  }
+
+  holds(channelIndex: number, leastWorthSat: Sat): boolean {
+    const sql = 'SELECT 1 AS found FROM held_states WHERE channel_index = ? AND worth_sat >= ? LIMIT 1';
+    return this.#database.get(sql, channelIndex, leastWorthSat) !== undefined;
+  }
+
+  /** Queues a portion of the held states that are worth so much, the most tempting first. Call this in a transaction. */
+  release(channelIndex: number, leastWorthSat: Sat, nowMs: number): void {
+    const rows = this.#database.all<StateRow & { worth_sat: Sat }>(
+      `SELECT * FROM held_states WHERE channel_index = ? AND worth_sat >= ? ORDER BY worth_sat DESC LIMIT ${MAX_ROWS}`,
+      channelIndex,
+      leastWorthSat,
+    );
+    for (const row of rows) {
+      this.queue(channelIndex, stateOf(row), nowMs);
+      const sql = 'DELETE FROM held_states WHERE channel_index = ? AND worth_sat = ? AND txid = ?';
+      this.#database.run(sql, channelIndex, row.worth_sat, row.txid);
+    }
+  }
+
+  /** Returns the first states of a feerate's queue that follow the one of `afterId`. */
+  next(feeratePerKw: number, afterId: number, limit: number): QueuedState[] {
+    const sql = 'SELECT * FROM revoked_states WHERE feerate_per_kw = ? AND id > ? ORDER BY id LIMIT ?';
+    return this.#database
+      .all<StateRow>(sql, feeratePerKw, afterId, limit)
+      .map((row) => ({ id: row.id, channelIndex: row.channel_index, dueAtMs: row.due_at_ms, ...stateOf(row) }));
+  }
+
+  /** Whether more than `count` states of a feerate's queue follow the one of `afterId`. */
+  exceeds(feeratePerKw: number, afterId: number, count: number): boolean {
+    const sql = 'SELECT id FROM revoked_states WHERE feerate_per_kw = ? AND id > ? LIMIT 1 OFFSET ?';
+    return this.#database.get(sql, feeratePerKw, afterId, count) !== undefined;
+  }
+
+  hasOfChannel(channelIndex: number, feeratePerKw: number, afterId: number): boolean {
+    const sql =
+      'SELECT id FROM revoked_states INDEXED BY revoked_states_by_channel WHERE channel_index = ? AND feerate_per_kw = ? AND id > ? LIMIT 1';
+    return this.#database.get(sql, channelIndex, feeratePerKw, afterId) !== undefined;
+  }
+
+  /** Returns the channels that have rows. This takes one look-up a channel, however many rows each has. */
+  channels(): Set<number> {
+    const found = new Set<number>();
+    for (const table of TABLES) {
+      const sql = `SELECT min(channel_index) AS least FROM ${table} WHERE channel_index > ?`;
+      const after = (index: number) => this.#database.get<{ least: number | null }>(sql, index)?.least ?? null;
+      for (let index = after(-1); index !== null; index = after(index)) found.add(index);
+    }
+    return found;
+  }
+
+  /** Deletes a portion of a channel's rows. Returns whether there were any. */
+  dropChannel(channelIndex: number): boolean {
+    // A standby must delete the same rows. Each order is that of an index.
+    const drop = (table: string, key: string, order = key): number =>
+      this.#database.run(
+        `DELETE FROM ${table} WHERE (${key}) IN (SELECT ${key} FROM ${table} WHERE channel_index = ? ORDER BY ${order} LIMIT ${MAX_ROWS})`,
+        channelIndex,
+      ).changes;
+    return (
+      drop('revoked_states', 'id', 'feerate_per_kw, id') > 0 ||
+      drop('held_states', 'channel_index, worth_sat, txid') > 0
+    );
+  }
+
+  /** Deletes a portion of the states that every tower has, the oldest first. Returns whether there were any. */
+  dropConfirmed(feeratePerKw: number): boolean {
+    const sql = `DELETE FROM revoked_states WHERE id IN (
+      SELECT id FROM revoked_states
+      WHERE feerate_per_kw = ? AND id <= (SELECT min(state_id) FROM tower_cursors WHERE feerate_per_kw = ?)
+      ORDER BY id LIMIT ${MAX_ROWS})`;
+    return this.#database.run(sql, feeratePerKw, feeratePerKw).changes > 0;
+  }
+}
+
+const valuesOf = ({ commitmentNumber, txid, outputIndex, amountSat, feeratePerKw }: RevokedState) =>
+  [commitmentNumber, txid, outputIndex, amountSat, feeratePerKw] as const;
+
+const stateOf = (row: StateRow): RevokedState => ({
+  commitmentNumber: row.commitment_number,
+  txid: row.txid,
+  outputIndex: row.output_index,
+  amountSat: row.amount_sat,
+  feeratePerKw: row.feerate_per_kw,
+});

@@ -1,0 +1,60 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import { DRILL_SAT, madeUpCommitment } from '../../../../machines/tower/drill.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import type { OwnMessageOf } from '../../../../protocols/watchtower/own-messages.ts';
+import { printableText } from '../../../../protocols/wire/text.ts';
+import { STANDARD_FLAGS } from '../../../bitcoin/script/flags.ts';
+import { feerateOf, MAX_FEERATE_PER_KW } from '../../../bitcoin/sweep/fee-policy.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { CoverOptions } from '../cover-options.ts';
+
+/** Two backends may be this many blocks apart while a new block spreads. */
+export const LAG_BLOCKS = 2;
+
+type DrillOptions = Pick<CoverOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
+
+/** Makes up one of the first `revocations` commitments of the peer, chosen at random. */
+export function drillCommitment(
+  { data }: LiveChannel,
+  revocations: number,
+  { randomBytes }: DrillOptions,
+): Transaction {
+  const random = randomBytes(6).reduce((value, byte) => value * 256 + byte, 0);
+  return madeUpCommitment(negotiated(data), random % revocations);
+}
+
+/** Returns why the tower's answer would not punish the commitment, or undefined if it would. */
+export async function drillFailure(
+  commitment: Transaction,
+  { height, penalty: bytes, problem }: OwnMessageOf<'drilled'>,
+  { wallet, blockHeight, loadScriptVerifier }: DrillOptions,
+): Promise<string | undefined> {
+  if (bytes.length === 0) return `it says “${printableText(problem)}”`;
+  if (height < blockHeight() - LAG_BLOCKS)
+    return `its chain backend is at block ${height}, and this node at ${blockHeight()}`;
+  const penalty = readTransaction(bytes);
+  const [input] = penalty?.ins ?? [];
+  const [output] = penalty?.outs ?? [];
+  if (penalty?.ins.length !== 1 || penalty.outs.length !== 1 || input === undefined || output === undefined)
+    return 'its penalty is no transaction with one input and one output';
+  if (!equals(input.hash, commitment.getHash()) || input.index !== 0) return 'its penalty spends another output';
+  if (!wallet.owns(output.script)) return "its penalty does not pay to this node's wallet";
+  const feerate = feerateOf(DRILL_SAT - output.value, penalty.weight());
+  // The fee is that of the longest signature, so the feerate may be a little above the highest that a tower wants.
+  if (feerate < FLOOR_FEERATE_PER_KW || feerate > 2 * MAX_FEERATE_PER_KW)
+    return `its penalty pays ${feerate} sat/kw, which no node would relay or no tower should pay`;
+  const verifyScript = await loadScriptVerifier();
+  const script = commitment.outs[0]?.script ?? new Uint8Array();
+  const error = verifyScript(script, STANDARD_FLAGS, { transaction: penalty, index: 0, amountSat: DRILL_SAT });
+  return error === undefined ? undefined : `its penalty does not satisfy the script (${error})`;
+}
+
+function readTransaction(bytes: Uint8Array): Transaction | undefined {
+  try {
+    return Transaction.fromBuffer(bytes);
+  } catch {
+    return undefined;
+  }
+}

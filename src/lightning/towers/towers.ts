@@ -1,0 +1,190 @@
+import { equals } from 'uint8arrays';
+import { toHostPort } from '../../../protocols/gossip/node-address.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { towerAddressText, type TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { CoverOptions } from './cover-options.ts';
+import { CoverError } from './errors.ts';
+import { LndLink } from './lnd/lnd-link.ts';
+import { RevokedStates } from './lnd/revoked-states.ts';
+import { OwnLink } from './own/own-link.ts';
+import { TowerAlarms } from './tower-alarms.ts';
+import { hasLostState, type LinkStatus, type TowerGaps, type TowerLink } from './tower-link.ts';
+import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
+
+export const MAX_TOWERS = 16;
+
+/** A tower of this node, as it stands now. */
+export interface TowerStanding extends TowerRecord, LinkStatus {
+  readonly awaySinceMs: number | undefined;
+  readonly lastCheck: TowerCheck | undefined;
+  readonly gaps: TowerGaps | undefined;
+  readonly covers: (channel: LiveChannel) => boolean;
+}
+
+interface Linked {
+  readonly tower: TowerRecord;
+  readonly link: TowerLink;
+  readonly alarms: TowerAlarms;
+}
+
+/** Holds the towers that watch for this node while it is away. No channel ever waits for one of them. */
+export class Towers {
+  /** Must take part in every turn. */
+  readonly revoked: RevokedStates;
+  readonly #options: CoverOptions;
+  readonly #store: TowerStore;
+  readonly #linked = new Map<number, Linked>();
+  /** The ids of the towers of other people. Their states must be kept also before the links exist. */
+  readonly #guestAt: Set<number>;
+
+  constructor(options: CoverOptions) {
+    this.#options = options;
+    this.#store = new TowerStore(options.database);
+    this.#guestAt = new Set(this.#store.all().flatMap(({ id, isOwn }) => (isOwn ? [] : id)));
+    this.revoked = new RevokedStates({
+      ...options,
+      isWanted: () => this.#guestAt.size > 0,
+      onQueued: (feeratePerKw) => this.#linked.forEach(({ link }) => link.queued?.(feeratePerKw)),
+    });
+  }
+
+  /** Connects to all towers, and resolves like `compare`. */
+  start(): Promise<void> {
+    for (const tower of this.#store.all()) this.#link(tower);
+    this.revoked.tidy();
+    return this.compare();
+  }
+
+  /**
+   * Resolves when each tower of the owner has said whether the disk is an old copy, or could not be reached. A channel
+   * of which one knows more gets `outdated` before any event that is queued after this.
+   */
+  async compare(): Promise<void> {
+    await Promise.all([...this.#linked.values()].flatMap(({ tower, link }) => (tower.isOwn ? link.reach() : [])));
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    for (const { link } of this.#linked.values()) link.changed(channel);
+    if (channel.isEnded) this.revoked.tidy();
+  }
+
+  list(): TowerStanding[] {
+    return [...this.#linked.values()].map((linked) => this.#standingOf(linked));
+  }
+
+  /** Finds a tower by its name, its address, or its key. Throws `CoverError` `tower_unknown`. */
+  find(text: string): TowerStanding {
+    const wanted = text.toLowerCase();
+    const found = this.list().find(({ name, address }) =>
+      [name, towerAddressText(address), hexOf(address.publicKey)].some((each) => each.toLowerCase() === wanted),
+    );
+    if (found === undefined) throw new CoverError('tower_unknown', `this node has no tower "${text}"`);
+    return found;
+  }
+
+  /**
+   * Adds a tower, which is kept only if it takes this node now. A known one at another host or port has moved. Throws `CoverError` `tower_exists`, `too_many_towers`,
+   * `tower_unreachable` and `tower_refused`.
+   */
+  async add(wanted: Omit<TowerRecord, 'id' | 'name'> & { readonly name?: string | undefined }): Promise<TowerStanding> {
+    const { address, isOwn, name = toHostPort(address) } = wanted;
+    const towers = this.#store.all();
+    const same = towers.find((tower) => equals(tower.address.publicKey, address.publicKey));
+    if (same?.isOwn === isOwn && toHostPort(same.address) !== toHostPort(address)) return this.#move(same, address);
+    if (same !== undefined) throw new CoverError('tower_exists', `this node has that tower already, as "${same.name}"`);
+    if (towers.some((tower) => tower.name.toLowerCase() === name.toLowerCase()))
+      throw new CoverError('tower_exists', `a tower is called "${name}" already: choose another name with --name`);
+    if (towers.length >= MAX_TOWERS)
+      throw new CoverError('too_many_towers', `a node has at most ${MAX_TOWERS} towers: remove one first`);
+    const linked = this.#link(this.#store.add({ name, address, isOwn }));
+    await linked.link.reach();
+    const { status } = linked.link;
+    if (status.state === 'covering') return this.#standingOf(linked);
+    // A tower may refuse after it has taken the keys of some channels.
+    await (isOwn && status.state === 'refused' ? linked.link.leave() : linked.link.stop());
+    this.#forget(linked);
+    throw notTaken(status);
+  }
+
+  /** Returns whether the tower was reached, and told to delete what it has of this node. */
+  async remove(id: number): Promise<boolean> {
+    const linked = this.#get(id);
+    const isTold = await linked.link.leave();
+    this.#forget(linked);
+    return isTold;
+  }
+
+  check(id: number): Promise<TowerCheck> {
+    return this.#get(id).link.check();
+  }
+
+  async stop(): Promise<void> {
+    this.revoked.stop();
+    await Promise.all([...this.#linked.values()].map(({ link }) => link.stop()));
+  }
+
+  /** Keeps all that the tower has, which somebody else's could not be given again. The old address stays if the new fails. */
+  async #move(tower: TowerRecord, address: TowerAddress): Promise<TowerStanding> {
+    const linked = await this.#relink({ ...tower, address });
+    await linked.link.reach();
+    const { status } = linked.link;
+    if (status.state === 'covering') return this.#standingOf(linked);
+    if (status.problem !== undefined) await this.#relink(tower);
+    throw notTaken(status);
+  }
+
+  async #relink(tower: TowerRecord): Promise<Linked> {
+    const linked = this.#get(tower.id);
+    await linked.link.stop();
+    if (this.#get(tower.id) !== linked) throw new CoverError('tower_exists', 'another call has just moved the tower');
+    linked.alarms.clear();
+    this.#store.move(tower.id, tower.address);
+    return this.#link(tower);
+  }
+
+  #get(id: number): Linked {
+    const linked = this.#linked.get(id);
+    if (linked === undefined) throw new CoverError('tower_unknown', 'the tower has just been removed');
+    return linked;
+  }
+
+  #link(tower: TowerRecord): Linked {
+    const alarms = new TowerAlarms(tower, this.#options.alarms, this.#options.clock);
+    const onStatus = (): void => {
+      const link = this.#linked.get(tower.id)?.link;
+      if (link !== undefined) alarms.update(link.status, this.#store.lastCheck(tower.id));
+    };
+    const options = { ...this.#options, tower, store: this.#store, onStatus };
+    const link = tower.isOwn ? new OwnLink(options) : new LndLink(options, this.revoked);
+    const linked = { tower, alarms, link };
+    this.#linked.set(tower.id, linked);
+    if (!tower.isOwn) this.#guestAt.add(tower.id);
+    return linked;
+  }
+
+  #forget({ tower, alarms }: Linked): void {
+    this.#linked.delete(tower.id);
+    this.#guestAt.delete(tower.id);
+    this.#store.remove(tower.id);
+    this.revoked.tidy();
+    alarms.clear();
+  }
+
+  #standingOf({ tower, link, alarms }: Linked): TowerStanding {
+    return {
+      ...tower,
+      ...link.status,
+      awaySinceMs: alarms.awaySinceMs,
+      lastCheck: this.#store.lastCheck(tower.id),
+      gaps: link.gaps,
+      covers: (channel) => !hasLostState(channel) && link.covers(channel),
+    };
+  }
+}
+
+const notTaken = ({ state, problem = 'the node is stopping' }: LinkStatus): CoverError =>
+  state === 'refused'
+    ? new CoverError('tower_refused', `the tower refuses this node: ${problem}`)
+    : new CoverError('tower_unreachable', `the tower is not reached: ${problem}`);

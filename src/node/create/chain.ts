@@ -1,0 +1,152 @@
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { persistentChain } from '../../bitcoin/chain/backend.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
+import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
+import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { Alarms } from '../../common/alarms/alarms.ts';
+import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
+import type { Streams } from '../../lightning/streams/streams.ts';
+import { alarmEvent } from '../../api/answers/events/channel-events.ts';
+import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
+import { OutsideStore } from '../../features/cold/outside-store.ts';
+import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
+import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
+import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
+import type { NodeOptions } from '../node-options.ts';
+import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
+import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
+import { Endings } from '../../lightning/chain/endings.ts';
+import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
+import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
+import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
+import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
+
+/**
+ * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
+ * time.
+ */
+export interface ChainParts {
+  /** The chain as a start uses it: each question is repeated until there is an answer. */
+  readonly startChain: Pick<Chain, 'tip' | 'blockAt'>;
+  readonly alarms: Alarms;
+  readonly chainAlarms: ChainAlarms;
+  readonly wallet: Wallet;
+  readonly reserve: FeeReserve;
+  readonly closingScript: SpareScript;
+  readonly feed: ChainFeed;
+  readonly follower: ChainFollower;
+  readonly funding: Funding;
+  readonly outsideStore: OutsideStore;
+  readonly trustedFundings: TrustedFundings;
+  readonly sweeper: Sweeper;
+  readonly endings: Endings;
+  readonly fees: FeeUpdater;
+  readonly feeEstimate: FeeEstimate;
+}
+
+/** Makes the parts that work with the chain. When `stopping` is aborted, no call waits for the chain any longer. */
+export function createChain(
+  options: Pick<
+    NodeOptions,
+    | 'database'
+    | 'signer'
+    | 'chain'
+    | 'chainName'
+    | 'clock'
+    | 'logger'
+    | 'events'
+    | 'addressGap'
+    | 'schedule'
+    | 'channelPolicy'
+    | 'maxUnbackedSat'
+    | 'cold'
+  >,
+  {
+    channels,
+    streams,
+    dispatcher,
+    moneyFeed,
+  }: {
+    readonly channels: ChannelManager;
+    readonly streams: Streams;
+    readonly dispatcher: Dispatcher;
+    readonly moneyFeed: MoneyFeed;
+  },
+  stopping: AbortSignal,
+): ChainParts {
+  const { database, signer, chain, chainName, clock, logger, events, schedule, cold } = options;
+  const startChain = persistentChain(chain, { clock, signal: stopping });
+  const alarms = new Alarms({
+    logger,
+    clock,
+    onChange(alarm, isRaised) {
+      const channel = alarm.channelIndex === undefined ? undefined : channels.get(alarm.channelIndex);
+      events.publish(alarmEvent(alarm, isRaised, channel, clock.now()));
+    },
+  });
+  const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT } = options;
+  const reserve = new FeeReserve({ channels, wallet: () => wallet, chain, alarms, maxUnbackedSat });
+  const wallet: Wallet = new Wallet({
+    database,
+    signer: signer.onchain,
+    network: chainName,
+    gapLimit: options.addressGap ?? 100,
+    reserveSat: () => reserve.neededSat(),
+    htlcNeedSat: (exceptChannelIndex) => reserve.htlcNeedSat(exceptChannelIndex),
+    zeroConfFundings: () => zeroConfFundings(channels),
+    reserveFeeratePerKw: () => reserve.feeratePerKw,
+    waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
+    cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },
+  });
+  const outsideStore = new OutsideStore(database);
+  const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed, outsideStore });
+  const follower = new ChainFollower({
+    chain,
+    startChain,
+    clock,
+    dispatcher,
+    feed,
+    watchedScripts: watchedScripts({ wallet, channels, streams, outsideStore }),
+  });
+  const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
+  const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
+    dispatcher.submit({ to: 'channel', channelIndex, event });
+  const { irrevocableDepth } = options.channelPolicy;
+  return {
+    startChain,
+    alarms,
+    chainAlarms: new ChainAlarms(alarms),
+    wallet,
+    reserve,
+    closingScript: new SpareScript(wallet),
+    feed,
+    follower,
+    funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
+    outsideStore,
+    trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
+    sweeper,
+    endings: new Endings({
+      chain,
+      clock,
+      submit,
+      channels,
+      streamClaims: () => streams.claims(),
+      penaltyScript: (channel) => penaltyScript(wallet, channel),
+      sweepScript: (channel) => coldPayout({ wallet, channels }, channel),
+      sweeper,
+      alarms,
+      logger,
+      blockHeight: () => feed.height,
+      isCurrent: () => follower.isCurrent,
+      schedule,
+    }),
+    fees: new FeeUpdater({ chain, channels, dispatcher, alarms }),
+    feeEstimate: new FeeEstimate({ chain, channels, submit, logger }),
+  };
+}

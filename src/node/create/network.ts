@@ -1,0 +1,242 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { StorageError } from '../../common/storage/database.ts';
+import { Discovery } from '../../lightning/discovery/discovery.ts';
+import type { Announcer } from '../../lightning/gossip/announcer.ts';
+import type { Stake } from '../../lightning/gossip/direct-gossip.ts';
+import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
+import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
+import { Backlog } from '../../lightning/peers/backlog.ts';
+import { peerLog, type PeerLog } from '../../lightning/peers/peer-log.ts';
+import { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import { PeerStore } from '../../lightning/peers/peer-store.ts';
+import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
+import { LiquidityStore } from '../../lightning/routing/liquidity/liquidity-store.ts';
+import { Liquidity } from '../../lightning/routing/liquidity/liquidity.ts';
+import { Router } from '../../lightning/routing/router.ts';
+import type { ChainParts } from './chain.ts';
+import { newAlias } from '../../lightning/channels/opening/aliases.ts';
+import { Backups } from '../../lightning/backup/backups.ts';
+import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
+import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
+import type { ChannelParts } from './channels.ts';
+import { localChannels } from '../../lightning/channels/local-channels.ts';
+import type { NodeOptions } from '../node-options.ts';
+import { BalanceFees } from '../../lightning/policies/balance-fees.ts';
+import type { StreamRows } from './streams.ts';
+import { Waking } from '../../lightning/chain/waking.ts';
+import { createAnnouncer } from '../../lightning/gossip/own/announcing.ts';
+import { ChannelUpdates } from '../../lightning/gossip/own/channel-updates.ts';
+import { initFeatures, nodeFeatures, asChosen } from '../../lightning/peers/offered-features.ts';
+import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.ts';
+
+/** The node's peers, the network as gossip describes it, and what the node announces of itself. */
+export interface NetworkParts {
+  readonly peers: PeerManager;
+  /** Absent if the node looks for no peers by itself. */
+  readonly discovery: Discovery | undefined;
+  readonly waking: Waking;
+  /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
+  readonly isKept: (nodeId: NodeId) => boolean;
+  /** Whether the connection to the peer serves a channel or a purchase, or the user chose it. */
+  readonly isNeeded: (nodeId: NodeId) => boolean;
+  readonly backlog: Backlog;
+  readonly peerLog: PeerLog;
+  /** The peers that the user connected to by their full id. The network also dials peers that nobody chose. */
+  readonly chosenPeers: Set<NodeId>;
+  readonly opener: ChannelOpener;
+  readonly accepter: ChannelAccepter;
+  readonly backups: Backups;
+  readonly graph: ChannelGraph;
+  readonly liquidity: Liquidity;
+  readonly liquidityStore: LiquidityStore;
+  readonly router: Router;
+  readonly gossip: GossipService;
+  readonly updates: ChannelUpdates;
+  readonly announcer: Announcer;
+  readonly announcements: OwnAnnouncements;
+  readonly balanceFees: BalanceFees;
+}
+
+type Earlier = { readonly nodeId: NodeId; readonly dispatcher: Dispatcher } & StreamRows &
+  Pick<ChannelAccepterOptions, 'isJit' | 'risk'> &
+  Pick<ChannelParts, 'channels' | 'policies'> &
+  Pick<
+    ChainParts,
+    'startChain' | 'wallet' | 'closingScript' | 'feed' | 'follower' | 'alarms' | 'funding' | 'feeEstimate'
+  >;
+
+export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
+  const { database, clock, chainHash, network, logger, randomBytes, peerTiming, feeUpdateRate, weights } = options;
+  const { nodeId: self, dispatcher, channels, policies, closingScript, feed, funding } = earlier;
+  const onStorageError = (error: StorageError): void =>
+    logger.warn({ err: error }, 'data about the network could not be saved');
+  const store = new PeerStore(database);
+  const chosenPeers = new Set<NodeId>(store.named());
+  const isKept = (nodeId: NodeId): boolean => {
+    if (!peers.isWanted(nodeId)) return false;
+    // A peer that is wanted and has no channel is paid through a stream channel.
+    const theirs = channels.ofPeer(nodeId);
+    return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
+  };
+  const isTrusted = (nodeId: NodeId): boolean => isKept(nodeId) || chosenPeers.has(nodeId);
+  const isNeeded = (nodeId: NodeId): boolean =>
+    peers.isWanted(nodeId) || chosenPeers.has(nodeId) || channels.ofPeer(nodeId).length > 0;
+  const log = peerLog(logger, clock, isKept);
+  const peers: PeerManager = new PeerManager({
+    peerLog: log,
+    network,
+    clock,
+    logger,
+    store,
+    features: asChosen(initFeatures, options),
+    chainHash,
+    ...(peerTiming && { timing: peerTiming }),
+    onForgotten: (nodeId) => chosenPeers.delete(nodeId),
+  });
+  const graph = new ChannelGraph();
+  const liquidity = new Liquidity(clock);
+  const router = new Router({
+    self,
+    chainHash,
+    graph,
+    liquidity,
+    ...(weights && { weights }),
+    localChannels: () => localChannels(channels),
+  });
+  const light = options.chain.light && {
+    ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),
+    isTrusted,
+  };
+  const stakeOf = (nodeId: NodeId): Stake => {
+    if (!isKept(nodeId)) return 'none';
+    return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';
+  };
+  const isChosen = (nodeId: NodeId): boolean => isTrusted(nodeId) || discovery?.has(nodeId) === true;
+  const gossip = createGossip(options, { self, graph, router, light, stakeOf, isChosen });
+  const isOfNoUse = (nodeId: NodeId): boolean => gossip.isOfNoUse(nodeId);
+  const { peerSources: sources } = options;
+  const discovery: Discovery | undefined =
+    sources &&
+    new Discovery({ ...options, sources, peers, graph, store: gossip.store, isTrusted, isNeeded, isOfNoUse });
+  const waking = new Waking(options, { channels, dispatcher, feed, follower: earlier.follower, peers, discovery });
+  feed.isMissed = () => waking.postponesDeadlines;
+  const updates = new ChannelUpdates({
+    self,
+    chainHash,
+    channels,
+    gossip: gossip.store,
+    sign: (hash) => options.signer.node.signGossip(hash),
+    database,
+    clock,
+    onStorageError,
+  });
+  const announcer = createAnnouncer({
+    ...options,
+    self,
+    gossip,
+    graph,
+    updates,
+    sendToPeer: (peer, message) => peers.send(peer, [message]),
+  });
+  const announcements = new OwnAnnouncements(policies, announcer);
+  const opening = {
+    feeEstimate: () => earlier.feeEstimate.feeratePerKw,
+    channels,
+    dispatcher,
+    clock,
+    chainHash,
+    featuresWith: (nodeId: NodeId) => peers.channelFeatures(nodeId),
+    newScript: () => closingScript.current(),
+    newAlias: () => newAlias(channels, randomBytes),
+    blockHeight: () => feed.height,
+  };
+  return {
+    peers,
+    discovery,
+    waking,
+    isKept,
+    isNeeded,
+    backlog: new Backlog(dispatcher, isKept),
+    peerLog: log,
+    chosenPeers,
+    opener: new ChannelOpener({
+      ...opening,
+      logger,
+      randomBytes,
+      isUp: (nodeId) => peers.isUp(nodeId),
+      fund: (requests) => funding.fund(requests),
+    }),
+    accepter: new ChannelAccepter({
+      ...opening,
+      isJit: earlier.isJit,
+      risk: earlier.risk,
+      zeroConfPeers: options.zeroConfPeers ?? [],
+      send: (nodeId, messages) => peers.send(nodeId, messages),
+    }),
+    backups: new Backups({
+      ...options,
+      ...earlier,
+      chain: earlier.startChain,
+      file: options.backupFile,
+      gossip,
+      peers,
+    }),
+    graph,
+    liquidity,
+    liquidityStore: new LiquidityStore({ database, clock, onStorageError }),
+    router,
+    gossip,
+    updates,
+    announcer,
+    announcements,
+    balanceFees: new BalanceFees({
+      channels,
+      policies,
+      clock,
+      dispatcher,
+      ...(feeUpdateRate && { rate: feeUpdateRate }),
+      announce: (channel) => announcements.update(channel),
+    }),
+  };
+}
+
+/** Anybody can open a channel for nothing, by naming a funding that does not exist. */
+const hasStake = ({ isOpener, isZeroConf, shortChannelId }: ChannelData): boolean =>
+  isOpener || isZeroConf === true || shortChannelId !== undefined;
+
+/** Returns the unspent funding output of the node's own channel with this id. */
+function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType<LightGossip['ownOutput']> {
+  for (const { data } of channels.all()) {
+    const { shortChannelId, funding, confirmation, fundingSpend } = data;
+    if (shortChannelId !== scid || funding === undefined || confirmation === undefined || fundingSpend !== undefined)
+      continue;
+    return { txid: displayTxid(funding.txid), amountSat: confirmation.amountSat, script: confirmation.script };
+  }
+  return undefined;
+}
+
+function createGossip(
+  { chain, gossipChain, chainHash, database, network, clock, signatures, logger }: NodeOptions,
+  {
+    router,
+    ...parts
+  }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light' | 'stakeOf' | 'isChosen'> & { readonly router: Router },
+): GossipService {
+  return new GossipService({
+    ...parts,
+    chainHash,
+    chain: gossipChain ?? chain,
+    database,
+    network,
+    apply: (change) => router.applyGossip(change),
+    clock,
+    knownFeatures: nodeFeatures,
+    signatures,
+    // A stack trace helps only where the fault is ours.
+    onProblem: (error) =>
+      logger.warn(error.code === 'gossip_internal' ? { err: error } : { code: error.code }, `gossip: ${error.message}`),
+  });
+}

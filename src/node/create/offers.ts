@@ -1,0 +1,34 @@
+import { OfferHub } from '../../lightning/offers/offer-hub.ts';
+import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { Rates } from '../../lightning/rates/rates.ts';
+import { offerEvent, payoutEvent } from '../../api/answers/payments/offer-views.ts';
+import type { ChannelParts } from './channels.ts';
+import type { NodeOptions } from '../node-options.ts';
+
+interface Earlier extends Pick<ChannelParts, 'channels'> {
+  readonly payments: PaymentHub;
+  readonly rates: Rates;
+  readonly messenger: Messenger;
+}
+
+/** Makes the part for offers and payouts (BOLT 12). */
+export function createOffers(options: NodeOptions, { payments, rates, messenger, channels }: Earlier): OfferHub {
+  const { database, clock, randomBytes, signer, chainHash, events, logger } = options;
+  return new OfferHub({
+    database,
+    desk: payments.desk,
+    rates,
+    messenger,
+    signer: signer.offers,
+    clock,
+    randomBytes,
+    chainHash,
+    logger,
+    isAnnounced: () =>
+      [...channels.all()].some(({ lifecycle, value }) => lifecycle === 'normal' && value.announcement === 'announced'),
+    publishOffer: (offer) => events.publish(offerEvent(offer, clock.now())),
+    publishPayout: (payout) => events.publish(payoutEvent(payout, clock.now())),
+    onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
+  });
+}

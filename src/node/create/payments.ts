@@ -1,0 +1,170 @@
+import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Currency } from '../../../protocols/invoice/prefix.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { TokenStore } from '../../api/tokens/token-store.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Migration } from '../../common/storage/database.ts';
+import { knownNode } from '../../lightning/gossip/known-node.ts';
+import { PaymentHub } from '../../lightning/payments/hub.ts';
+import type { JitGate } from '../../lightning/payments/jit-gate.ts';
+import type { Orders } from '../../lightning/payments/orders.ts';
+import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
+import type { Streams } from '../../lightning/streams/streams.ts';
+import { nodeName } from '../../api/answers/channels/shown-channel.ts';
+import type { ChainParts } from './chain.ts';
+import { channelDirectory } from '../../lightning/payments/channel-directory.ts';
+import type { ChannelParts } from './channels.ts';
+import { expiryEntry } from '../../api/answers/events/expiry-entry.ts';
+import { paymentEntry } from '../../api/answers/events/feed-events.ts';
+import type { Inbound } from '../../features/buying/inbound.ts';
+import type { NetworkParts } from './network.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { RiskAccount } from '../../lightning/risk/risk-account.ts';
+import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api/answers/events/payment-events.ts';
+
+type Earlier = {
+  readonly nodeId: NodeId;
+  readonly dispatcher: Dispatcher;
+  readonly tokens: TokenStore;
+  readonly streams: Streams;
+  readonly moneyFeed: MoneyFeed;
+  readonly jit: () => JitGate;
+  readonly inbound: () => Pick<Inbound, 'handedOut'>;
+  readonly orders: () => Pick<Orders, 'ofInvoice'>;
+  readonly risk: RiskAccount;
+} & Pick<ChannelParts, 'channels' | 'policies'> &
+  Pick<ChainParts, 'feed' | 'alarms' | 'wallet'> &
+  Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements' | 'waking'>;
+
+/** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
+export const booksMigrations: readonly Migration[] = [
+  {
+    name: 'channels of the invoices that were paid before',
+    sql: `
+      INSERT OR IGNORE INTO invoice_channels (channel_index, payment_hash)
+        SELECT h.channel_index, h.payment_hash FROM past_htlcs h JOIN invoices i ON i.payment_hash = h.payment_hash
+        WHERE h.direction = 'received' AND i.state = 'paid';
+    `,
+  },
+  {
+    name: 'times of those invoices',
+    sql: `
+      UPDATE OR REPLACE invoice_channels SET created_ms = i.created_ms
+        FROM invoices i WHERE i.payment_hash = invoice_channels.payment_hash AND invoice_channels.created_ms = 0;
+    `,
+  },
+];
+
+/** The prefix of the network's invoices: BOLT 11, "Human-Readable Part". */
+const currencyOf = (chainName: string): Currency =>
+  chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
+
+/** Tells whether an open invoice was made for an app or a stranger, so that the owner does not see its warning. */
+const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
+  status === 'open' && (isTemporary || tokenId !== undefined);
+
+/** Makes the part that pays, gets paid and forwards. */
+export function createPayments(
+  options: Pick<
+    NodeOptions,
+    | 'database'
+    | 'clock'
+    | 'randomBytes'
+    | 'signer'
+    | 'chainName'
+    | 'chainHash'
+    | 'channelPolicy'
+    | 'events'
+    | 'logger'
+    | 'peerShares'
+  >,
+  {
+    nodeId,
+    dispatcher,
+    tokens,
+    streams,
+    moneyFeed,
+    jit,
+    inbound,
+    orders,
+    channels,
+    policies,
+    feed,
+    alarms,
+    risk,
+    wallet,
+    router,
+    peers,
+    gossip,
+    updates,
+    announcements,
+    waking,
+  }: Earlier,
+): PaymentHub {
+  const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger } = options;
+  const payments: PaymentHub = new PaymentHub({
+    database,
+    tokens,
+    jit,
+    lockedSince: (tokenId, sinceMs) => streams.lockedSince(tokenId, sinceMs),
+    clock,
+    randomBytes,
+    signer: signer.node,
+    nodeId,
+    currency: currencyOf(chainName),
+    chainHash: options.chainHash,
+    router,
+    isGraphLoading: () => gossip.progress.isLoading,
+    peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
+    awaitsPeer: (channelIndex) => waking.isAwaitedAtStart(channelIndex),
+    directory: channelDirectory({
+      channels,
+      policies,
+      updates,
+      channelPolicy,
+      risk,
+      graph: gossip.store.graph,
+      featuresOf(id) {
+        const said = peers.features(id);
+        return said.length > 0 ? said : (knownNode(gossip.store, id)?.message.features ?? said);
+      },
+      blockHeight: () => feed.height,
+      announceUnusable(channel) {
+        if (!waking.isAwaitedAtStart(channel.index)) announcements.disable(channel);
+      },
+      isChainOld: () => waking.isChainOld,
+      currentHeight: () => waking.currentHeight(),
+    }),
+    inTurn: (work, urgency) => dispatcher.inTurn(work, urgency),
+    publish(notice) {
+      if (notice.type === 'loss')
+        alarms.raise('money_lost', notice.key, { message: lossMessage(notice, wallet.feeReserve()) });
+      if (notice.type === 'lossAverted') alarms.clear('money_lost', notice.key);
+      if (notice.type === 'jam') {
+        const message = jamMessage(notice, nodeName({ gossip }, notice.peer));
+        alarms.raise('channel_jammed', notice.key, { message, channelIndex: notice.channelIndex });
+      }
+      if (notice.type === 'jamOver') alarms.clear('channel_jammed', notice.key);
+      if (notice.type === 'invoice' && isForOthers(notice.invoice)) inbound().handedOut(notice.invoice);
+      const event = paymentsEvent(notice, clock.now(), (id) => nodeName({ gossip }, id));
+      if (event !== undefined) events.publish(event);
+      if (notice.type !== 'payment' || notice.payment.finishedAtMs === undefined) return;
+      const purchase = payments.purchases.get(notice.payment.paymentHash);
+      if (purchase !== undefined) events.publish(purchaseEvent(purchase, clock.now()));
+    },
+    onMoney(change) {
+      if (change.type !== 'invoice.expired') return moneyFeed.add(() => paymentEntry({ payments, gossip }, change));
+      const order = orders().ofInvoice(change.paymentHash);
+      if (order !== undefined) moneyFeed.add(() => expiryEntry(payments, order));
+    },
+    onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
+  });
+  database.migrate('books', booksMigrations);
+  for (const hash of payments.damagedPayments().map((each) => hexOf(each))) {
+    const message = `the record of the payment ${hash} is damaged, so the node cannot say how that payment ends`;
+    alarms.raise('payment_damaged', hash, { message });
+  }
+  return payments;
+}

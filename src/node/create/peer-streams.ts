@@ -1,0 +1,59 @@
+import { toString } from 'uint8arrays';
+import type { NodeId } from '../../../protocols/units.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { PeerLink } from '../../lightning/streams/peers/peer-link.ts';
+import { PeerPayee, type PeerPayment } from '../../lightning/streams/peers/peer-payee.ts';
+import { PeerPayer } from '../../lightning/streams/peers/peer-payer.ts';
+import { PeerStreams } from '../../lightning/streams/peers/peer-streams.ts';
+import type { ChainParts } from './chain.ts';
+import type { ChannelParts } from './channels.ts';
+import type { NetworkParts } from './network.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { StreamParts } from './streams.ts';
+
+/** These parts pay peers through stream channels, and are paid by them. */
+export interface PeerStreamParts {
+  readonly peerPayer: PeerPayer;
+  readonly peerStreams: PeerStreams;
+}
+
+type Earlier = { readonly dispatcher: Dispatcher } & StreamParts &
+  Pick<ChannelParts, 'channels'> &
+  Pick<ChainParts, 'feed'> &
+  Pick<NetworkParts, 'peers' | 'peerLog' | 'waking'>;
+
+export function createPeerStreams(
+  options: NodeOptions,
+  { streams, streamFunder, streamAccepter, dispatcher, channels, feed, peers, peerLog, waking }: Earlier,
+): PeerStreamParts {
+  const { signer, clock, logger, randomBytes, events } = options;
+  const common = { streams, signer: signer.streams, link: new PeerLink(peers), clock, peerLog };
+  const peerPayer = new PeerPayer({ ...common, funder: streamFunder, dispatcher });
+  const payee = new PeerPayee({
+    ...common,
+    accepter: streamAccepter,
+    dispatcher,
+    randomBytes,
+    blockHeight: () => feed.height,
+    isChainOld: () => waking.isChainOld,
+    onPayment: (payment) => events.publish(paymentEvent(payment, clock.now())),
+  });
+  const peerStreams = new PeerStreams({
+    payer: peerPayer,
+    payee,
+    logger,
+    want: (nodeId) => peers.want(nodeId),
+    unwant(nodeId: NodeId) {
+      if (channels.ofPeer(nodeId).length === 0) peers.unwant(nodeId);
+    },
+  });
+  return { peerPayer, peerStreams };
+}
+
+/** The event for the API's listeners. */
+const paymentEvent = ({ text, ...payment }: PeerPayment, timeMs: number) => ({
+  type: 'streampayment' as const,
+  timeMs,
+  ...payment,
+  ...(text && { message: toString(text, 'utf8') }),
+});

@@ -1,0 +1,119 @@
+import type { NodeApi } from '../api/contract.ts';
+import { gatedApi } from './gate/gated-options.ts';
+import type { Node } from './node.ts';
+import { awaitingChain } from '../api/answers/awaiting-chain.ts';
+import { backupApi } from '../api/answers/backup-api.ts';
+import { booksApi } from '../features/accounting/feature.ts';
+import { auditApi } from '../features/audit/feature.ts';
+import { channelsApi } from '../api/answers/channels/channels-api.ts';
+import { journalSurveyApi } from '../api/answers/channels/journal-survey-api.ts';
+import { momentsApi } from '../api/answers/channels/moments-api.ts';
+import { openApi } from '../api/answers/channels/open-api.ts';
+import { quiescenceApi } from '../api/answers/channels/quiescence-api.ts';
+import { spliceApi } from '../api/answers/channels/splice-api.ts';
+import { pendingApi } from '../api/answers/closing/pending-api.ts';
+import { coldApi } from '../features/cold/api.ts';
+import { failoverApi } from '../api/answers/failover-api.ts';
+import { feeEstimatesApi } from '../api/answers/fee-estimates-api.ts';
+import { feedApi } from '../api/answers/feed-api.ts';
+import { graphApi } from '../api/answers/graph-api.ts';
+import { infoApi } from '../api/answers/info-api.ts';
+import { liquidityApi } from '../features/buying/api.ts';
+import { liquiditySalesApi } from '../features/selling/feature.ts';
+import { mailApi } from '../features/mail/api.ts';
+import { messagesApi } from '../api/answers/messages-api.ts';
+import { nwcApi } from '../features/nwc/feature.ts';
+import { overviewApi } from '../api/answers/overview-api.ts';
+import { decodeApi } from '../api/answers/payments/decode-api.ts';
+import { forwardsApi } from '../api/answers/payments/forwards-api.ts';
+import { holdInvoicesApi } from '../api/answers/payments/hold-invoices-api.ts';
+import { keepHtlcsApi } from '../api/answers/payments/keep-htlcs-api.ts';
+import { offersApi } from '../api/answers/payments/offers-api.ts';
+import { ordersApi } from '../api/answers/payments/orders-api.ts';
+import { payApi } from '../api/answers/payments/pay-api.ts';
+import { payerProofApi } from '../api/answers/payments/payer-proof-api.ts';
+import { paymentEstimatesApi } from '../api/answers/payments/payment-estimates-api.ts';
+import { paymentsApi } from '../api/answers/payments/payments-api.ts';
+import { probesApi } from '../api/answers/payments/probes-api.ts';
+import { ratesApi } from '../api/answers/payments/rates-api.ts';
+import { receivableApi } from '../api/answers/payments/receivable-api.ts';
+import { receiveApi } from '../api/answers/payments/receive-api.ts';
+import { refundsApi } from '../api/answers/payments/refunds-api.ts';
+import { routesApi } from '../api/answers/payments/routes-api.ts';
+import { sequenceApi } from '../api/answers/payments/sequence-api.ts';
+import { tipsApi } from '../api/answers/payments/tips-api.ts';
+import { peerBackupsApi } from '../api/answers/peer-backups-api.ts';
+import { peersApi } from '../api/answers/peers-api.ts';
+import { withReserveWarnings } from '../api/answers/reserve-warnings.ts';
+import { searchApi } from '../api/answers/search-api.ts';
+import { withSpendingKeys } from '../api/answers/spend-once.ts';
+import { tokensApi } from '../api/answers/tokens-api.ts';
+import { towersApi } from '../api/answers/towers-api.ts';
+import { peerStreamsApi } from '../api/answers/trade/peer-streams-api.ts';
+import { purchasesApi } from '../api/answers/trade/purchases-api.ts';
+import { salesApi } from '../api/answers/trade/sales-api.ts';
+import { streamsApi } from '../api/answers/trade/streams-api.ts';
+import { transactionsApi } from '../api/answers/transactions-api.ts';
+import { walletApi } from '../api/answers/wallet-api.ts';
+import { webhooksApi } from '../features/webhooks/api.ts';
+
+/** All methods of the API for one node. A server offers them over HTTP; tests call them directly. */
+export function nodeApi(node: Node): NodeApi {
+  const api: NodeApi = withReserveWarnings(node, {
+    ...infoApi(node),
+    ...overviewApi(node),
+    ...withSpendingKeys(node.wallet.spendingKeys, {
+      ...walletApi(node),
+      ...openApi(node),
+      ...spliceApi(node),
+      ...liquidityApi(node),
+    }),
+    ...coldApi(node),
+    ...transactionsApi(node),
+    ...peersApi(node),
+    ...channelsApi(node),
+    ...quiescenceApi(node),
+    ...feeEstimatesApi(node),
+    ...momentsApi(node),
+    ...journalSurveyApi(node),
+    ...sequenceApi(node),
+    ...searchApi(node),
+    ...auditApi(node),
+    ...pendingApi(node),
+    ...booksApi(node),
+    ...backupApi(node),
+    ...failoverApi(node),
+    ...peerBackupsApi(node),
+    ...towersApi(node),
+    ...graphApi(node),
+    ...mailApi(node),
+    ...messagesApi(node),
+    ...nwcApi(node),
+    ...decodeApi(node),
+    ...paymentsApi(node),
+    ...payApi(node),
+    ...paymentEstimatesApi(node),
+    ...offersApi(node),
+    ...receiveApi(node, () => api),
+    ...receivableApi(node),
+    ...holdInvoicesApi(node),
+    ...ordersApi(node),
+    ...ratesApi(node),
+    ...purchasesApi(node),
+    ...salesApi(node),
+    ...liquiditySalesApi(node),
+    ...payerProofApi(node),
+    ...refundsApi(node),
+    ...streamsApi(node),
+    ...peerStreamsApi(node),
+    ...tipsApi(node),
+    ...feedApi(node),
+    ...webhooksApi(node),
+    ...probesApi(node),
+    ...routesApi(node),
+    ...forwardsApi(node),
+    ...keepHtlcsApi(node),
+    ...tokensApi(node),
+  });
+  return gatedApi(awaitingChain(node.waking, api), node.gate);
+}

@@ -1,0 +1,259 @@
+/** The endings of test/endings/pair.test.ts compare their stories with the chain and the wallets too. */
+import { Transaction } from 'bitcoinjs-lib';
+import { afterEach, describe, expect, it } from 'vitest';
+import { JournalStories } from '../../../../src/features/audit/story/stories.ts';
+import { renderReport } from '../../../../src/cli/render/audit.ts';
+import { ungrouped } from '../../../../src/common/short-amounts.ts';
+import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { nodeApi } from '../../../../src/node/node-api.ts';
+import { Thinned } from '../../../../src/features/audit/story/thinned.ts';
+import { asJson } from '../../../../src/features/audit/story/types.ts';
+import { exportOf, IN, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
+import { missingMsat, shareMsat, type Story } from '../../../harness/audit/story-faults.ts';
+import { walletSat } from '../../../harness/endings/books.ts';
+import {
+  channelOf,
+  isClosed,
+  mine,
+  mineUntil,
+  openBetween,
+  quiet,
+  settled,
+  tell,
+} from '../../../harness/endings/endings.ts';
+import { Htlc } from '../../../harness/endings/htlc.ts';
+import { copyCommitment } from '../../../harness/endings/revoked.ts';
+import { gatherTrio, openToBob } from '../../../harness/opening/trio.ts';
+
+let channel: SplicedChannel;
+afterEach(() => channel?.mesh.end());
+
+const textsOf = ({ sentences }: Story): string[] => sentences.map(({ text }) => ungrouped(text));
+
+const partsOf = ({ flow }: Story): string[][] => flow!.shares.map(({ parts }) => parts.map(({ what }) => what));
+
+/** Returns the story of a node's export, which must add up, and be the one that the node tells its dashboard. */
+async function storyAt(node: MeshNode): Promise<Story> {
+  const { story, channel: audited } = verifyTexts(channel.linesOf(node));
+  const told = await nodeApi(node.node).journalstory({ channel: audited!.channelId });
+  expect(asJson(told).story).toEqual(story);
+  if (story?.flow !== undefined) expect(missingMsat(story)).toBe(0n);
+  return story!;
+}
+
+const untilClosed = (node: MeshNode): Promise<void> =>
+  mineUntil(channel.mesh, 'it is closed', () => isClosed(node, channel.peerOf(node)));
+
+describe("a channel's story", { timeout: 60_000 }, () => {
+  it('adds up all through the life of a spliced channel, and with a dropped start or a fault', async () => {
+    channel = await SplicedChannel.splicedThrice();
+    const { alice, bob } = channel;
+    const story = await storyAt(alice);
+    const { toLocalMsat, fundingSatoshis } = channelOf(alice, bob).data;
+    expect([story.headline, shareMsat(story, 'node')]).toEqual(['The channel is open', toLocalMsat]);
+    expect(shareMsat(await storyAt(bob), 'peer')).toBe(toLocalMsat);
+    expect(textsOf(story)).toEqual([
+      'This node opened the channel with 1000000 sat, and gave 300000 sat of it to the peer.',
+      'This node paid the peer 825000.001 sat in 2 payments, and the peer paid this node 11000 sat in 2 payments.',
+      expect.stringMatching(
+        `^In 3 splices, this node added 500000 sat and took out 50000 sat for a fee of .* capacity ${fundingSatoshis} sat`,
+      ),
+      expect.stringMatching(/^Now this node has/),
+    ]);
+
+    const entries = channel.entriesOf(alice);
+    const headlines = new Set<string>();
+    for (let length = 1; length <= entries.length; length += 13) {
+      const store = alice.node.channelStore;
+      const told = await new JournalStories({
+        journal: (_, from, limit) => entries.slice(from, Math.min(length, from + limit)),
+        journalHead: () => ({ length }),
+        journalStart: () => 0,
+        lastCheckpoint: (index, sequence) => store.lastCheckpoint(index, sequence),
+        nextCheckpoint: () => undefined,
+      }).of(0);
+      headlines.add(told.story!.headline);
+      if (told.story!.flow !== undefined) expect(missingMsat(asJson(told.story!))).toBe(0n);
+    }
+    expect([...headlines]).toEqual(['The channel is being opened', 'The channel is open']);
+
+    const sampled = asJson(await new JournalStories(alice.node.channelStore, 20).of(0)).story!;
+    expect(textsOf(sampled)[1]).toBe(
+      'The two sides offered 4 HTLCs, and on balance this node paid the peer 814000.001 sat.',
+    );
+    expect(sampled.flow).toEqual(story.flow);
+
+    const from = entries.findLastIndex(({ entry }) => entry.event.type === 'checkpoint');
+    const late = verifyTexts(channel.linesOf(alice, entries.slice(from))).story!;
+    expect([textsOf(late)[0], late.flow]).toEqual([expect.stringContaining(`before ${from} were dropped`), story.flow]);
+
+    const lines = channel.linesOf(alice);
+    const at = lines.findIndex((line) => line.includes('"$n":"800000000"'));
+    const report = verifyTexts(lines.with(at, lines[at]!.replace('800000000', '100000000')));
+    expect(textsOf(report.story!).slice(-2)).toEqual([
+      expect.stringMatching(`^At entry ${at - 2}, this node had 1178999.999 sat`),
+      expect.stringMatching(`^Entry ${at - 1} is wrong. The story ends there`),
+    ]);
+    expect(renderReport(report)).toMatch(/WHAT HAPPENED\n +The story breaks off at entry \d+\.\n +- This node opened/);
+  });
+
+  it('tells a force close after a splice, whose HTLC timed out, and denies no announcement', async () => {
+    channel = await SplicedChannel.open();
+    const { mesh, alice, bob } = channel;
+    await channel.splice(alice, IN);
+    await channel.lock();
+    await new Htlc(mesh, alice, bob, 60_000_000n).stand();
+    await settled(mesh, alice, bob);
+    mesh.cut(alice, bob);
+    await tell(mesh, alice, bob, { type: 'forceClose' });
+    await quiet(mesh);
+    expect((await storyAt(alice)).headline).toBe('This node is force closing the channel');
+    await mine(mesh);
+    expect(shareMsat(await storyAt(alice), 'undecided')).toBe(60_000_000n);
+    await untilClosed(alice);
+    expect(textsOf(await storyAt(alice)).slice(3)).toEqual([
+      expect.stringMatching(/^This node force closed the channel on its owner's command, and its commitment confirmed/),
+      'A payment was in flight at the close: an HTLC of 60000 sat timed out on chain and went back to this node.',
+      expect.stringMatching(/^In the end, this node got 119\d{4} sat, and the peer got 300000 sat/),
+    ]);
+    expect(textsOf(await storyAt(bob))).toContainEqual(expect.stringContaining('went back to the peer'));
+    expect(verifyTexts(channel.linesOf(alice)).notChecked.join()).not.toMatch(/announcement/);
+  });
+
+  it("says so if both sides broadcast and the peer's commitment confirmed", async () => {
+    channel = await SplicedChannel.open();
+    const { mesh, alice, bob } = channel;
+    const { commitment } = copyCommitment(channelOf(bob, alice), bob.node.options.signer, () => undefined);
+    mesh.cut(alice, bob);
+    await tell(mesh, alice, bob, { type: 'forceClose' });
+    await quiet(mesh);
+    mesh.chain.mineOnly([commitment]);
+    await mesh.everybodySees();
+    await quiet(mesh);
+    expect((await storyAt(alice)).headline).toBe('Both sides force closed the channel');
+    const api = nodeApi(alice.node);
+    const { why, pending } = await api.channel({ channel: (await api.channels({})).channels[0]!.channelId });
+    for (const text of [why?.text, pending?.reason?.text])
+      expect(text).toMatch(/both sides broadcast their commitments, and the peer's confirmed/i);
+  });
+
+  it('blames the cheater in the journals of both sides, and gives the victim what its wallet got', async () => {
+    channel = await SplicedChannel.open();
+    const { mesh, alice, bob } = channel;
+    const { commitment } = copyCommitment(channelOf(bob, alice), bob.node.options.signer, () => undefined);
+    await channel.pay(bob, 200_000_000n);
+    const beforeSat = walletSat(alice);
+    mesh.chain.mineOnly([commitment]);
+    await mesh.everybodySees();
+    await untilClosed(alice);
+    expect
+      .soft(mesh.problems.filter((each) => each.includes('peer_cheated')))
+      .toEqual([expect.stringMatching(/s alice error/)]);
+    expect
+      .soft(mesh.problems)
+      .toContainEqual(expect.stringMatching(/s bob error.*a commitment that this node had revoked/));
+    const story = await storyAt(alice);
+    expect(textsOf(story).slice(2, 4)).toEqual([
+      expect.stringMatching(/^The peer cheated: its balance was 100000 sat, but .* gave it 300000 sat/),
+      'This node took 300000 sat as a penalty.',
+    ]);
+    expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([(walletSat(alice) - beforeSat) * 1_000n, 0n]);
+    const own = await storyAt(bob);
+    expect([own.headline, shareMsat(own, 'node')]).toEqual(['This node broadcast a revoked commitment', 0n]);
+    const api = nodeApi(bob.node);
+    const { channelId } = verifyTexts(channel.linesOf(bob)).channel!;
+    const { why } = await api.channel({ channel: channelId });
+    expect.soft(why?.text).toMatch(/^A block holds commitment 0 of this node, which it had revoked/);
+    expect.soft(JSON.stringify(why)).not.toMatch(/cheated|revoke_and_ack/);
+    expect(partsOf(story)).toEqual([
+      ['balance in the old state', 'penalty'],
+      [],
+      ['closing fee, paid by this node', 'sweep fees, from this node'],
+      ["this node's, to raise the fee", "the peer's, to raise the fee"],
+    ]);
+  });
+
+  it('knows no balances of a restored channel before the chain shows them', async () => {
+    channel = await SplicedChannel.open();
+    const { mesh, alice, bob } = channel;
+    const backup = bob.backup!;
+    await channel.pay(alice, 50_000_000n);
+    mesh.cut(alice, bob);
+    bob.crash();
+    bob.loseData();
+    bob.recovery = { backup };
+    bob.start();
+    await mesh.until('bob has the channel', () => bob.isReady && bob.node.channels.known().length === 1);
+    await quiet(mesh);
+    const told = async (): Promise<Story> => verifyTexts(await exportOf(bob)).story!;
+    expect(shareMsat(await told(), 'unknown')).toBe(1_000_000_000n);
+    const api = nodeApi(bob.node);
+    const { error, pending } = await api.channel({ channel: (await api.channels({})).channels[0]!.channelId });
+    for (const text of [error, pending?.reason?.text])
+      expect.soft(text).toMatch(/came back from a backup, without its state$/);
+    await tell(mesh, alice, bob, { type: 'forceClose' });
+    await quiet(mesh);
+    await mine(mesh);
+    const story = await told();
+    const { outs } = Transaction.fromBuffer(channelOf(bob, alice).data.fundingSpend!.transaction);
+    expect(textsOf(story)[0]).toContain('restored the channel from a backup');
+    expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([350_000_000n, outs.at(-1)!.value * 1_000n]);
+  });
+
+  it.each([
+    ['option_simple_close', false, 'peer'],
+    ['closing_signed', true, 'node'],
+  ] as const)('gives each side what its wallet got from a close by %s', async (_name, legacyClose, payer) => {
+    channel = new SplicedChannel(await Mesh.create({ seed: 'story', nodes: ['alice', 'bob'], legacyClose }));
+    const { mesh, alice, bob } = channel;
+    await openBetween(mesh, alice, bob, 1_000_000n, 500_000_000n);
+    const before = [walletSat(alice), walletSat(bob)];
+    await mesh.outcome(mesh.close(bob, 0));
+    await quiet(mesh);
+    await untilClosed(alice);
+    const story = await storyAt(alice);
+    expect(textsOf(story)[2]).toMatch(/^The peer asked to close the channel, and the close that both signed confirmed/);
+    expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual(
+      [alice, bob].map((node, at) => (walletSat(node) - before[at]!) * 1_000n),
+    );
+    expect(shareMsat(story, payer) + shareMsat(story, 'miners')).toBe(500_000_000n);
+    expect(partsOf(story)[2]).toEqual([`closing fee, paid by ${payer === 'node' ? 'this node' : 'the peer'}`]);
+  });
+
+  it('keeps the payments of a channel that was used without a funding', async () => {
+    const trio = await gatherTrio('story');
+    channel = new SplicedChannel(trio.mesh);
+    const { mesh, alice, bob } = channel;
+    await openToBob(trio, { isZeroConf: true });
+    await channel.pay(alice, 9_000_000n);
+    const { index } = channelOf(bob, alice);
+    await tell(mesh, bob, alice, { type: 'fundingDoubleSpent' });
+    expect(textsOf(asJson(await new JournalStories(bob.node.channelStore).of(index)).story!).slice(1)).toEqual([
+      'The peer paid this node 9000 sat in 1 payment.',
+      'No block held its funding, so it was given up, and neither side can claim its balance.',
+    ]);
+  });
+
+  it('has no flow for a channel that was never funded', async () => {
+    channel = await SplicedChannel.open();
+    const { mesh, alice, bob } = channel;
+    await mesh.outcome(mesh.openChannel(alice, bob, 200_000n));
+    await quiet(mesh);
+    const event = { type: 'fundingTimedOut' } as const;
+    await mesh.outcome(bob.node.dispatcher.inTurn((turn) => turn.dispatch({ to: 'channel', channelIndex: 1, event })));
+    expect(asJson(await new JournalStories(bob.node.channelStore).of(1)).story).toEqual({
+      headline: 'The channel was never funded',
+      sentences: [{ text: expect.stringContaining('The peer began to open') }, expect.anything()],
+    });
+  });
+});
+
+it('a plot of 100,000 entries stays small, and keeps its end and its rare marks', () => {
+  const marks = new Thinned<{ sequence: number; label: string }>(100, ({ label }) => label);
+  for (let sequence = 0; sequence < 100_000; sequence++)
+    marks.add({ sequence, label: sequence === 777 ? 'splice in' : 'payment failed' });
+  expect(marks.items.length).toBeLessThanOrEqual(100);
+  expect([marks.items[0], marks.items.at(-1)?.sequence]).toEqual([{ sequence: 777, label: 'splice in' }, 99_999]);
+});

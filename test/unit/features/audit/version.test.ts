@@ -1,0 +1,63 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
+import { readHeader } from '../../../../src/features/audit/header.ts';
+import { exportOf, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
+import { ELSEWHERE } from '../../../harness/channel/splices.ts';
+import { tell, usable } from '../../../harness/endings/endings.ts';
+import { hearFrom } from '../../../harness/endings/new-key.ts';
+import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
+
+/** Alice and Bob have paid each other, and cannot splice until the test says so. */
+async function setUp() {
+  const peer = { canSplice: false };
+  const { channelFeatures } = PeerManager.prototype;
+  const spy = vi.spyOn(PeerManager.prototype, 'channelFeatures').mockImplementation(function (this: PeerManager, id) {
+    return channelFeatures.call(this, id)?.filter((name) => peer.canSplice || name !== 'option_splice');
+  });
+  onTestFinished(() => spy.mockRestore());
+  const channel = await SplicedChannel.open();
+  const { mesh, alice, bob } = channel;
+  onTestFinished(() => mesh.end());
+  await channel.pay(alice, 2_000_000n);
+  await channel.pay(bob, 1_000_000n);
+  async function reconnect(canSplice: boolean): Promise<void> {
+    peer.canSplice = canSplice;
+    bob.crash();
+    bob.start();
+    await mesh.runFor(10_000);
+    await usable(mesh);
+  }
+  async function versionOf(node: MeshNode): Promise<number> {
+    const lines = await mesh.outcome(exportOf(node));
+    expect(verifyTexts(lines).failure).toBeUndefined();
+    return readHeader(lines[0]!).version;
+  }
+  return { channel, mesh, alice, bob, reconnect, versionOf };
+}
+
+it('a file has version 1 until one of its entries names a peer that can splice', async () => {
+  const { channel, alice, bob, reconnect, versionOf } = await setUp();
+  await reconnect(false);
+  expect([await versionOf(alice), await versionOf(bob)]).toEqual([1, 1]);
+  await reconnect(true);
+  expect(await versionOf(alice)).toBe(2);
+  await reconnect(false);
+  for (let payment = 0; payment < 15; payment++) await channel.pay(alice, 1_000n);
+  expect(await versionOf(alice)).toBe(2);
+});
+
+it("the node's approval of a splice needs version 3", async () => {
+  const { mesh, alice, bob, reconnect, versionOf } = await setUp();
+  await reconnect(true);
+  await splice(mesh, alice, bob, SPLICE_IN);
+  expect([await versionOf(alice), await versionOf(bob)]).toEqual([2, 3]);
+});
+
+it('a cold address for a close, or a message of a splice that was never offered, needs version 2', async () => {
+  const { mesh, alice, bob, versionOf } = await setUp();
+  await tell(mesh, bob, alice, { type: 'closeTo', script: ELSEWHERE });
+  await hearFrom(mesh, alice, bob, { type: 'tx_complete' });
+  expect([await versionOf(alice), await versionOf(bob)]).toEqual([2, 2]);
+});
