@@ -1,21 +1,21 @@
 import { assertEvent } from 'xstate';
 import { announcementViolation } from './announcement/announcing.ts';
-import { negotiated } from './context.ts';
-import { receiveCommitment, receiveRevocation, signCommitment } from './commitments/dance.ts';
-import * as ending from './ending/ending.ts';
-import { deadlineIn, failureOf, offline, placeOf, unexpected, violationIn } from './event-readings.ts';
-import { nextEstimate, withEstimate } from './commitments/fee-exposure.ts';
-import * as found from './ending/found-splices.ts';
 import * as negotiating from './closing/negotiating.ts';
+import * as simple from './closing/simple-closing.ts';
+import { receiveCommitment, receiveRevocation, signCommitment } from './commitments/dance.ts';
+import { nextEstimate, withEstimate } from './commitments/fee-exposure.ts';
+import { noteRefusedFeerate } from './commitments/refused-feerate.ts';
+import * as updates from './commitments/updates.ts';
+import { askToClose, repeatNotices, resume, sendReestablish } from './connection/resuming.ts';
+import { negotiated } from './context.ts';
+import * as ending from './ending/ending.ts';
+import * as found from './ending/found-splices.ts';
+import * as resolving from './ending/resolving.ts';
+import { deadlineIn, failureOf, offline, placeOf, unexpected, violationIn } from './event-readings.ts';
 import { ownOpeningViolation } from './opening/opening-rules.ts';
 import * as opening from './opening/opening.ts';
 import * as quiescence from './quiescence/quiescence.ts';
-import { noteRefusedFeerate } from './commitments/refused-feerate.ts';
-import * as resolving from './ending/resolving.ts';
-import { askToClose, repeatNotices, resume, sendReestablish } from './connection/resuming.ts';
-import * as simple from './closing/simple-closing.ts';
 import { always, step, tell } from './stepping.ts';
-import * as updates from './commitments/updates.ts';
 
 /** A channel that its owner closes by force has this failure code. */
 export const FORCED = 'force_close';

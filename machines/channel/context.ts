@@ -1,8 +1,8 @@
 import type { HtlcTable } from '../htlc/htlc-table.ts';
+import type { PerCommitmentPoint } from './connection/reestablish.ts';
 import type { ChannelData, Funding, NegotiatedChannel } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { ChannelPolicy } from './policy.ts';
-import type { PerCommitmentPoint } from './connection/reestablish.ts';
 import { ChannelViolation } from './violation.ts';
 
 /** A channel's machine gets these at its start, since it cannot make them itself. */

@@ -2,8 +2,8 @@ import type { Sat } from '../../protocols/units.ts';
 import type { Message, MessageOf } from '../../protocols/wire/messages.ts';
 import type { CloseTerms, ClosingVariant } from '../commitment/simple-closing-transaction.ts';
 import type { HtlcDetails, HtlcRemoval } from '../htlc/htlc.machine.ts';
-import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data.ts';
 import type { ClosingRequest, CommitmentRequest } from './commitments/requests.ts';
+import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data.ts';
 import type { SpliceSigning } from './splice/transaction.ts';
 
 /**

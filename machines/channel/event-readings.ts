@@ -3,14 +3,14 @@ import { scidFromParts } from '../../protocols/gossip/short-channel-id.ts';
 import { messageTables, type Message } from '../../protocols/wire/messages.ts';
 import { printableText } from '../../protocols/wire/text.ts';
 import { fundingOutput } from '../commitment/funding.ts';
+import { deadlineFailure } from './commitments/deadlines.ts';
 import { negotiated, type ChannelContext } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
-import { deadlineFailure } from './commitments/deadlines.ts';
+import { kindOfSpend as spendKind, type SpendKind } from './ending/spending.ts';
 import type { ChannelEvent } from './events.ts';
 import { hasNegotiated } from './features.ts';
 import { isFirstEdition, type ChannelPolicy } from './policy.ts';
 import { violationOf } from './rules.ts';
-import { kindOfSpend as spendKind, type SpendKind } from './ending/spending.ts';
 import type { EventOf } from './stepping.ts';
 import { ChannelViolation } from './violation.ts';
 

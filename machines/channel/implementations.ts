@@ -3,9 +3,16 @@ import { HtlcTable, type HtlcRow } from '../htlc/htlc-table.ts';
 import { channelActions, FORCED } from './actions.ts';
 import { ANNOUNCEMENT_DEPTH } from './announcement/announcing.ts';
 import { closingRules } from './closing/closing-fees.ts';
-import { negotiated, type ChannelContext, type ChannelEnvironment } from './context.ts';
+import * as negotiating from './closing/negotiating.ts';
+import * as simple from './closing/simple-closing.ts';
 import { hasUpdatesToReceive, hasUpdatesToSign, isDrained, lacksOnlyFeerate } from './commitments/dance.ts';
+import { refusesFeerate } from './commitments/refused-feerate.ts';
+import { mayProposeFeerate, offerViolation, repeatsAdd } from './commitments/update-rules.ts';
+import { hasFallenBehind, isAwaitingRevocation } from './connection/reestablish.ts';
+import { negotiated, type ChannelContext, type ChannelEnvironment } from './context.ts';
 import type { ChannelData } from './data.ts';
+import { rulesOutSplice } from './ending/found-splices.ts';
+import * as resolving from './ending/resolving.ts';
 import {
   cannotDisableChannel,
   deadlineIn,
@@ -22,19 +29,12 @@ import {
 } from './event-readings.ts';
 import type { ChannelEvent } from './events.ts';
 import { hasNegotiated } from './features.ts';
-import { rulesOutSplice } from './ending/found-splices.ts';
 import { isImmature } from './opening/maturity.ts';
-import * as negotiating from './closing/negotiating.ts';
 import { ownOpeningViolation } from './opening/opening-rules.ts';
 import { isBeforeEdition, isFirstEdition } from './policy.ts';
 import * as quiescence from './quiescence/quiescence.ts';
-import { hasFallenBehind, isAwaitingRevocation } from './connection/reestablish.ts';
-import { refusesFeerate } from './commitments/refused-feerate.ts';
-import * as resolving from './ending/resolving.ts';
-import * as simple from './closing/simple-closing.ts';
 import { onEachFunding } from './splice/fundings.ts';
 import { spliceActions, spliceGuards } from './splice/splice-implementations.ts';
-import { mayProposeFeerate, offerViolation, repeatsAdd } from './commitments/update-rules.ts';
 
 export interface ChannelInput {
   readonly data: ChannelData;

@@ -11,20 +11,20 @@ import { isOpReturnScript } from '../commitment/simple-closing-transaction.ts';
 import { announcementViolation } from './announcement/announcing.ts';
 import { closingRules } from './closing/closing-fees.ts';
 import { remoteScript, remoteScriptViolation } from './closing/closing.ts';
+import { closingCompleteViolation, closingSigViolation } from './closing/simple-close-rules.ts';
+import { localCommitment, type CommitmentRequest } from './commitments/requests.ts';
+import { addViolation, feeUpdateViolation, removalViolation, revocationViolation } from './commitments/update-rules.ts';
+import { reestablishViolation } from './connection/reestablish.ts';
 import { channelIdOf, negotiated, type ChannelContext } from './context.ts';
 import { acceptChannelViolation, openChannelViolation } from './opening/opening-rules.ts';
 import { withFunding } from './opening/opening.ts';
 import { stfuViolation } from './quiescence/quiescence.ts';
-import { reestablishViolation } from './connection/reestablish.ts';
-import { localCommitment, type CommitmentRequest } from './commitments/requests.ts';
-import { closingCompleteViolation, closingSigViolation } from './closing/simple-close-rules.ts';
 import { batchViolation, isBatchIncomplete, signaturesFor } from './splice/batches.ts';
 import { hasDeferredLock, onSplice, violationOnAnyFunding } from './splice/fundings.ts';
 import { lockViolation } from './splice/locking.ts';
 import { termsViolation } from './splice/negotiation-rules.ts';
 import { nextFundingViolation } from './splice/reestablishing.ts';
 import { signaturesViolation } from './splice/signing.ts';
-import { addViolation, feeUpdateViolation, removalViolation, revocationViolation } from './commitments/update-rules.ts';
 import { ChannelViolation, must, type Verdict } from './violation.ts';
 
 /** Peers send these messages to a channel: those of BOLT 2, and one of BOLT 7. */

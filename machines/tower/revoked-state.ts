@@ -7,10 +7,10 @@ import { sumOf, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts
 import type { JusticeKit } from '../../protocols/watchtower/lnd-blob.ts';
 import { BLOB_TYPES } from '../../protocols/watchtower/lnd-messages.ts';
 import { commitmentSpec, FORMAT } from '../channel/commitments/balances.ts';
+import { previousRemoteCommitment } from '../channel/commitments/requests.ts';
+import { isAwaitingRevocation } from '../channel/connection/reestablish.ts';
 import { negotiated } from '../channel/context.ts';
 import type { ChannelData, NegotiatedChannel } from '../channel/data.ts';
-import { isAwaitingRevocation } from '../channel/connection/reestablish.ts';
-import { previousRemoteCommitment } from '../channel/commitments/requests.ts';
 import { buildCommitment } from '../commitment/commitment-transaction.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { toLocalScript } from '../commitment/scripts.ts';

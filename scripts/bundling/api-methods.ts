@@ -1,4 +1,4 @@
-import { contract, methodNames } from '../../src/api/contract.ts';
+import { contract, methodNames } from '../../src/features/all/contract.ts';
 
 export const API_METHODS = 'virtual:api-methods';
 

@@ -2,10 +2,10 @@ import { Hangup } from '../common/hangup.ts';
 import { refundAmountsOf } from '../common/paid-amount.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
-import { contract, type Api, type MethodName, type Output } from './contract.ts';
+import type { CoreContract, Output } from './contract.ts';
 import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
 import type { NodeEvents } from './events.ts';
-import type { MethodSpec } from './method.ts';
+import type { Answers, Methods } from './method.ts';
 import { outputJson } from './output-json.ts';
 import { PaymentWaiters, type Underway } from './payment-waiters.ts';
 import { requireRight } from './rights.ts';
@@ -15,8 +15,10 @@ const PAY_TIMEOUT_SECONDS = 60;
 /** The server waits this much longer than the node tries to pay, since the failure still has to come back. */
 const PAY_GRACE_MS = 1_000;
 
-export interface MethodCall {
-  readonly name: MethodName;
+type Api = Answers<Pick<CoreContract, 'payment' | 'invoices' | 'probes'>>;
+
+export interface MethodCall<Name extends string = string> {
+  readonly name: Name;
   /** The input is JSON that nobody has checked yet. */
   readonly json: unknown;
   /** An HTTP request may have put its input in the wrong place. The error names this together with wrong fields. */
@@ -27,20 +29,22 @@ export interface MethodCall {
 }
 
 /** Answers the contract's methods. HTTP requests and streams of calls both end here, so they keep the same rules. */
-export class Answerer {
-  readonly #api: Api;
+export class Answerer<Table extends Methods> {
+  readonly #contract: Table;
+  readonly #api: Api & Answers<Table>;
   readonly #waiters: PaymentWaiters;
   readonly #longPolls = new Set<Hangup>();
   #isClosed = false;
 
-  constructor(api: Api, events: NodeEvents, clock: Clock) {
+  constructor(contract: Table, api: Api & Answers<Table>, events: NodeEvents, clock: Clock) {
+    this.#contract = contract;
     this.#api = api;
     this.#waiters = new PaymentWaiters(events, clock);
   }
 
   /** Resolves with the output as JSON. Rejects with `ApiError` for a missing right or a wrong input, or as the node does. */
-  async answer({ name, json, problems = [], caller, hangup }: MethodCall): Promise<unknown> {
-    const spec: MethodSpec = contract[name];
+  async answer({ name, json, problems = [], caller, hangup }: MethodCall<keyof Table & string>): Promise<unknown> {
+    const spec = this.#contract[name] as Methods[string];
     requireRight(caller, spec.needs, name);
     const { data: input, error } = safeDecode(spec.input, json);
     if (error !== undefined || problems.length > 0) {
@@ -90,7 +94,7 @@ export class Answerer {
  * These methods answer only when the payment or probe that they start has ended. The functions look up its present
  * state.
  */
-const awaited: Partial<Record<MethodName, (api: Api, paymentHash: string) => Promise<Underway>>> = {
+const awaited: Partial<Record<string, (api: Api, paymentHash: string) => Promise<Underway>>> = {
   pay: lookAtPayment,
   keysend: lookAtPayment,
   refund: lookAtRefund,

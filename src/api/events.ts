@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { channelState, connectionState } from './contract/channel-state.ts';
 import { invoiceStatus } from './contract/invoices.ts';
 import { label } from './contract/labels.ts';
-import { messageNumber } from '../features/mail/contract.ts';
+import { messageNumber } from './contract/mail-fields.ts';
 import { offerId, payoutId, requestFacts } from './contract/offer-fields.ts';
 import { offerStatus, offerSums, payoutProgress, payoutStatus } from './contract/offers.ts';
 import { paymentStatus, tokenId } from './contract/payments.ts';

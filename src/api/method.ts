@@ -1,6 +1,8 @@
 import type { z } from 'zod';
+import type { Hangup } from '../common/hangup.ts';
 import { addIsoTimes } from './iso-times.ts';
 import type { Needs } from './rights.ts';
+import type { Token } from './tokens/token.ts';
 
 /** Finds the text to be scanned in an answer that may have none. */
 export interface QrSource<Output> {
@@ -69,6 +71,21 @@ export interface VerbSpec<
 > extends MethodSpec<Input, Output> {
   readonly cli: CliSpec<Input, Output>;
 }
+
+/** A table of methods, by their names. */
+export type Methods = Readonly<Record<string, Pick<MethodSpec, 'input' | 'output' | 'needs'>>>;
+
+/**
+ * One function for each method of a table. `caller` is the token with limits that asks. It is undefined for the token
+ * that may do all. `hangup` tells when nobody waits for the answer any more.
+ */
+export type Answers<Table extends Methods> = {
+  [Name in keyof Table]: (
+    input: z.output<Table[Name]['input']>,
+    caller?: Token,
+    hangup?: Hangup,
+  ) => Promise<z.output<Table[Name]['output']>>;
+};
 
 /** Declares a method. The function also exists to infer the types. */
 export function method<const Input extends z.ZodObject, const Output extends z.ZodType>(

@@ -1,6 +1,5 @@
 /** Derives the OpenAPI 3.1 description of the API from the contract. */
 import { z } from 'zod';
-import { contract, methodNames } from './contract.ts';
 import { errorBody } from './errors.ts';
 import { eventSchema, eventTypes } from './events.ts';
 import { pathFields, type MethodSpec } from './method.ts';
@@ -10,7 +9,7 @@ import { needsText } from './rights.ts';
 type Json = Record<string, unknown>;
 
 /** Returns the description as plain JSON. `version` is the daemon's. */
-export function describeApi(version: string): Json {
+export function describeApi(contract: Readonly<Record<string, MethodSpec>>, version: string): Json {
   const schemas: Json = {};
 
   /** Returns a schema as JSON Schema. The named schemas that it uses are moved to the components. */
@@ -26,8 +25,7 @@ export function describeApi(version: string): Json {
   };
 
   const paths: Record<string, Json> = {};
-  for (const name of methodNames) {
-    const spec: MethodSpec = contract[name];
+  for (const [name, spec] of Object.entries(contract)) {
     const operation = describeMethod(name, spec, schemaOf);
     paths[spec.http.path] = { ...paths[spec.http.path], [spec.http.method.toLowerCase()]: operation };
   }

@@ -1,9 +1,11 @@
 /** Checks the kinds of value that settings have. Each error says what was expected. */
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
-import { ANCHOR } from '../adapters/lightning-address/dns/trust-anchors.ts';
-import { nodeId } from './fields.ts';
 import { isMultiaddr } from '../common/input/peer-address.ts';
+import { nodeId } from './fields.ts';
+
+/** The values of these tables of settings, once they are checked. */
+export type Tables<Schemas> = { readonly [Name in keyof Schemas]: z.output<Schemas[Name]> };
 
 export const integer = (min: number, max: number) =>
   z
@@ -79,10 +81,6 @@ export const resolver = z.string().transform((text, context) => {
   });
   return z.NEVER;
 });
-
-export const trustAnchor = z
-  .string()
-  .regex(ANCHOR, { error: 'expected key tag, algorithm, digest type (2 or 4) and digest, with spaces between them' });
 
 export const file = z.string().min(1, { error: 'expected a path' });
 

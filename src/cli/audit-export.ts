@@ -2,8 +2,8 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { syncFolder } from '../adapters/files/files.ts';
-import type { Client, Input, Output } from '../sdk/client/client.ts';
 import { writeAuditFile } from '../features/audit/write-file.ts';
+import type { Client, Input, Output } from '../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Progress } from './follow.ts';
 

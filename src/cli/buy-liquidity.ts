@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { harmless } from '../../protocols/harmless-text.ts';
 import { ApiError } from '../api/api-error.ts';
-import type { Input, Output } from '../api/contract.ts';
 import { formatMsat } from '../common/amounts.ts';
+import type { Input, Output } from '../features/all/contract.ts';
 import type { Client } from '../sdk/client/client.ts';
 import { isYes } from './ask.ts';
 import { exitStatus, NotDoneError } from './exit.ts';

@@ -1,8 +1,8 @@
 /** Applies the terms of a `bitcoin:` link to the input of a verb. */
 import { toSatFloor } from '../../protocols/units.ts';
-import type { VerbName } from '../api/contract.ts';
 import { formatMsat } from '../common/amounts.ts';
 import { termsOfLink, type Way } from '../common/input/link-terms.ts';
+import type { VerbName } from '../features/all/contract.ts';
 
 type Given = Record<string, unknown>;
 

@@ -1,7 +1,7 @@
 /** Does what the verbs for mail need beyond one call. */
 import { z } from 'zod';
-import { contract } from '../api/contract.ts';
 import { json } from '../common/text.ts';
+import { contract } from '../features/all/contract.ts';
 import type { Client, Input, Output } from '../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { renderReceived } from './render/mail.ts';

@@ -1,9 +1,9 @@
 /** Reads the PSBT that a command names: a file, standard input, or the text itself. */
 import { userPath } from '../adapters/files/paths.ts';
 import { readFileBytes } from '../adapters/files/read-file.ts';
-import { MAX_PSBT_BYTES } from '../features/cold/contract.ts';
 import { InputError } from '../common/input/errors.ts';
 import { looksLikePsbt, psbtText } from '../common/input/psbt-text.ts';
+import { MAX_PSBT_BYTES } from '../features/cold/contract.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 
 /** Base64 makes a binary file a third larger, and the request has other fields too. */

@@ -1,10 +1,10 @@
 /** Runs a verb against a node and prints the answer. */
 import { z } from 'zod';
-import { contract, type VerbName } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
 import { lifecycleText } from '../common/state-text.ts';
 import { harmless, json } from '../common/text.ts';
+import { contract, type VerbName } from '../features/all/contract.ts';
 import { createClient, type Client, type ClientOptions, type Input, type Output } from '../sdk/client/client.ts';
 import { canPrintCsv, type CsvVerb } from './csv/verbs.ts';
 import { exitStatus, NotDoneError } from './exit.ts';

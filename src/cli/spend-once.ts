@@ -1,9 +1,9 @@
 /** Makes sure that no verb reports a failure while its money may have left. A user would then spend it again. */
 import { randomUUID } from 'node:crypto';
 import { shellWord } from '../adapters/process/shell.ts';
-import type { MethodName } from '../api/contract.ts';
 import { ApiError, ConnectionError } from '../api/errors.ts';
 import { kindOf } from '../common/input/payment-code.ts';
+import type { MethodName } from '../features/all/contract.ts';
 import type { Client, Input } from '../sdk/client/client.ts';
 import { wasNeverSent } from '../sdk/client/transport.ts';
 import { exitStatus, NotDoneError } from './exit.ts';

@@ -2,7 +2,6 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { toSatFloor } from '../../protocols/units.ts';
-import { contract, verbNames, type VerbName } from '../api/contract.ts';
 import { sat } from '../api/fields.ts';
 import type { VerbSpec } from '../api/method.ts';
 import { fieldOf, jsonFromText, type Field } from '../api/text-input.ts';
@@ -12,6 +11,7 @@ import { parseSeconds } from '../common/input/durations.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
 import { namesCurrency } from '../common/input/prices.ts';
+import { contract, verbNames, type VerbName } from '../features/all/contract.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
 import { withLink } from './links.ts';

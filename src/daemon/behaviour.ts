@@ -1,8 +1,7 @@
 import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
-import type { NodeOptions } from '../node/node-options.ts';
-import { coldOf } from './config/cold-settings.ts';
-import { buyingOf } from './config/liquidity-settings.ts';
+import { featureOptionsOf } from '../features/all/contract.ts';
+import type { NodeOptions } from '../features/all/node.ts';
 import type { configSchema } from './config/schema.ts';
 
 type Config = z.output<typeof configSchema>;
@@ -23,9 +22,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     zeroConfPeers: config.channel.zeroConfPeers,
     splicePeers: config.channel.splicePeers,
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
-    ...buyingOf(config.liquidity),
-    ...(config.provider.capitalSat > 0n && { selling: config.provider }),
-    cold: coldOf(config.cold),
+    ...featureOptionsOf(config),
     legacyClose: config.legacyClose,
     forwardingPolicy: {
       feeBaseMsat: Number(config.policy.feeBaseMsat),

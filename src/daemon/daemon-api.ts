@@ -1,8 +1,8 @@
-import { methodNames, type Api, type MethodName, type Output } from '../api/contract.ts';
 import { CHECKOUT_PATH } from '../api/contract/orders.ts';
 import type { Token } from '../api/tokens/token.ts';
 import type { Hangup } from '../common/hangup.ts';
 import type { Logger } from '../common/logging.ts';
+import { methodNames, type Api, type MethodName, type Output } from '../features/all/contract.ts';
 import type { Config } from './config/config.ts';
 import type { examine } from './doctor/examine.ts';
 import type { RunningNode } from './facade.ts';

@@ -1,16 +1,16 @@
-/** The numbers that Prometheus reads of a node. */
+import { overviewOf, type OverviewApiParts } from '../api/answers/overview-api.ts';
 import { channelState } from '../api/contract/channel-state.ts';
 import { spliceState } from '../api/contract/splice-types.ts';
-import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
+/** The numbers that Prometheus reads of a node. */
+import { alarmAdvice } from '../features/all/contract.ts';
 import type { ChannelStore } from '../lightning/channels/channel-store.ts';
+import { spliceProgress } from '../lightning/channels/splicing/splice-progress.ts';
 import type { GossipService } from '../lightning/gossip/gossip-service.ts';
 import type { Network } from '../lightning/network/network.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
 import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
 import type { ChannelGraph } from '../lightning/routing/graph/channel-graph.ts';
-import { overviewOf, type OverviewApiParts } from '../api/answers/overview-api.ts';
-import { spliceProgress } from '../api/answers/events/splice-progress.ts';
 import { streamTotals } from '../lightning/streams/money.ts';
 import { countEach, type Metric } from './metrics.ts';
 

@@ -1,10 +1,10 @@
-import { contract, type MethodName, type NodeApi } from '../api/contract.ts';
 import type { Sync } from '../api/contract/sync.ts';
 import { ApiError } from '../api/errors.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
-import type { Node } from '../node/node.ts';
+import { contract, type MethodName, type NodeApi } from '../features/all/contract.ts';
+import type { Node } from '../features/all/node.ts';
 import type { ChainConnection } from './chain-connection.ts';
 import { SyncProgress, type SyncStep } from './sync-progress.ts';
 

@@ -4,7 +4,7 @@ import { lockDataFolder } from '../adapters/files/lock.ts';
 import { commitPathOf } from '../adapters/sqlite/commit-file.ts';
 import { openNodeDatabase, takeDatabase } from '../adapters/sqlite/node-database.ts';
 import { forgetLastCommit } from '../common/storage/last-commit.ts';
-import type { NodeOptions } from '../node/node-options.ts';
+import type { NodeOptions } from '../features/all/node.ts';
 import { WorkingCopy } from '../features/failover/working-copy.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { DATABASE_FILE, PAGE_BYTES } from './data-files.ts';

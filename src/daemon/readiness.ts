@@ -1,6 +1,7 @@
-/** Tells load balancers and clients whether this daemon is the one to call. */
 import type { Answerer } from '../api/answerer.ts';
 import { Hangup } from '../common/hangup.ts';
+/** Tells load balancers and clients whether this daemon is the one to call. */
+import type { Contract } from '../features/all/contract.ts';
 import type { RunningNode } from './facade.ts';
 
 /** HAProxy checks with OPTIONS unless it is told otherwise. */
@@ -32,7 +33,7 @@ export async function readinessOf(startup: RunningNode['startup']): Promise<Read
 
 /** Reads `startup` from `getinfo`, for a server that has only the API of its node. */
 export const startupByApi =
-  (answerer: Pick<Answerer, 'answer'>): RunningNode['startup'] =>
+  (answerer: Pick<Answerer<Contract>, 'answer'>): RunningNode['startup'] =>
   async () => {
     const info = await answerer.answer({ name: 'getinfo', json: {}, caller: undefined, hangup: new Hangup() });
     return (info as { readonly startup?: string }).startup;

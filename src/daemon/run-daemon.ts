@@ -5,9 +5,9 @@
 import { mkdirSync } from 'node:fs';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../adapters/files/access.ts';
 import { setLogLevel } from '../adapters/process/pino-logger.ts';
-import type { Api } from '../api/contract.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
+import type { Api } from '../features/all/contract.ts';
 import type { Config } from './config/config.ts';
 import { apiOf, type Place } from './daemon-api.ts';
 import { examine } from './doctor/examine.ts';

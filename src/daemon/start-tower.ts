@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { lockDataFolder } from '../adapters/files/lock.ts';
-import { methodNames, type NodeApi } from '../api/contract.ts';
 import { ApiError } from '../api/errors.ts';
 import { EventHub } from '../api/events.ts';
 import { Alarms } from '../common/alarms/alarms.ts';
@@ -9,6 +8,7 @@ import { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { SleepWatch } from '../common/runtime/sleep-watch.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
+import { methodNames, type NodeApi } from '../features/all/contract.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError } from './config/config.ts';
 import { DATABASE_FILE } from './data-files.ts';

@@ -1,13 +1,13 @@
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
-import type { Output, TowerApi } from '../api/contract.ts';
-import { DEFAULT_GUEST_DAYS, DEFAULT_GUEST_UPDATES } from '../features/tower/contract.ts';
 import { ApiError } from '../api/errors.ts';
-import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
+import { adviceOn } from '../common/alarms/alarm-advice.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
 import { isThisMachine } from '../common/runtime/ip-address.ts';
+import type { Output, TowerApi } from '../features/all/contract.ts';
 import type { Breach } from '../features/tower/breach.ts';
+import { DEFAULT_GUEST_DAYS, DEFAULT_GUEST_UPDATES } from '../features/tower/contract.ts';
 import type { Account } from '../features/tower/guests/accounts.ts';
 import type { Invitation } from '../features/tower/invitations.ts';
 import type { Tower } from '../features/tower/tower.ts';
@@ -91,7 +91,12 @@ export function towerApi(parts: TowerApiParts): TowerApi {
         ],
         alarms: alarms
           .list()
-          .map(({ code, message, sinceMs }) => ({ code, message, sinceMs, advice: alarmAdvice[code] })),
+          .map(({ code, message, sinceMs, advice }) => ({
+            code,
+            message,
+            sinceMs,
+            advice: adviceOn({ code, advice }),
+          })),
       };
     },
 

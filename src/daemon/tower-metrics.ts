@@ -1,5 +1,5 @@
-import { alarmAdvice } from '../common/alarms/alarm-advice.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
+import { alarmAdvice } from '../features/all/contract.ts';
 import type { Tower } from '../features/tower/tower.ts';
 import { countEach, type Metric } from './metrics.ts';
 

@@ -7,26 +7,26 @@ import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
 import { hasFeature } from '../../protocols/wire/features.ts';
+import { lostChannelEntry } from '../api/answers/events/feed-events.ts';
+import { streamEvent } from '../api/answers/trade/stream-views.ts';
 import type { BlockRef } from '../bitcoin/chain/chain.ts';
 import type { TurnHandlers } from '../common/runtime/dispatcher.ts';
 import { StorageError } from '../common/storage/database.ts';
+import type { BlockHandlers } from '../lightning/chain/chain-follower.ts';
+import { closeToCold } from '../lightning/chain/cold-payouts.ts';
+import { losesBalance } from '../lightning/chain/trusted-fundings.ts';
 import { AnswerWatch } from '../lightning/channels/answer-watch.ts';
 import type { ChannelWorld } from '../lightning/channels/channel-outbox.ts';
 import { lifecycleOf } from '../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../lightning/channels/live-channel.ts';
+import { lacksAlias, newAlias } from '../lightning/channels/opening/aliases.ts';
 import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';
 import { ResumptionWatch } from '../lightning/channels/resumption-watch.ts';
+import { SpliceAllowance } from '../lightning/channels/splicing/splice-allowance.ts';
 import type { NetworkHandlers } from '../lightning/network/network.ts';
+import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
 import type { StreamListener } from '../lightning/streams/streams.ts';
-import { streamEvent } from '../api/answers/trade/stream-views.ts';
-import type { BlockHandlers } from '../lightning/chain/chain-follower.ts';
-import { losesBalance } from '../lightning/chain/trusted-fundings.ts';
-import { lacksAlias, newAlias } from '../lightning/channels/opening/aliases.ts';
-import { SpliceAllowance } from '../lightning/channels/splicing/splice-allowance.ts';
-import { closeToCold } from '../lightning/chain/cold-payouts.ts';
-import { lostChannelEntry } from '../api/answers/events/feed-events.ts';
-import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** Does what the channels want done after a turn: their effects. */
@@ -110,11 +110,10 @@ function channelChanged(
   endings.changed(channel);
   parts.trustedFundings.changed(channel);
   parts.spliceAlarms.changed(channel);
-  parts.outsideFundings.changed(channel);
   backups.changed(channel);
   parts.peerStorage.channelChanged(channel, before);
   parts.towers.changed(channel);
-  parts.provider.channelChanged(channel);
+  for (const feature of Object.values(parts.features)) feature.channelChanged?.(channel);
   balanceFees.consider(channel);
   if (channel.lifecycle !== 'opening' && channel.lifecycle !== 'abandoned') {
     if (lifecycleOf(before) === 'opening') closingScript.used();
@@ -132,10 +131,10 @@ function channelChanged(
   for (const event of parts.channelEvents.of(channel, before, htlcs, clock.now())) events.publish(event);
 }
 
-/** Ends the attempts to stay connected to a peer, unless a channel or a purchase needs it. */
-export function releasePeer({ channels, peerStreams, buyer, peers }: NodeParts, nodeId: NodeId): void {
-  if (channels.ofPeer(nodeId).length === 0 && !peerStreams.isPaying(nodeId) && !buyer.needs(nodeId))
-    peers.unwant(nodeId);
+/** Ends the attempts to stay connected to a peer, unless a channel or a feature needs it. */
+export function releasePeer({ channels, peerStreams, features, peers }: NodeParts, nodeId: NodeId): void {
+  if (channels.ofPeer(nodeId).length > 0 || peerStreams.isPaying(nodeId)) return;
+  if (!Object.values(features).some((feature) => feature.needsPeer?.(nodeId))) peers.unwant(nodeId);
 }
 
 /** Tells the other parts about a stream channel that a turn has changed, once that turn is written. */
@@ -166,9 +165,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       streams,
       backups,
       parts.towers.revoked,
-      parts.provider,
-      parts.buyer,
-      parts.webhooks,
+      ...Object.values(parts.features).flatMap(({ turn }) => turn ?? []),
       parts.moneyFeed,
     ],
     onDiscarded(error) {
@@ -221,8 +218,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
         .catch((error: unknown) =>
           logger.warn({ err: error }, 'the fundings of zero-conf channels were not looked at'),
         );
-      void parts.outsideFundings.look();
-      parts.coldMover.look();
+      for (const feature of Object.values(parts.features)) feature.chainCurrent?.();
       streamAlarms.update(feed.height);
       peerStreams.blockConnected();
       streamFunder

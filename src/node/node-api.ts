@@ -1,10 +1,5 @@
-import type { NodeApi } from '../api/contract.ts';
-import { gatedApi } from './gate/gated-options.ts';
-import type { Node } from './node.ts';
 import { awaitingChain } from '../api/answers/awaiting-chain.ts';
 import { backupApi } from '../api/answers/backup-api.ts';
-import { booksApi } from '../features/accounting/feature.ts';
-import { auditApi } from '../features/audit/feature.ts';
 import { channelsApi } from '../api/answers/channels/channels-api.ts';
 import { journalSurveyApi } from '../api/answers/channels/journal-survey-api.ts';
 import { momentsApi } from '../api/answers/channels/moments-api.ts';
@@ -12,17 +7,12 @@ import { openApi } from '../api/answers/channels/open-api.ts';
 import { quiescenceApi } from '../api/answers/channels/quiescence-api.ts';
 import { spliceApi } from '../api/answers/channels/splice-api.ts';
 import { pendingApi } from '../api/answers/closing/pending-api.ts';
-import { coldApi } from '../features/cold/api.ts';
 import { failoverApi } from '../api/answers/failover-api.ts';
 import { feeEstimatesApi } from '../api/answers/fee-estimates-api.ts';
 import { feedApi } from '../api/answers/feed-api.ts';
 import { graphApi } from '../api/answers/graph-api.ts';
 import { infoApi } from '../api/answers/info-api.ts';
-import { liquidityApi } from '../features/buying/api.ts';
-import { liquiditySalesApi } from '../features/selling/feature.ts';
-import { mailApi } from '../features/mail/api.ts';
 import { messagesApi } from '../api/answers/messages-api.ts';
-import { nwcApi } from '../features/nwc/feature.ts';
 import { overviewApi } from '../api/answers/overview-api.ts';
 import { decodeApi } from '../api/answers/payments/decode-api.ts';
 import { forwardsApi } from '../api/answers/payments/forwards-api.ts';
@@ -55,9 +45,11 @@ import { salesApi } from '../api/answers/trade/sales-api.ts';
 import { streamsApi } from '../api/answers/trade/streams-api.ts';
 import { transactionsApi } from '../api/answers/transactions-api.ts';
 import { walletApi } from '../api/answers/wallet-api.ts';
-import { webhooksApi } from '../features/webhooks/api.ts';
+import type { NodeApi } from '../api/contract.ts';
+import { gatedApi } from './gate/gated-options.ts';
+import type { Node } from './node.ts';
 
-/** All methods of the API for one node. A server offers them over HTTP; tests call them directly. */
+/** The answers of a node: those of the core, and beside them those of its features. */
 export function nodeApi(node: Node): NodeApi {
   const api: NodeApi = withReserveWarnings(node, {
     ...infoApi(node),
@@ -66,9 +58,7 @@ export function nodeApi(node: Node): NodeApi {
       ...walletApi(node),
       ...openApi(node),
       ...spliceApi(node),
-      ...liquidityApi(node),
     }),
-    ...coldApi(node),
     ...transactionsApi(node),
     ...peersApi(node),
     ...channelsApi(node),
@@ -78,17 +68,13 @@ export function nodeApi(node: Node): NodeApi {
     ...journalSurveyApi(node),
     ...sequenceApi(node),
     ...searchApi(node),
-    ...auditApi(node),
     ...pendingApi(node),
-    ...booksApi(node),
     ...backupApi(node),
     ...failoverApi(node),
     ...peerBackupsApi(node),
     ...towersApi(node),
     ...graphApi(node),
-    ...mailApi(node),
     ...messagesApi(node),
-    ...nwcApi(node),
     ...decodeApi(node),
     ...paymentsApi(node),
     ...payApi(node),
@@ -101,19 +87,18 @@ export function nodeApi(node: Node): NodeApi {
     ...ratesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),
-    ...liquiditySalesApi(node),
     ...payerProofApi(node),
     ...refundsApi(node),
     ...streamsApi(node),
     ...peerStreamsApi(node),
     ...tipsApi(node),
     ...feedApi(node),
-    ...webhooksApi(node),
     ...probesApi(node),
     ...routesApi(node),
     ...forwardsApi(node),
     ...keepHtlcsApi(node),
     ...tokensApi(node),
   });
-  return gatedApi(awaitingChain(node.waking, api), node.gate);
+  const all: NodeApi = Object.assign({}, api, ...Object.values(node.features).map((feature) => feature.api));
+  return gatedApi(awaitingChain(node.waking, all), node.gate);
 }

@@ -1,8 +1,8 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { hexOf } from '../../protocols/hex.ts';
+import { takeUpFees } from '../lightning/policies/fees-at-start.ts';
 import { blockHandlers, networkHandlers } from './handlers.ts';
 import type { NodeParts } from './node-parts.ts';
-import { takeUpFees } from '../lightning/policies/fees-at-start.ts';
 
 /** Starts and stops the parts of a node in the order in which they depend on each other. */
 export class NodeLifecycle {
@@ -32,11 +32,10 @@ export class NodeLifecycle {
     liquidityStore.attach(liquidity);
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
-    await this.#parts.outsideFundings.load();
     // This must come before the channels repeat their notices: the payments must know by then what they last asked of
     // each channel.
     await payments.start();
-    this.#parts.webhooks.start();
+    for (const feature of Object.values(this.#parts.features)) await feature.loaded?.();
   }
 
   /** Processes the blocks that the node missed, and then joins the mesh. */
@@ -56,7 +55,7 @@ export class NodeLifecycle {
     for (const { index: channelIndex } of channels.all())
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
     this.#parts.peerStorage.restorer.start();
-    this.#parts.provider.start();
+    for (const feature of Object.values(this.#parts.features)) feature.beforePeers?.();
     await network.start(networkHandlers(this.#parts));
     // `stop` may have run while the network started, and could not stop it yet.
     if (signal.aborted) await network.stop();
@@ -65,8 +64,7 @@ export class NodeLifecycle {
     peers.dialNamed();
     this.#parts.discovery?.start();
     peerStreams.start();
-    this.#parts.nwc.start();
-    this.#parts.buyer.start();
+    for (const feature of Object.values(this.#parts.features)) feature.afterPeers?.();
     for (const channel of channels.all()) balanceFees.policyChanged(channel);
     // The announcer knows the channels once the turn that restores them is on disk.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
@@ -81,18 +79,12 @@ export class NodeLifecycle {
     parts.follower.stop();
     parts.waking.stop();
     parts.endings.stop();
-    parts.provider.stop();
-    parts.coldMover.stop();
-    parts.outsideFundings.stop();
+    for (const feature of Object.values(parts.features)) feature.stop?.();
     parts.opener.abortAll('the node is stopping');
     parts.accepter.stop();
     parts.splicer.stop();
     parts.peerStreams.stop(reason);
     parts.messenger.stop(reason);
-    parts.mail.stop();
-    parts.nwc.stop();
-    parts.buyer.stop();
-    parts.webhooks.stop();
     parts.peerStorage.stop();
     parts.discovery?.stop();
     parts.peers.stop();

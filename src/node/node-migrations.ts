@@ -4,8 +4,11 @@ import { walletMigrations } from '../bitcoin/wallet/schema.ts';
 import type { Migration } from '../common/storage/database.ts';
 import { lastCommitMigrations } from '../common/storage/last-commit.ts';
 import { copyMigrations } from '../lightning/backup/copy-store.ts';
+import { chainMigrations } from '../lightning/chain/chain-feed.ts';
 import { doubtMigrations } from '../lightning/channels/doubt-store.ts';
 import { channelMigrations } from '../lightning/channels/schema.ts';
+import { feedMigrations } from '../lightning/feed/schema.ts';
+import { updateMigrations } from '../lightning/gossip/own/channel-updates.ts';
 import { gossipMigrations } from '../lightning/gossip/schema.ts';
 import { offersMigrations } from '../lightning/offers/schema.ts';
 import { tradeMigrations } from '../lightning/payments/http-records/schema.ts';
@@ -16,35 +19,22 @@ import { paymentsMigrations } from '../lightning/payments/schema.ts';
 import { tipMigrations } from '../lightning/payments/tips/tip-store.ts';
 import { blobMigrations } from '../lightning/peers/held-blobs.ts';
 import { peerMigrations } from '../lightning/peers/peer-store.ts';
+import { policyMigrations } from '../lightning/policies/forwarding-policies.ts';
 import { rateMigrations } from '../lightning/rates/rate-store.ts';
 import { liquidityMigrations } from '../lightning/routing/liquidity/liquidity-store.ts';
-import { feedMigrations } from '../lightning/feed/schema.ts';
-import { mailMigrations } from '../features/mail/inbox.ts';
 import { streamMigrations } from '../lightning/streams/stream-store.ts';
 import { lndTowerMigrations } from '../lightning/towers/lnd/schema.ts';
 import { towerMigrations } from '../lightning/towers/tower-store.ts';
-import { chainMigrations } from '../lightning/chain/chain-feed.ts';
-import { outsideMigrations } from '../features/cold/outside-store.ts';
-import { buyingMigrations } from '../features/buying/schema.ts';
-import { saleMigrations } from '../features/selling/sale-store.ts';
-import { updateMigrations } from '../lightning/gossip/own/channel-updates.ts';
-import { nwcMigrations } from '../features/nwc/store.ts';
 import { booksMigrations } from './create/payments.ts';
-import { policyMigrations } from '../lightning/policies/forwarding-policies.ts';
 
-/**
- * Lists the migrations that a node runs at its start, by component and in its order. A standby tells by them whether it
- * could run the node. Simulated nodes begin with a copy of their result, since running them for each would cost a third
- * of a mesh's start.
- */
-export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
+/** Lists the migrations that the core's parts run, by component and in their order. */
+export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   feed: feedMigrations,
   'last commit': lastCommitMigrations,
   channels: channelMigrations,
   forwarding_policies: policyMigrations,
   streams: streamMigrations,
   wallet: walletMigrations,
-  'outside fundings': outsideMigrations,
   chain: chainMigrations,
   sweep: sweepMigrations,
   peers: peerMigrations,
@@ -60,14 +50,10 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   books: booksMigrations,
   rates: rateMigrations,
   doubts: doubtMigrations,
-  mail: mailMigrations,
-  nwc: nwcMigrations,
   offers: offersMigrations,
   orders: orderMigrations,
   'backup copies': copyMigrations,
   'peer storage': blobMigrations,
   towers: towerMigrations,
   'lnd-towers': lndTowerMigrations,
-  'liquidity sales': saleMigrations,
-  buying: buyingMigrations,
 };

@@ -1,43 +1,36 @@
 import { hexOf } from '../../protocols/hex.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
+import { joined } from '../common/joined.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
-import { LspsLink } from '../lightning/lsps/lsps-link.ts';
-import { Sales } from '../lightning/payments/http-records/sales.ts';
-import { Orders } from '../lightning/payments/orders.ts';
-import { Rates } from '../lightning/rates/rates.ts';
-import { MoneyFeed } from '../lightning/feed/money-feed.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
-import { createChain } from './create/chain.ts';
-import { createTowers } from './create/towers.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
-import { createChannels } from './create/channels.ts';
 import { Doubts } from '../lightning/channels/doubts.ts';
 import { HangUps } from '../lightning/channels/hang-ups.ts';
 import { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
 import { Splicer } from '../lightning/channels/splicing/splicer.ts';
-import { ColdMover } from '../features/cold/cold-mover.ts';
-import { OutsideFundings } from '../features/cold/outside-fundings.ts';
-import { createWebhooks } from '../features/webhooks/feature.ts';
-import { gatedOptions } from './gate/gated-options.ts';
-import { channelWorld, peerHandlers, releasePeer, streamListener, turnHandlers } from './handlers.ts';
-import { Buyer } from '../features/buying/buyer.ts';
-import type { Inbound } from '../features/buying/inbound.ts';
-import { defaultBuying } from '../features/buying/settings.ts';
-import type { Trust } from '../features/buying/trust.ts';
-import { Provider } from '../features/selling/provider.ts';
-import { createMail } from '../features/mail/feature.ts';
+import { MoneyFeed } from '../lightning/feed/money-feed.ts';
+import { LspsLink } from '../lightning/lsps/lsps-link.ts';
+import { Sales } from '../lightning/payments/http-records/sales.ts';
+import { Orders } from '../lightning/payments/orders.ts';
+import { Rates } from '../lightning/rates/rates.ts';
+import { RiskAccount } from '../lightning/risk/risk-account.ts';
+import { slotNames, type Slots } from '../lightning/slots.ts';
+import { createChain } from './create/chain.ts';
+import { createChannels } from './create/channels.ts';
 import { createMessenger } from './create/messenger.ts';
 import { createNetwork } from './create/network.ts';
+import { createOffers } from './create/offers.ts';
+import { createPayments } from './create/payments.ts';
+import { createPeerStreams } from './create/peer-streams.ts';
+import { createStreams, loadStreams, type StreamRows } from './create/streams.ts';
+import { createTowers } from './create/towers.ts';
+import type { AnyFeature } from './feature.ts';
+import { gatedOptions } from './gate/gated-options.ts';
+import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodeParts } from './node-parts.ts';
-import { NwcConnections } from '../features/nwc/connections.ts';
-import { createOffers } from './create/offers.ts';
-import { createPayments } from './create/payments.ts';
-import { RiskAccount } from '../lightning/risk/risk-account.ts';
-import { createPeerStreams } from './create/peer-streams.ts';
-import { createStreams, loadStreams, type StreamRows } from './create/streams.ts';
 
 /** A node: all its parts, and the methods that start and stop them together. */
 export type Node = NodeParts & NodeLifecycle;
@@ -48,32 +41,36 @@ export type Node = NodeParts & NodeLifecycle;
  * Each function takes the parts that were made before it, so the types hold the order. A part that must reach later
  * ones, such as a channel that sends a message, calls handlers. The last lines set all of them.
  */
-export function createNode(given: NodeOptions): Node {
+export function createNode(given: NodeOptions, features: Readonly<Record<string, AnyFeature>>): Node {
   const { gate = new Gate() } = given;
-  const options = gatedOptions(given, gate, (transaction) => parts.doubts.withholds(transaction));
+  const terms = joined(
+    'term',
+    Object.values(features).map((each) => each.terms?.(given as never) ?? {}),
+  );
+  const slots = {} as Slots;
+  const options = gatedOptions({ ...given, ...terms }, gate, (transaction) => parts.doubts.withholds(transaction));
   const stopping = new AbortController();
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
   const moneyFeed = new MoneyFeed(options);
   const channels = createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
-  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed }, stopping.signal);
+  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots }, stopping.signal);
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,
     blockHeight: () => chain.feed.height,
     accepted: () => payments.acceptedHtlcs(),
-    purchases: () => parts.buyer.purchases.watched(),
-    mayCarryDust: (channel, changeMsat) => parts.provider.capital.mayCarryDust(channel, changeMsat),
+    purchases: () => slots.purchases.stakes(),
+    mayCarryDust: (channel, changeMsat) => slots.soldChannels.mayCarryDust(channel, changeMsat),
   });
-  const isJit: Trust['expects'] = (peer, message) => parts.buyer.trust.expects(peer, message);
+  const isJit: Slots['jit']['expects'] = (peer, message) => slots.jit.expects(peer, message);
   const network = createNetwork(options, { nodeId, isJit, risk, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const lsps = new LspsLink({ ...options, ...network });
   const tokens = new TokenStore(options);
   const payments = createPayments(options, {
-    jit: (): Trust => parts.buyer.trust,
-    inbound: (): Inbound => parts.buyer.inbound,
+    slots,
     orders: (): Orders => parts.orders,
     risk,
     nodeId,
@@ -100,12 +97,13 @@ export function createNode(given: NodeOptions): Node {
     policy: options.channelPolicy,
   });
   const doubts = new Doubts(options, { dispatcher, ...channels, ...chain });
-  const leaseOf: Provider['reasonToKeep'] = (channel) => parts.provider.reasonToKeep(channel);
   const parts: NodeParts = {
     options,
     nodeId,
     dispatcher,
     gate,
+    features: {},
+    slots,
     risk,
     doubts,
     splicer,
@@ -129,15 +127,11 @@ export function createNode(given: NodeOptions): Node {
       clock: options.clock,
       blockHeight: () => chain.feed.height,
     }),
-    outsideFundings: new OutsideFundings({ options, dispatcher, ...channels, ...chain, ...network }),
-    coldMover: new ColdMover({ options, splicer, leaseOf, ...channels, ...chain, chain: options.chain }),
     ...channels,
     ...chain,
     ...network,
     messenger,
     lsps,
-    mail: createMail(options, { messenger, tokens }),
-    nwc: new NwcConnections(options, tokens, () => node),
     tokens,
     payments,
     rates,
@@ -145,41 +139,36 @@ export function createNode(given: NodeOptions): Node {
     orders: new Orders(options.database),
     sales,
     moneyFeed,
-    webhooks: createWebhooks({
-      options,
-      nodeId,
-      dispatcher,
-      moneyFeed,
-      payments,
-      ...rows,
-      ...channels,
-      ...chain,
-      ...network,
-    }),
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
     towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => doubts.compared(agreed)),
     ...streams,
     ...peerStreams,
-    provider: new Provider({ options, dispatcher, lsps, payments, risk, doubts, ...channels, ...chain, ...network }),
-    buyer: new Buyer({
-      ...options,
-      ...channels,
-      ...chain,
-      ...network,
-      nodeId,
-      dispatcher,
-      payments,
-      lsps,
-      risk,
-      settings: options.buying ?? defaultBuying,
-      release: (peer) => releasePeer(parts, peer),
-    }),
   };
+  const node: Node = Object.assign(new NodeLifecycle(parts, stopping), parts);
+  addFeatures(node, features);
+  payments.desk.held.holder = slots.forwardHolder;
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));
   chain.endings.start((channelIndex, id) => payments.upstreamExpiry(channelIndex, id));
   dispatcher.start(turnHandlers(parts));
-  const node: Node = Object.assign(new NodeLifecycle(parts, stopping), parts);
   return node;
+}
+
+function addFeatures(node: Node, features: Readonly<Record<string, AnyFeature>>): void {
+  const { options, alarms, slots } = node;
+  for (const [name, { contract, migrations = {}, create }] of Object.entries(features)) {
+    for (const [component, list] of Object.entries(migrations)) options.database.migrate(component, list);
+    const own = { options, alarms: alarms.of(contract.alarms ?? {}) };
+    Object.assign(node.features, { [name]: create(node, own as never) });
+  }
+  Object.assign(
+    slots,
+    joined(
+      'slot',
+      Object.values(node.features).map((each) => each.slots ?? {}),
+    ),
+  );
+  const empty = slotNames.filter((name) => !(name in slots));
+  if (empty.length > 0) throw new TypeError(`no feature owns the slot ${empty.join(', ')}`);
 }

@@ -1,7 +1,3 @@
-/**
- * Programs keep working: no export, command, flag, setting, route or JSON field that `test/released/surface.txt` has may
- * go. `RUNNEL_WRITE_DOCS=1` adds new ones to that file, and never removes one.
- */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
@@ -11,6 +7,11 @@ import { createProgramVerbs } from '../../src/cli/local/program-verbs.ts';
 import { createDaemonCommand } from '../../src/cli/runneld-flags.ts';
 import { createVerbs } from '../../src/cli/verbs.ts';
 import { configKeys } from '../../src/daemon/config/keys.ts';
+/**
+ * Programs keep working: no export, command, flag, setting, route or JSON field that `test/released/surface.txt` has may
+ * go. `RUNNEL_WRITE_DOCS=1` adds new ones to that file, and never removes one.
+ */
+import { contract } from '../../src/features/all/contract.ts';
 
 const path = new URL('../released/surface.txt', import.meta.url);
 const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
@@ -49,7 +50,7 @@ function fieldsOf(schema: Schema | undefined, prefix: string): string[] {
 }
 
 function apiEntries(): Entry[] {
-  const { paths, components } = describeApi('') as unknown as {
+  const { paths, components } = describeApi(contract, '') as unknown as {
     paths: Record<string, Record<string, Operation>>;
     components: { schemas: Record<string, Schema> };
   };

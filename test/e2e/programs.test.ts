@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { API_FILE, findApi, TOKEN_FILE, writeApiFile } from '../../src/adapters/files/access.ts';
-import { contract } from '../../src/api/contract.ts';
+import { contract } from '../../src/features/all/contract.ts';
 import { createClient, type Client } from '../../src/sdk/client/client.ts';
 import { exampleOutput, fakeNode, serve, TOKEN } from '../harness/api/fake-node.ts';
 import { compilePrograms, type Compiled } from '../harness/cli/compiled.ts';

@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { toMsat, type Sat } from '../../protocols/units.ts';
-import { contract, type MethodName } from '../../src/api/contract.ts';
 import { choosePorts, startCluster, type Cluster } from '../../src/devnet/cluster/cluster.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { StateFolder } from '../../src/devnet/cluster/state.ts';
+import { contract, type MethodName } from '../../src/features/all/contract.ts';
 import { runnel } from '../harness/cli/in-process.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 

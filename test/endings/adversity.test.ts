@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { FULFILMENT_BLOCKS } from '../../machines/channel/commitments/deadlines.ts';
-import { FeeEstimateUnavailableError } from '../../src/bitcoin/chain/errors.ts';
-import type { LiveChannel } from '../../src/lightning/channels/live-channel.ts';
 import { shownLive } from '../../src/api/answers/channels/shown-channel.ts';
 import { closeChannel } from '../../src/api/answers/closing/close-api.ts';
 import { pendingOf } from '../../src/api/answers/closing/pending-api.ts';
 import { raiseFee } from '../../src/api/answers/closing/raise-fee.ts';
-import type { Node } from '../../src/node/node.ts';
+import { FeeEstimateUnavailableError } from '../../src/bitcoin/chain/errors.ts';
+import type { Node } from '../../src/features/all/node.ts';
+import type { LiveChannel } from '../../src/lightning/channels/live-channel.ts';
 import { expiryOf, hold } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, settled, tell } from '../harness/endings/endings.ts';
 import { line } from '../harness/endings/forwarding-line.ts';

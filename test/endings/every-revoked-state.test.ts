@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { negotiated } from '../../machines/channel/context.ts';
 import { localCommitment, type CommitmentRequest } from '../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../machines/channel/context.ts';
 import { buildCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import { completeHtlcTransaction, htlcSighash } from '../../machines/commitment/signatures.ts';
 import { claimSighash, claimTransaction, claimWitness } from '../../machines/onchain/claim-transaction.ts';

@@ -7,7 +7,7 @@ import { createOnion } from '../../protocols/onion/sphinx.ts';
 import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { channelOf, isClosed, mine, mineUntil, openBetween, quiet, tell } from '../harness/endings/endings.ts';
 
 async function setUp(payersDustLimitSat = 354n) {

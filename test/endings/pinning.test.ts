@@ -3,7 +3,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { BroadcastRejectedError } from '../../src/bitcoin/chain/errors.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { expiryOf, learn } from '../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, tell } from '../harness/endings/endings.ts';
 import { addDescendants, forceClose, line } from '../harness/endings/forwarding-line.ts';

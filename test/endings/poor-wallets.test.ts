@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { expiryOf } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, quiet, settled, tell } from '../harness/endings/endings.ts';

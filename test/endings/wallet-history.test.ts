@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { hold } from '../harness/crashes/flows.ts';
 import { quiet, tell } from '../harness/endings/endings.ts';
 import { mineAbove, toTheEnd, trial } from '../harness/mesh/adversity.ts';

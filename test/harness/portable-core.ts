@@ -2,5 +2,5 @@
 export { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 export { seedFromMnemonic } from '../../src/bitcoin/keys/mnemonic.ts';
 export { packEntries, unpackEntries } from '../../src/lightning/channels/journal-packing.ts';
-export { nodeApi } from '../../src/node/node-api.ts';
-export { createNode } from '../../src/node/node.ts';
+export { nodeApi } from '../../src/features/all/node.ts';
+export { createNode } from '../../src/features/all/node.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { signedClosing, signedSimpleClose } from '../../src/lightning/channels/channel-wire.ts';
 import { expectSigned } from '../../src/features/audit/spend.ts';
+import { signedClosing, signedSimpleClose } from '../../src/lightning/channels/channel-wire.ts';
 import type { Party } from '../harness/channel/pair.ts';
 
 /** BOLT 3, "Dust Limits". */

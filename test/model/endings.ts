@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { negotiated, type ChannelContext } from '../../machines/channel/context.ts';
 import { localCommitment } from '../../machines/channel/commitments/requests.ts';
+import { negotiated, type ChannelContext } from '../../machines/channel/context.ts';
 import { endingOf, kindOfSpend } from '../../machines/channel/ending/spending.ts';
 import { buildCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../machines/onchain/output.ts';

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { commitmentSpec } from '../../machines/channel/commitments/balances.ts';
+import {
+  localCommitment,
+  remoteCommitment,
+  type CommitmentRequest,
+} from '../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
-import { localCommitment, remoteCommitment, type CommitmentRequest } from '../../machines/channel/commitments/requests.ts';
 import { onEachFunding } from '../../machines/channel/splice/fundings.ts';
 import { buildCommitment, type BuiltCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import { isTrimmed, openerCost } from '../../machines/commitment/fees.ts';

@@ -1,7 +1,7 @@
 /** Starts a node whose payment in flight has a flipped bit. */
 import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 
 it.each([
   ['payments', 'search'],

@@ -1,11 +1,11 @@
 /** Kills a forwarding node whose next peer then stays away. */
 import { expect, it, onTestFinished } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
+import { ownCommitment } from '../../src/api/answers/closing/pending-api.ts';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
-import { ownCommitment } from '../../src/api/answers/closing/pending-api.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 
 it.each([
   { sat: 100_000, tolerated: [], told: /bob's commitment with dave/ },

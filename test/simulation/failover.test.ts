@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { moveToLog } from '../../src/features/failover/move.ts';
 import { effort } from '../harness/effort.ts';
 import { LEASE_MS, Machines, type Machine, type Moment } from '../harness/failover/machines.ts';

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { checkPeers } from '../../src/daemon/doctor/peers-check.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 
 it('a payment without a route waits for a running sync, and no longer than its timeout', async () => {
   const mesh = await Mesh.create({ seed: 'loading', nodes: ['laptop', 'hub', 'shop'] });

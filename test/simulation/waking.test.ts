@@ -1,9 +1,9 @@
 /** Tests a node whose machine sleeps, whose clock jumps, or whose network changes. */
 import { describe, expect, it } from 'vitest';
 import { LONGEST_POSTPONEMENT_MS, MEETING_MS } from '../../machines/waking/waking.machine.ts';
-import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
 import { payApi } from '../../src/api/answers/payments/pay-api.ts';
+import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { BACKENDS, HOUR_MS, Laptop, MINUTE_MS } from './laptop.ts';
 
 /** Returns how often the laptop's links have ended since this call. */

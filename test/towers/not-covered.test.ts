@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { renderAdded, renderTowers } from '../../src/cli/render/towers.ts';
 import { channelCover } from '../../src/api/answers/channels/channel-cover.ts';
 import { coverOf } from '../../src/api/answers/cover-view.ts';
-import { nodeApi } from '../../src/node/node-api.ts';
+import { renderAdded, renderTowers } from '../../src/cli/render/towers.ts';
+import { nodeApi } from '../../src/features/all/node.ts';
 import { Guarded } from '../harness/towers/guarded.ts';
 
 it('a restored channel that no tower watches is not called covered', async () => {

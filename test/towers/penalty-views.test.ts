@@ -2,15 +2,15 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { sumOf } from '../../protocols/units.ts';
+import { channelsApi } from '../../src/api/answers/channels/channels-api.ts';
+import type { ClosingNode } from '../../src/api/answers/closing/closing-tree.ts';
+import { transactionsApi } from '../../src/api/answers/transactions-api.ts';
 import { claimSignerOf } from '../../src/bitcoin/sweep/claim-signer.ts';
 import { claimJob } from '../../src/bitcoin/sweep/job.ts';
 import { SweepBuilder } from '../../src/bitcoin/sweep/sweep-builder.ts';
 import { isPenalty } from '../../src/bitcoin/sweep/worth.ts';
 import { renderClosingTree } from '../../src/cli/render/closing.ts';
 import { renderTransactions } from '../../src/cli/render/wallet.ts';
-import { channelsApi } from '../../src/api/answers/channels/channels-api.ts';
-import type { ClosingNode } from '../../src/api/answers/closing/closing-tree.ts';
-import { transactionsApi } from '../../src/api/answers/transactions-api.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { Guarded, stolenSat } from '../harness/towers/guarded.ts';

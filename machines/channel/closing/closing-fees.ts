@@ -3,14 +3,14 @@ import { maxOf, minOf, toMsat, toSatFloor, type Sat } from '../../../protocols/u
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { closingFee, closingRelayFee } from '../../commitment/closing-transaction.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
-import { closingDustLimit, closingRequest, remoteScript } from './closing.ts';
+import type { ClosingRequest } from '../commitments/requests.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import type { FeeRange } from '../effects.ts';
+import { isFirstEdition, type ChannelPolicy } from '../policy.ts';
+import { ChannelViolation } from '../violation.ts';
+import { closingDustLimit, closingRequest, remoteScript } from './closing.ts';
 import { clamp, isBetween, isIn, overlapOf } from './fee-range.ts';
 import { firstClosingRules } from './first-closing-fees.ts';
-import { isFirstEdition, type ChannelPolicy } from '../policy.ts';
-import type { ClosingRequest } from '../commitments/requests.ts';
-import { ChannelViolation } from '../violation.ts';
 
 /** This node gives one of these answers to the fee of a `closing_signed`. */
 export type ClosingAnswer =

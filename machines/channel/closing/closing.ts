@@ -4,10 +4,10 @@ import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { isValidShutdownScript, type ClosingFunds } from '../../commitment/closing-transaction.ts';
 import { isOpReturnScript } from '../../commitment/simple-closing-transaction.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
+import type { ClosingRequest } from '../commitments/requests.ts';
 import { fundingOf } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
-import type { ClosingRequest } from '../commitments/requests.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
 
 /** The peer may leave this many scripts for others. Each is remembered, so that its close is known on chain. */

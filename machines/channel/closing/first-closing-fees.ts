@@ -2,12 +2,12 @@ import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { closingFee } from '../../commitment/closing-transaction.ts';
-import type { ClosingAnswer, ClosingRules } from './closing-fees.ts';
-import { closingAtLimit, remoteScript } from './closing.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import type { FeeRange } from '../effects.ts';
-import { clamp, isBetween, isIn } from './fee-range.ts';
 import { ChannelViolation } from '../violation.ts';
+import type { ClosingAnswer, ClosingRules } from './closing-fees.ts';
+import { closingAtLimit, remoteScript } from './closing.ts';
+import { clamp, isBetween, isIn } from './fee-range.ts';
 
 /**
  * These are the first edition's rules for the fee of a mutual close. No channel is closed by them any more. They stay

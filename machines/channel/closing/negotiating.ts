@@ -1,13 +1,13 @@
 import { equals } from 'uint8arrays';
 import type { Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
-import { closingRules } from './closing-fees.ts';
-import { closingRequest } from './closing.ts';
 import { channelIdOf, negotiated, type ChannelContext, type ChannelEnvironment, type Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { warning } from '../ending/ending.ts';
 import type { CloseCommand } from '../events.ts';
 import { hasNegotiated } from '../features.ts';
+import { closingRules } from './closing-fees.ts';
+import { closingRequest } from './closing.ts';
 
 /**
  * The opener begins with the fee that it prefers and the range that it would accept (BOLT 2, "Legacy Closing

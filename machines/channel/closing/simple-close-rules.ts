@@ -11,11 +11,11 @@ import {
   type CloseTerms,
   type ClosingVariant,
 } from '../../commitment/simple-closing-transaction.ts';
-import { remoteScriptViolation } from './closing.ts';
 import type { ChannelData, NegotiatedChannel, SignedClose } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
-import { offeredVariants, simpleClosing } from './simple-closes.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
+import { remoteScriptViolation } from './closing.ts';
+import { offeredVariants, simpleClosing } from './simple-closes.ts';
 
 export type CloseMessage = MessageOf<'closing_complete' | 'closing_sig'>;
 

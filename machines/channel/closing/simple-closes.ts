@@ -14,9 +14,9 @@ import {
   type ClosingVariant,
 } from '../../commitment/simple-closing-transaction.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
-import { closingFunds } from './closing.ts';
 import { negotiated } from '../context.ts';
 import type { ChannelData, SignedClose } from '../data.ts';
+import { closingFunds } from './closing.ts';
 
 /**
  * Each side may have this many closing transactions signed, so that a channel's row stays small. eclair signs ten for

@@ -1,10 +1,10 @@
 /** Decides the steps of BOLT 2, "Closing Negotiation: closing_complete and closing_sig". */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { CloseTerms } from '../../commitment/simple-closing-transaction.ts';
-import { withRemoteScript } from './closing.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData, SignedClose, SimpleClose } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
+import { withRemoteScript } from './closing.ts';
 import { areSameTerms, closeIn, termsOf, type CloseMessage } from './simple-close-rules.ts';
 import { closesOf, MAX_CLOSES, nextTerms, offeredVariants, termsAt } from './simple-closes.ts';
 

@@ -2,10 +2,10 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { insertSecret, secretIndex } from '../../commitment/secrets.ts';
 import { isUncommitted, isUnsigned, stateAfter, type DanceStep } from '../../htlc/htlc-states.ts';
 import type { HtlcRow } from '../../htlc/htlc-table.ts';
+import { isAwaitingRevocation } from '../connection/reestablish.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { isAwaitingRevocation } from '../connection/reestablish.ts';
 import { commitmentMessages, withSignatures } from '../splice/batches.ts';
 
 /** Tells whether an update waits for our next commitment_signed. */

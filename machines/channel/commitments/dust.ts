@@ -3,8 +3,8 @@ import { isTrimmed } from '../../commitment/fees.ts';
 import { stageOf, type Side } from '../../htlc/htlc-states.ts';
 import type { HtlcTable } from '../../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../htlc/htlc.machine.ts';
-import { feerateOf, FORMAT, htlcSums } from './balances.ts';
 import type { NegotiatedChannel } from '../data.ts';
+import { feerateOf, FORMAT, htlcSums } from './balances.ts';
 
 /**
  * Tells whether a received HTLC is too small for an output in a commitment whose small HTLCs add up to more than

@@ -7,10 +7,10 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { commitmentFee } from '../../commitment/fees.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
-import { FORMAT, htlcSums, stageIn } from './balances.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
+import { FORMAT, htlcSums, stageIn } from './balances.ts';
 
 /** lnd, eclair and Runnel let a commitment pay up to 10 sat/vB, or more where their mempool takes no less. */
 export const USUAL_FEERATE_PER_KW = 2_500;

@@ -1,8 +1,8 @@
 import { equals } from 'uint8arrays';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
-import { feerateOf } from './balances.ts';
 import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, FeeUpdate } from '../data.ts';
+import { feerateOf } from './balances.ts';
 
 /** Tells whether we proposed a new feerate that the peer has not acknowledged. */
 const isUnanswered = ({ state, feeratePerKw }: FeeUpdate, present: number): boolean =>

@@ -5,11 +5,11 @@ import { deriveCommitmentKeys, type Basepoints, type CommitmentKeys } from '../.
 import type { CommitmentSpec } from '../../commitment/spec.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
-import { commitmentSpec, FORMAT, type Version } from './balances.ts';
+import type { PerCommitmentPoint } from '../connection/reestablish.ts';
 import { fundingOf } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
-import type { PerCommitmentPoint } from '../connection/reestablish.ts';
 import { ChannelViolation } from '../violation.ts';
+import { commitmentSpec, FORMAT, type Version } from './balances.ts';
 
 /**
  * A request holds all that building one commitment transaction needs, as plain data. The machine verifies the peer's

@@ -6,14 +6,14 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { stageOf, type Side } from '../../htlc/htlc-states.ts';
 import type { HtlcTable } from '../../htlc/htlc-table.ts';
 import type { StateSums } from '../../htlc/htlc-tally.ts';
-import { affordability, feerateOf } from './balances.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import type { AddHtlcCommand } from '../events.ts';
-import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate } from './fee-exposure.ts';
 import { feerateViolation } from '../opening/opening-rules.ts';
 import type { ChannelPolicy } from '../policy.ts';
 import { violationOnAnyFunding } from '../splice/fundings.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
+import { affordability, feerateOf } from './balances.ts';
+import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate } from './fee-exposure.ts';
 
 /**
  * From this number on a cltv_expiry would be a time. The protocol knows only block heights (BOLT 2, "Adding an HTLC:

@@ -1,7 +1,7 @@
 import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../channel.ts';
-import type { ChannelData } from '../data.ts';
 import { closesOf } from '../closing/simple-closes.ts';
+import type { ChannelData } from '../data.ts';
 
 /**
  * A peer owes these messages at once, and only the peer can hold them up. `closing_signed` is not among them, since a

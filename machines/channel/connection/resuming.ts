@@ -1,12 +1,12 @@
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { withoutRefusedFeerate } from '../commitments/refused-feerate.ts';
+import { signedUpdates, waitingRemovals } from '../commitments/updates.ts';
 import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { missesCommitment, missesRevocation, reestablishMessage } from './reestablish.ts';
-import { withoutRefusedFeerate } from '../commitments/refused-feerate.ts';
 import { commitmentMessages } from '../splice/batches.ts';
 import { fundingRecords, namesUnknownSplice } from '../splice/reestablishing.ts';
-import { signedUpdates, waitingRemovals } from '../commitments/updates.ts';
+import { missesCommitment, missesRevocation, reestablishMessage } from './reestablish.ts';
 
 type Reestablish = MessageOf<'channel_reestablish'>;
 

@@ -1,14 +1,14 @@
 import { fromString } from 'uint8arrays';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { withRemoteScript } from '../closing/closing.ts';
+import { localCommitment } from '../commitments/requests.ts';
 import { channelIdOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, ChannelFailure } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import type { FundingSpent } from '../events.ts';
-import { localCommitment } from '../commitments/requests.ts';
-import { kindOfSpend } from './spending.ts';
 import { confirmedSplice } from '../splice/fundings.ts';
 import type { ChannelViolation } from '../violation.ts';
+import { kindOfSpend } from './spending.ts';
 
 /** Sends our `shutdown` (BOLT 2, "Closing Initiation: shutdown"). */
 export function sendShutdown({ data }: ChannelContext): Step {

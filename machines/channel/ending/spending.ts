@@ -16,13 +16,18 @@ import {
 } from '../../onchain/ending-outputs.ts';
 import type { OutputRow } from '../../onchain/output.ts';
 import { inputSpending } from '../../onchain/spend.ts';
+import {
+  localCommitment,
+  previousRemoteCommitment,
+  remoteCommitment,
+  type CommitmentRequest,
+} from '../commitments/requests.ts';
+import { isAwaitingRevocation } from '../connection/reestablish.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
 import type { ChannelData, EndingCommitment, NegotiatedChannel } from '../data.ts';
 import type { FundingSpent } from '../events.ts';
-import { foundFundingIn, readTransaction } from './found-splices.ts';
-import { isAwaitingRevocation } from '../connection/reestablish.ts';
-import { localCommitment, previousRemoteCommitment, remoteCommitment, type CommitmentRequest } from '../commitments/requests.ts';
 import { onSplice, splicesOf } from '../splice/fundings.ts';
+import { foundFundingIn, readTransaction } from './found-splices.ts';
 
 /**
  * These kinds of transactions can spend the funding output (BOLT 5, "General Nomenclature"). `ahead` is a commitment of

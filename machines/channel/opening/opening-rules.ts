@@ -5,11 +5,11 @@ import { toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../pro
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { isValidShutdownScript } from '../../commitment/closing-transaction.ts';
 import { openerCost } from '../../commitment/fees.ts';
-import { FORMAT } from '../commitments/balances.ts';
 import { channelTypeOf, hasVariation, variations } from '../channel-type.ts';
+import { FORMAT } from '../commitments/balances.ts';
+import { feeShareViolation, highestFeerate } from '../commitments/fee-exposure.ts';
 import type { ChannelData } from '../data.ts';
 import { hasNegotiated, type ChannelFeature } from '../features.ts';
-import { feeShareViolation, highestFeerate } from '../commitments/fee-exposure.ts';
 import { channelReserve, LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../policy.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
 

@@ -4,11 +4,11 @@ import { fundingOutput } from '../../commitment/funding.ts';
 import type { HtlcRow } from '../../htlc/htlc-table.ts';
 import { channelIdOfFunding } from '../channel-id.ts';
 import { channelTypeOf } from '../channel-type.ts';
+import { remoteCommitment } from '../commitments/requests.ts';
 import { negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, ChannelFailure, SideParameters } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import type { FundingDepth, OpenCommand } from '../events.ts';
-import { remoteCommitment } from '../commitments/requests.ts';
 
 /** This is bit 0 of channel_flags (BOLT 2, "The open_channel Message"). */
 const ANNOUNCE_CHANNEL = 1;

@@ -1,9 +1,9 @@
 import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
 import type { HtlcState } from '../../htlc/htlc.machine.ts';
+import { decideRemoval } from '../commitments/updates.ts';
 import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { HeldRemoval } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
-import { decideRemoval } from '../commitments/updates.ts';
 import { must, type Verdict } from '../violation.ts';
 
 /** An update is pending in these states: its sender has sent it, and it is not yet irrevocable in both commitments. */

@@ -2,10 +2,10 @@
 import { equals } from 'uint8arrays/equals';
 import { MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
+import { remoteCommitment } from '../commitments/requests.ts';
 import { channelIdOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, CommitmentSignatures, Funding } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { remoteCommitment } from '../commitments/requests.ts';
 import { must, type Verdict } from '../violation.ts';
 import { onEachFunding } from './fundings.ts';
 

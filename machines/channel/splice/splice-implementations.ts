@@ -1,9 +1,9 @@
 import { printableText } from '../../../protocols/wire/text.ts';
+import { waitingRemovals } from '../commitments/updates.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import { violationIn } from '../event-readings.ts';
 import type { ChannelEvent } from '../events.ts';
 import { always, step, tell } from '../stepping.ts';
-import { waitingRemovals } from '../commitments/updates.ts';
 import { collectCommitment, isBatchIncomplete, startsBatch } from './batches.ts';
 import { checksSplices, isDue } from './confirmable.ts';
 import { confirmedSplice, hasDeferredLock, knowsSplicing, lockedSplice, splicesOf } from './fundings.ts';

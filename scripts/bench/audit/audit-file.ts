@@ -1,10 +1,10 @@
 /** A channel's audit file, straight from its store. */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { mustLoad } from '../../../src/lightning/channels/channel-store.ts';
-import { entryText } from '../../../src/lightning/channels/journal.ts';
 import { entryLine } from '../../../src/features/audit/entry-line.ts';
 import { headerLine } from '../../../src/features/audit/header.ts';
 import { makeHeader } from '../../../src/features/audit/make-header.ts';
+import { mustLoad } from '../../../src/lightning/channels/channel-store.ts';
+import { entryText } from '../../../src/lightning/channels/journal.ts';
 import type { ChannelEnd } from './channel-ends.ts';
 
 const PAGE = 500;

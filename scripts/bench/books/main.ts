@@ -8,7 +8,7 @@ import type { Database } from '../../../src/common/storage/database.ts';
 import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
 import { START_MS } from '../../../src/devnet/testing/simulated/chain.ts';
 import { topologyOf } from '../../../src/devnet/topology/topology.ts';
-import { booksApi } from '../../../src/features/accounting/feature.ts';
+import { booksApi } from '../../../src/features/accounting/api.ts';
 import { countArgument } from '../shared/arguments.ts';
 
 const count = countArgument(process.argv[2], 100_000, 'a number of payments');

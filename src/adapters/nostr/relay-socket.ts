@@ -3,8 +3,8 @@ import { isIP, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { connect as connectTls } from 'node:tls';
 import type { WebSocket } from 'ws';
-import { messageOf } from '../../lightning/network/errors.ts';
 import { MAX_RELAY_MESSAGE_BYTES, type RelayHandlers, type RelaySocket } from '../../features/nwc/transport.ts';
+import { messageOf } from '../../lightning/network/errors.ts';
 import type { Dialer } from '../tcp/dialer.ts';
 
 const OPEN_MS = 10_000;

@@ -9,8 +9,8 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { connect as connectTls } from 'node:tls';
 import { harmless } from '../../../protocols/harmless-text.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
-import { messageOf } from '../../lightning/network/errors.ts';
 import type { AttemptResult, WebhookMessage, WebhookSender } from '../../features/webhooks/webhook-sender.ts';
+import { messageOf } from '../../lightning/network/errors.ts';
 import { Dialer } from '../tcp/dialer.ts';
 
 /** "Request timeouts" recommends 15 to 30 seconds. */

@@ -1,6 +1,6 @@
 import { RunnelError } from '../../../protocols/errors.ts';
-import type { NodeApi } from '../contract.ts';
 import type { Waking } from '../../lightning/chain/waking.ts';
+import type { NodeApi } from '../contract.ts';
 
 type Method = (...input: unknown[]) => Promise<unknown>;
 

@@ -1,14 +1,14 @@
 import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
-import type { NodeApi } from '../contract.ts';
 import type { Backups } from '../../lightning/backup/backups.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
+import type { NodeApi } from '../contract.ts';
 
 /** The parts of a node that these methods use. */
 export interface BackupApiParts {
   readonly backups: Pick<Backups, 'current' | 'verify'>;
-  readonly options: Pick<NodeOptions, 'chainName'>;
+  readonly options: Pick<LightningOptions, 'chainName'>;
 }
 
 /** The API's methods for the channel backup. */

@@ -1,16 +1,16 @@
 import { sumOf, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
-import type { Output } from '../contract.ts';
 import { ago } from '../../common/ago.ts';
 import { listed } from '../../common/listed.ts';
 import { localTime } from '../../common/local-time.ts';
 import { counted } from '../../common/text.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
 import { owedMsat } from '../../lightning/streams/money.ts';
 import type { Streams } from '../../lightning/streams/streams.ts';
 import { hasLostState } from '../../lightning/towers/tower-link.ts';
 import type { Towers, TowerStanding } from '../../lightning/towers/towers.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { Output } from '../contract.ts';
 
 type Cover = Output<'towers'>['cover'];
 
@@ -19,7 +19,7 @@ export interface CoverParts {
   readonly towers: Pick<Towers, 'list'>;
   readonly channels: Pick<ChannelManager, 'all'>;
   readonly streams: Pick<Streams, 'all' | 'steps'>;
-  readonly options: Pick<NodeOptions, 'clock'>;
+  readonly options: Pick<LightningOptions, 'clock'>;
 }
 
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import type { Doubts } from '../../lightning/channels/doubts.ts';
 import type { NodeApi } from '../contract.ts';
 import { ApiError } from '../errors.ts';
-import type { Doubts } from '../../lightning/channels/doubts.ts';
 import { findLiveChannel } from './refs/find-channel.ts';
 
 export function failoverApi(

@@ -1,9 +1,8 @@
-import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { termsAt } from '../../../machines/channel/closing/simple-closes.ts';
+import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';
-import type { Input, NodeApi, Output } from '../contract.ts';
 import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
@@ -13,6 +12,7 @@ import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Splicer } from '../../lightning/channels/splicing/splicer.ts';
 import { closingFeerate } from '../../lightning/fees/feerates.ts';
+import type { Input, NodeApi, Output } from '../contract.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
 import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-orders.ts';
@@ -114,7 +114,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
     }
     const script = wallet.rehearse(() => scriptOut(node, input.address));
     const { feeSat, amountSat } = planOut(node, channel, input.amountSat, script, feerate);
-    const leaseWarning = node.provider.leaseWarning(channel);
+    const leaseWarning = node.slots.soldChannels.leaseWarning(channel);
     return { feeSat, amountSat, ...chosen, ...(leaseWarning !== undefined && { leaseWarning }) };
   };
 
@@ -177,7 +177,7 @@ export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimat
           return splice(input);
         case 'close': {
           const channel = findLiveChannel(node, input.channel ?? '');
-          const leaseWarning = node.provider.leaseWarning(channel);
+          const leaseWarning = node.slots.soldChannels.leaseWarning(channel);
           return { ...(await close(channel, input)), ...(leaseWarning !== undefined && { leaseWarning }) };
         }
         case 'bumpfee':

@@ -1,15 +1,15 @@
+import type { Hangup } from '../../common/hangup.ts';
+import { hasType, type FeedFilter, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import type { NodeApi } from '../contract.ts';
 import { DEFAULT_FEED_LIMIT, feedTypes, type FeedType } from '../contract/feed.ts';
 import { ApiError } from '../errors.ts';
 import { heardBy } from '../events.ts';
 import { isAllowed, requireRight, type Right } from '../rights.ts';
+import type { TokenStore } from '../tokens/token-store.ts';
 import type { Token } from '../tokens/token.ts';
-import type { Hangup } from '../../common/hangup.ts';
-import { hasType, type FeedFilter, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import { feedEvents, type FeedEventParts } from './events/feed-events.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
 
-export type FeedApiParts = FeedEventParts & Pick<NodeParts, 'moneyFeed' | 'tokens'>;
+export type FeedApiParts = FeedEventParts & { readonly moneyFeed: MoneyFeed; readonly tokens: TokenStore };
 
 /** The API's method that reads the feed. */
 export function feedApi(node: FeedApiParts): Pick<NodeApi, 'feed'> {

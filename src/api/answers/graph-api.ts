@@ -2,12 +2,12 @@ import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../contract.ts';
 import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import type { EdgePolicy } from '../../lightning/routing/graph/channel.ts';
+import type { NodeApi, Output } from '../contract.ts';
 import type { NodeNames } from './reads.ts';
 import { findNode, type KnownNodes } from './refs/find-node.ts';
 

@@ -1,5 +1,5 @@
-import type { GraphSync } from '../contract/sync.ts';
 import type { SyncProgress } from '../../lightning/gossip/sync-progress.ts';
+import type { GraphSync } from '../contract/sync.ts';
 
 export interface GraphSyncParts {
   readonly gossip: { readonly progress: Pick<SyncProgress, 'progress'> };

@@ -1,17 +1,16 @@
-/** Tells the maker of an invoice or an offer whether it can be paid. */
 import { bytesOf } from '../../../protocols/hex.ts';
+import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+/** Tells the maker of an invoice or an offer whether it can be paid. */
+import type { Obstacle, Slots } from '../../lightning/slots.ts';
 import type { Output } from '../contract.ts';
 import { isAllowed } from '../rights.ts';
 import type { Token } from '../tokens/token.ts';
-import type { InvoiceRecord } from '../../lightning/payments/records.ts';
-import type { Buyer } from '../../features/buying/buyer.ts';
-import type { Obstacle } from '../../features/buying/obstacles.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import { defined, newInvoiceView } from './payments/payment-views.ts';
 import type { NodeNames } from './reads.ts';
 
 export interface InboundParts extends NodeNames {
-  readonly buyer: Pick<Buyer, 'inbound' | 'purchases'>;
+  readonly slots: Slots;
 }
 
 type Notes = Pick<Output<'invoice'>, 'unpayable' | 'inboundWarning'>;
@@ -32,7 +31,7 @@ export function obstacleNotes(obstacle: Obstacle | undefined, caller: Token | un
 }
 
 function jitNote(node: InboundParts, paymentHash: string): Pick<Output<'invoice'>, 'jit'> {
-  const purchase = node.buyer.purchases.get(paymentHash);
+  const purchase = node.slots.purchases.get(paymentHash);
   if (purchase?.kind !== 'jit') return {};
   const { provider, priceMsat, feePpm, leaseBlocks } = purchase;
   return { jit: defined({ provider, alias: aliasOf(node, provider), priceMsat, feePpm, leaseBlocks }) };
@@ -45,7 +44,7 @@ export const inboundNotes = (
   caller: Token | undefined,
 ): Notes & Pick<Output<'invoice'>, 'jit'> => ({
   ...jitNote(node, paymentHash),
-  ...obstacleNotes(node.buyer.inbound.obstacleOfNew(bytesOf(paymentHash), amountMsat), caller),
+  ...obstacleNotes(node.slots.inbound.obstacleOfNew(bytesOf(paymentHash), amountMsat), caller),
 });
 
 /** Shows an earlier invoice. If the caller may make invoices, one that cannot be paid is first written anew. */
@@ -54,7 +53,7 @@ export async function renewedView(
   stored: InvoiceRecord,
   caller: Token | undefined,
 ): Promise<Output<'invoice'>> {
-  const { inbound } = node.buyer;
+  const { inbound } = node.slots;
   const invoice = isAllowed(caller, ['invoice']) ? await inbound.renew(stored) : stored;
   const view = newInvoiceView(invoice);
   return { ...view, ...jitNote(node, view.paymentHash), ...obstacleNotes(inbound.obstacleOf(invoice), caller) };

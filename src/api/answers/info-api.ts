@@ -1,16 +1,17 @@
 import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { NodeApi } from '../contract.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
-import type { Network } from '../../lightning/network/network.ts';
-import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
-import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import type { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../../lightning/chain/chain-follower.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 import type { Waking } from '../../lightning/chain/waking.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { Network } from '../../lightning/network/network.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
+import type { NodeApi } from '../contract.ts';
+import type { TorInfo } from '../contract/node.ts';
 import { alarmsOf, isClosing } from './closing/pending-api.ts';
 import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
 import type { RaisedAlarms } from './reads.ts';
@@ -18,7 +19,8 @@ import type { RaisedAlarms } from './reads.ts';
 /** The parts of a node that `getinfo` uses. */
 export interface InfoApiParts extends RaisedAlarms, GraphSyncParts {
   readonly nodeId: NodeId;
-  readonly options: Pick<NodeOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'tor' | 'rates'> & {
+  readonly options: Pick<LightningOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'rates'> & {
+    readonly tor?: (() => TorInfo) | undefined;
     readonly network: Pick<Network, 'listenAddresses' | 'reachability'>;
     readonly chain: Pick<Chain, 'light'>;
   };

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../protocols/units.ts';
-import type { NodeApi } from '../contract.ts';
 import { encodeMessageSignature, messageSigner } from '../../bitcoin/keys/signed-message.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
+import type { NodeApi } from '../contract.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import type { NodeNames } from './reads.ts';
 

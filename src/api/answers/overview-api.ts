@@ -1,13 +1,13 @@
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../contract.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { streamTotals } from '../../lightning/streams/money.ts';
 import type { Streams } from '../../lightning/streams/streams.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { NodeApi, Output } from '../contract.ts';
 import { channelBalances, type ChannelMoney } from './channels/channel-balances.ts';
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
@@ -37,7 +37,7 @@ export interface OverviewApiParts extends ChannelMoney, RaisedAlarms, RiskViewPa
     Wallet,
     'balance' | 'expects' | 'feeReserve' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
   >;
-  readonly options: Pick<NodeOptions, 'chainName' | 'channelPolicy' | 'clock' | 'profile'> & {
+  readonly options: Pick<LightningOptions, 'chainName' | 'channelPolicy' | 'clock' | 'profile'> & {
     readonly chain: Pick<Chain, 'light'>;
   };
 }

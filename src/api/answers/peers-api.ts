@@ -1,9 +1,9 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../contract.ts';
-import { ApiError } from '../errors.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import { ApiError } from '../errors.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import { findNode, findPeer, type KnownNodes } from './refs/find-node.ts';
 

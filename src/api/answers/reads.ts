@@ -7,11 +7,11 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import type { GossipStore } from '../../lightning/gossip/store.ts';
-import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import type { Doubts } from '../../lightning/channels/doubts.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { GossipStore } from '../../lightning/gossip/store.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
+import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 
 /** The names that other nodes give themselves. */
 export interface NodeNames {
@@ -27,7 +27,7 @@ export interface OwnChannels {
 /** These parts know how far the endings of channels have come on chain, and what they cost. */
 export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
-  readonly options: Pick<NodeOptions, 'channelPolicy'>;
+  readonly options: Pick<LightningOptions, 'channelPolicy'>;
   readonly doubts: Pick<Doubts, 'stateOf'>;
   readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
   readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;

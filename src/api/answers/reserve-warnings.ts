@@ -1,11 +1,11 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../contract.ts';
-import type { Token } from '../tokens/token.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import type { Token } from '../tokens/token.ts';
 import { inboundNotes, type InboundParts } from './inbound-warning.ts';
 
 export interface ReserveParts {

@@ -1,5 +1,5 @@
-import type { Output } from '../contract.ts';
 import type { LimitedSum, RiskAccount } from '../../lightning/risk/risk-account.ts';
+import type { Output } from '../contract.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import type { NodeNames } from './reads.ts';
 

@@ -2,12 +2,12 @@ import { uniqueIdsOf } from '../../../machines/channel/announcement/short-ids.ts
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { NodeApi } from '../contract.ts';
 import { txidsOf } from '../search/channel-txids.ts';
 import { foundOf, isId, type Match } from '../search/matches.ts';
 import { comparable, readQuery, type Query } from '../search/query.ts';
 import { namesOf } from '../sequence/trace-journal.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from './channels/shown-channel.ts';
 import { ALL_TRANSACTIONS } from './closing/wallet-transactions.ts';
 import { traceChannels, type SequenceApiParts } from './payments/sequence-api.ts';

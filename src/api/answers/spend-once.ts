@@ -1,63 +1,69 @@
 /** Lets a caller whose answer was lost repeat a withdrawal, an opening, a splice or an order, without spending twice. */
 import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { contract, type NodeApi } from '../contract.ts';
+import type { KeyedCall, SpendingKeys } from '../../bitcoin/wallet/spending-keys.ts';
+import { coreContract, type NodeApi } from '../contract.ts';
 import { ApiError } from '../errors.ts';
 import type { Token } from '../tokens/token.ts';
-import type { KeyedCall, SpendingKeys } from '../../bitcoin/wallet/spending-keys.ts';
 
-type Spending = Pick<NodeApi, 'withdraw' | 'open' | 'spliceIn' | 'spliceOut' | 'liquidityBuy'>;
+type Spend<Input, Output> = (input: Input, caller?: Token) => Promise<Output>;
 
-/** Writes a call's idempotency key before the call begins, so that no crash lets a key spend a second time. */
-export function withSpendingKeys<Methods extends Spending>(keys: SpendingKeys, api: Methods): Methods {
-  const running = new Map<string, Promise<unknown>>();
+/** The calls that are under way, by their keys. All methods of a node share the keys. */
+const underWay = new WeakMap<SpendingKeys, Map<string, Promise<unknown>>>();
 
-  const once =
-    <Input extends { readonly idempotencyKey?: string | undefined }, Output>(
-      spend: (input: Input, caller?: Token) => Promise<Output>,
-      output: z.ZodType<Output>,
-      /** Tells methods apart that can have the same fields. */
-      direction?: 'in' | 'out',
-    ) =>
-    async (input: Input, caller?: Token): Promise<Output> => {
-      const { idempotencyKey } = input;
-      if (idempotencyKey === undefined) return spend(input, caller);
-      // Each token has keys of its own.
-      const key = caller === undefined ? idempotencyKey : `${caller.id}\n${idempotencyKey}`;
-      const terms = termsOf({ direction, ...input });
-      const earlier = keys.get(key);
-      if (earlier !== undefined) {
-        if (earlier.terms !== terms) {
-          const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with other fields`;
-          throw new ApiError('conflict', 'idempotency_key_taken', message);
-        }
-        return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));
+/**
+ * Writes a call's idempotency key before the call begins, so that no crash lets a key spend a second time. `direction`
+ * tells methods apart that can have the same fields.
+ */
+export function spendingOnce<Input extends { readonly idempotencyKey?: string | undefined }, Output>(
+  keys: SpendingKeys,
+  spend: Spend<Input, Output>,
+  output: z.ZodType<Output>,
+  direction?: 'in' | 'out',
+): Spend<Input, Output> {
+  const running = underWay.get(keys) ?? new Map<string, Promise<unknown>>();
+  underWay.set(keys, running);
+  return async (input, caller) => {
+    const { idempotencyKey } = input;
+    if (idempotencyKey === undefined) return spend(input, caller);
+    // Each token has keys of its own.
+    const key = caller === undefined ? idempotencyKey : `${caller.id}\n${idempotencyKey}`;
+    const terms = termsOf({ direction, ...input });
+    const earlier = keys.get(key);
+    if (earlier !== undefined) {
+      if (earlier.terms !== terms) {
+        const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with other fields`;
+        throw new ApiError('conflict', 'idempotency_key_taken', message);
       }
-      keys.begin(key, terms);
-      const call = spend(input, caller).then(
-        (answer) => {
-          keys.end(key, { answer: JSON.stringify(z.encode(output, answer)) });
-          return answer;
-        },
-        (error: unknown) => {
-          // A splice that is being signed goes on after the next start, so a stop is no failure.
-          if (error instanceof RunnelError && error.code !== 'node_stopping') keys.end(key, { failure: error.message });
-          throw error;
-        },
-      );
-      running.set(key, call);
-      return call.finally(() => running.delete(key));
-    };
-
-  return {
-    ...api,
-    withdraw: once(api.withdraw, contract.withdraw.output),
-    open: once(api.open, contract.open.output),
-    spliceIn: once(api.spliceIn, contract.spliceIn.output, 'in'),
-    spliceOut: once(api.spliceOut, contract.spliceOut.output, 'out'),
-    liquidityBuy: once(api.liquidityBuy, contract.liquidityBuy.output),
+      return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));
+    }
+    keys.begin(key, terms);
+    const call = spend(input, caller).then(
+      (answer) => {
+        keys.end(key, { answer: JSON.stringify(z.encode(output, answer)) });
+        return answer;
+      },
+      (error: unknown) => {
+        // A splice that is being signed goes on after the next start, so a stop is no failure.
+        if (error instanceof RunnelError && error.code !== 'node_stopping') keys.end(key, { failure: error.message });
+        throw error;
+      },
+    );
+    running.set(key, call);
+    return call.finally(() => running.delete(key));
   };
 }
+
+export const withSpendingKeys = <Methods extends Pick<NodeApi, 'withdraw' | 'open' | 'spliceIn' | 'spliceOut'>>(
+  keys: SpendingKeys,
+  api: Methods,
+): Methods => ({
+  ...api,
+  withdraw: spendingOnce(keys, api.withdraw, coreContract.withdraw.output),
+  open: spendingOnce(keys, api.open, coreContract.open.output),
+  spliceIn: spendingOnce(keys, api.spliceIn, coreContract.spliceIn.output, 'in'),
+  spliceOut: spendingOnce(keys, api.spliceOut, coreContract.spliceOut.output, 'out'),
+});
 
 const termsOf = (input: object): string =>
   JSON.stringify(

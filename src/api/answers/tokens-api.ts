@@ -1,10 +1,10 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
+import type { Budget } from '../../lightning/payments/budget.ts';
+import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { NewToken, TokenStore } from '../tokens/token-store.ts';
 import type { Token } from '../tokens/token.ts';
-import type { Budget } from '../../lightning/payments/budget.ts';
-import type { PaymentHub } from '../../lightning/payments/hub.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 
 type TokenView = Output<'revoketoken'>;
 
@@ -12,7 +12,7 @@ type TokenView = Output<'revoketoken'>;
 export interface TokensApiParts {
   readonly tokens: Pick<TokenStore, 'create' | 'list' | 'revoke'>;
   readonly payments: Pick<PaymentHub, 'spentMsat'>;
-  readonly options: Pick<NodeOptions, 'clock'>;
+  readonly options: Pick<LightningOptions, 'clock'>;
 }
 
 /** The API's methods for tokens with limits. */

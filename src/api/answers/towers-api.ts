@@ -1,19 +1,19 @@
 import { towerAddressText, type TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
-import type { NodeApi, Output } from '../contract.ts';
-import { ApiError } from '../errors.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { readTowerAddress } from '../../common/input/tower-address.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
 import type { TowerCheck } from '../../lightning/towers/tower-store.ts';
 import type { Towers, TowerStanding } from '../../lightning/towers/towers.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import { ApiError } from '../errors.ts';
 import { coverOf, exposedChannels, totalOf, type CoverParts } from './cover-view.ts';
 
 type TowerView = Output<'towers'>['towers'][number];
 
 /** The parts of a node that the methods about its towers use. */
 export interface TowersApiParts extends CoverParts {
-  readonly options: CoverParts['options'] & Pick<NodeOptions, 'dialable'>;
+  readonly options: CoverParts['options'] & Pick<LightningOptions, 'dialable'>;
   readonly towers: Pick<Towers, 'list' | 'find' | 'add' | 'remove' | 'check'>;
 }
 
@@ -77,5 +77,5 @@ const checkView = ({ atMs, channels, failure }: TowerCheck): NonNullable<TowerVi
   failure,
 });
 
-const isOnThisMachine = ({ host, port }: TowerAddress, { dialable }: Pick<NodeOptions, 'dialable'>): boolean =>
+const isOnThisMachine = ({ host, port }: TowerAddress, { dialable }: Pick<LightningOptions, 'dialable'>): boolean =>
   host === 'localhost' || isThisMachine(host) || dialable?.(`0.0.0.0:${port}`).includes(`${host}:${port}`) === true;

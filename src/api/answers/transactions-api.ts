@@ -1,13 +1,13 @@
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../contract.ts';
-import { ApiError } from '../errors.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainRpcError, ChainUnavailableError, NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
 import type { Movement } from '../../bitcoin/wallet/history.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
+import type { NodeApi, Output } from '../contract.ts';
+import { ApiError } from '../errors.ts';
 import {
   transactionsOf,
   transactionsOfChannels,

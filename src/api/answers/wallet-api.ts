@@ -1,8 +1,8 @@
-import type { NodeApi } from '../contract.ts';
-import { ApiError } from '../errors.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { LightningOptions } from '../../lightning/options.ts';
+import type { NodeApi } from '../contract.ts';
+import { ApiError } from '../errors.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { channelSplicedBy, replaceSplice, type ReplaceSpliceParts } from './channels/replace-splice.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
@@ -19,7 +19,7 @@ export interface WalletApiParts extends RaiseFeeParts, RiskViewParts {
   readonly wallet: Wallet;
   readonly splicer: ReplaceSpliceParts['splicer'];
   readonly peers: ReplaceSpliceParts['peers'];
-  readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'clock'>;
+  readonly options: RaiseFeeParts['options'] & Pick<LightningOptions, 'clock'>;
 }
 
 /** The API's methods for the on-chain wallet. */

@@ -1,7 +1,6 @@
-/** Methods that make and list invoices. */
 import { z } from 'zod';
+/** Methods that make and list invoices. */
 import {
-  reserveWarning,
   blockHeight,
   channelRef,
   codeRef,
@@ -9,20 +8,31 @@ import {
   hash32,
   integer,
   msat,
+  nodeId,
   paymentHash,
   paymentRef,
   preimage,
+  reserveWarning,
   unixSeconds,
 } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
-import { jitPurchase } from '../../features/buying/contract.ts';
 import { history, pageEnd, paidWithin } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';
 import { keysendMessage, records } from './records.ts';
+
+const jitPurchase = z
+  .object({
+    provider: nodeId,
+    alias: z.string().optional(),
+    priceMsat: msat.meta({ description: 'What the provider may deduct; with `feePpm`, its least fee' }),
+    feePpm: count.optional().meta({ description: 'Share that it deducts, if the payer chooses the amount' }),
+    leaseBlocks: count.meta({ description: 'Blocks for which the provider promises to keep the channel open' }),
+  })
+  .meta({ id: 'JitPurchase' });
 
 export const invoiceStatus = z.enum(['open', 'accepted', 'paid', 'expired', 'canceled']).meta({ id: 'InvoiceStatus' });
 

@@ -4,7 +4,6 @@ import { channelRef, count, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { methodForPrograms } from '../method.ts';
 import { SCID } from './examples.ts';
-import { journalstory } from '../../features/audit/story/contract.ts';
 
 const message = z.object({
   name: z.string(),
@@ -15,7 +14,6 @@ const message = z.object({
 const numCommitments = count.meta({ description: "Sum of the numbers of both sides' latest commitments" });
 
 export const journalSurveyMethods = {
-  journalstory,
   journaltransitions: methodForPrograms({
     summary: "Count the transitions that a channel's and its HTLCs' statecharts took",
     description: 'Replays up to 250 entries of the journal. Ask again from `next`, and add up the counts.',

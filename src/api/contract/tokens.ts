@@ -5,7 +5,7 @@ import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { rights } from '../rights.ts';
-import { topic } from '../../features/mail/contract.ts';
+import { topic } from './mail-fields.ts';
 
 export const period = z.enum(Object.keys(periodsMs) as [Period, ...Period[]]);
 

@@ -225,3 +225,7 @@ function transactionOf(bytes: Uint8Array): Transaction {
 
 const unreadable = (what: string, error: unknown): RunnelError =>
   psbtError(`the ${what} is damaged or cut short: save it again (${error instanceof Error ? error.message : error})`);
+
+/** Says how to speed up a funding that an outside wallet has signed. */
+export const RAISE_FEE_ADVICE =
+  'spend its change with a higher fee in the wallet that signed it (CPFP), and never replace it';

@@ -1,8 +1,8 @@
 /** `runnel audit report` without a file asks the node for its books, and shows them. */
 import { z } from 'zod';
-import { contract } from '../../api/contract.ts';
 import { timeInZone } from '../../common/local-time.ts';
 import { harmless, json } from '../../common/text.ts';
+import { contract } from '../../features/all/contract.ts';
 import { createClient, type Client, type Input } from '../../sdk/client/client.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { writeNamedFile } from '../files.ts';

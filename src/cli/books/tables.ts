@@ -1,8 +1,8 @@
 /** Arranges the books as tables, which terminal, page and CSV all show. */
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { timeInZone } from '../../common/local-time.ts';
-import type { Output } from '../../sdk/client/client.ts';
 import type { EntryKind } from '../../features/accounting/entry.ts';
+import type { Output } from '../../sdk/client/client.ts';
 import type { Grouping } from './options.ts';
 import type { ZonedPeriod } from './period.ts';
 

@@ -153,6 +153,6 @@ async function offerAt(url: URL) {
 }
 
 async function print(stream: Stream, asJson: boolean, out: Surroundings['out']): Promise<void> {
-  const { contract } = await import('../../api/contract.ts');
+  const { contract } = await import('../../features/all/contract.ts');
   out(`${asJson ? json(z.encode(contract.closestream.output, stream)) : renderStreams({ streams: [stream] })}\n`);
 }

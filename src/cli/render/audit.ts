@@ -1,9 +1,9 @@
-/** Renders audits for people. */
-import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
 import { ungrouped } from '../../common/short-amounts.ts';
 import { harmless, list, paragraph, section, table } from '../../common/text.ts';
+/** Renders audits for people. */
+import type { Output } from '../../features/all/contract.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../../features/audit/compare.ts';
 import type { Judgement } from '../../features/audit/judge-files.ts';
 import { headlineOf, headlineOfAll } from '../../features/audit/report-words.ts';

@@ -1,6 +1,6 @@
-/** Renders backups for people. */
-import type { Output } from '../../api/contract.ts';
 import { harmless, list, table, time } from '../../common/text.ts';
+/** Renders backups for people. */
+import type { Output } from '../../features/all/contract.ts';
 
 export function renderBackup({ createdAt, nodeId, network, scanFromHeight, channels }: Output<'verifybackup'>): string {
   const about = list({ 'node id': nodeId, network, 'made at': time(createdAt), 'scan from block': scanFromHeight });

@@ -1,7 +1,7 @@
-/** Renders openings by PSBT and cold storage for people. */
-import type { Output } from '../../api/contract.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { list, paragraph, table } from '../../common/text.ts';
+/** Renders openings by PSBT and cold storage for people. */
+import type { Output } from '../../features/all/contract.ts';
 
 type Opening = Output<'psbtCancel'>;
 

@@ -1,6 +1,6 @@
-import type { Output } from '../../api/contract.ts';
 import type { FailoverInfo } from '../../api/contract/failover.ts';
 import type { list } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
 
 const records = (count: number): string => `${count} ${count === 1 ? 'record' : 'records'}`;
 

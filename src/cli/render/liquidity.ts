@@ -1,8 +1,8 @@
 import { harmless } from '../../../protocols/harmless-text.ts';
 import type { Msat } from '../../../protocols/units.ts';
-import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { counted, cut, list, table } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
 
 const NAME_WIDTH = 20;
 const BLOCKS_A_DAY = 144;

@@ -1,7 +1,7 @@
-import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
 import { list, time } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
 import { renderRate } from './rates.ts';
 
 export const renderReceive = (made: Output<'receive'>): string =>

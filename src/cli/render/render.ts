@@ -1,10 +1,10 @@
-/**
- * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
- */
-import type { Output, VerbName } from '../../api/contract.ts';
 import { isWithoutNode } from '../../api/without-node.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { counted, harmless, list, section, table, time } from '../../common/text.ts';
+/**
+ * Renders the API's answers as short tables and lists for people. Amounts in msat appear as sat.
+ */
+import type { Output, VerbName } from '../../features/all/contract.ts';
 import { renderExport } from './audit.ts';
 import { renderBackup, renderPeerBackups } from './backup.ts';
 import {

@@ -1,6 +1,6 @@
-import type { Output } from '../../api/contract.ts';
 import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../api/risk-parts.ts';
 import { cut, table } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
 
 const NODE_WIDTH = 20;
 

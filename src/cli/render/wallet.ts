@@ -1,7 +1,7 @@
-/** Renders the on-chain wallet for people. */
-import type { Output } from '../../api/contract.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { list, table, time } from '../../common/text.ts';
+/** Renders the on-chain wallet for people. */
+import type { Output } from '../../features/all/contract.ts';
 import { withTotal } from './payments.ts';
 import { riskParagraphs } from './risk.ts';
 

@@ -11,7 +11,7 @@ import { readTextFile } from '../../adapters/files/read-file.ts';
 import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { readSetting } from '../../common/input/field-values.ts';
-import { coldContradictions } from './cold-settings.ts';
+import { coldContradictions } from '../../features/cold/check-settings.ts';
 import { adviceForKey, configKeys, keyNamed, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
 import { publicContradictions } from './public-settings.ts';

@@ -1,8 +1,8 @@
 /** Derives the names of each setting from the schema: in the file, in the environment and on the command line. */
 import { z } from 'zod';
+import { file } from '../../api/setting-values.ts';
 import { camelCase } from '../../common/input/field-values.ts';
 import { configSchema } from './schema.ts';
-import { file } from '../../api/setting-values.ts';
 
 /** Keys that have no flag, since every user of the machine can read a program's flags. */
 const secretKeys = new Set([

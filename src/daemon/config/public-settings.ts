@@ -1,8 +1,8 @@
 /** Declares the table `[public]` of the configuration. */
 import { z } from 'zod';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
-import { addressName, publicUrl } from '../../common/input/own-address.ts';
 import { list, toggle } from '../../api/setting-values.ts';
+import { addressName, publicUrl } from '../../common/input/own-address.ts';
 
 const LISTEN_ERROR = 'expected host:port such as 127.0.0.1:9780';
 

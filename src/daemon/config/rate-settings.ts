@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { EXCHANGES, readSource } from '../../adapters/rates/source-text.ts';
 import { readableBy } from '../../api/contract/rates.ts';
+import { integer, list } from '../../api/setting-values.ts';
 import { scaled } from '../../common/currencies.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { namesCurrency, readRate } from '../../common/input/prices.ts';
 import { DEFAULT_RATE_SETTINGS as DEFAULTS, type RateBounds } from '../../lightning/rates/rate.ts';
-import { integer, list } from '../../api/setting-values.ts';
 
 const MAX_SOURCES = 16;
 const BOUNDS_EXAMPLE = '50000-200000usd';

@@ -1,25 +1,12 @@
-/**
- * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
- * flag, its check, its default and its help all come from here.
- */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../../machines/forwarding/balance-fee.ts';
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { MAX_SATOSHIS } from '../../../protocols/units.ts';
 import { TOWER_PORT } from '../../../protocols/watchtower/tower-address.ts';
+import { ANCHOR } from '../../adapters/lightning-address/dns/trust-anchors.ts';
 import { logLevel } from '../../api/contract/node.ts';
 import { nodeId } from '../../api/fields.ts';
-import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
-import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
-import { coldSettings } from './cold-settings.ts';
-import { liquiditySettings } from './liquidity-settings.ts';
-import { nwcSettings } from './nwc-settings.ts';
-import { postgresSettings } from './postgres-settings.ts';
-import { providerSettings } from './provider-settings.ts';
-import { publicSettings } from './public-settings.ts';
-import { rateSettings } from './rate-settings.ts';
-import { torSettings } from './tor-settings.ts';
 import {
   integer,
   amount,
@@ -33,10 +20,24 @@ import {
   ORIGIN_EXAMPLE,
   origin,
   resolver,
-  trustAnchor,
   file,
   toggle,
 } from '../../api/setting-values.ts';
+/**
+ * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
+ * flag, its check, its default and its help all come from here.
+ */
+import { featureSettings } from '../../features/all/contract.ts';
+import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
+import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { postgresSettings } from './postgres-settings.ts';
+import { publicSettings } from './public-settings.ts';
+import { rateSettings } from './rate-settings.ts';
+import { torSettings } from './tor-settings.ts';
+
+const trustAnchor = z
+  .string()
+  .regex(ANCHOR, { error: 'expected key tag, algorithm, digest type (2 or 4) and digest, with spaces between them' });
 
 export const networks = ['regtest', 'signet', 'testnet4', 'test', 'main'] as const;
 
@@ -311,10 +312,7 @@ export const configSchema = z.strictObject({
     })
     .describe('Terms of stream channels'),
   rates: rateSettings,
-  cold: coldSettings,
-  liquidity: liquiditySettings,
-  provider: providerSettings,
-  nwc: nwcSettings,
+  ...featureSettings,
   postgres: postgresSettings,
   addresses: z
     .strictObject({

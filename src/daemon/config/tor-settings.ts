@@ -1,8 +1,8 @@
 /** Declares the table `[tor]` of the configuration. */
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../../protocols/gossip/node-address.ts';
-import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import { file } from '../../api/setting-values.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
 
 /** Reads an address as a torrc has it, where a port alone is one of this machine. A name would need a DNS query. */
 function ipAndPort(text: string): { readonly text: string; readonly isLocal: boolean } | undefined {

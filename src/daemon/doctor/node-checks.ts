@@ -3,8 +3,8 @@ import { isIP } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
-import type { Output } from '../../api/contract.ts';
 import { counted } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
 import { failed, ok, warning, type Finding } from './finding.ts';
 
 type Info = Omit<Output<'getinfo'>, 'version' | 'apiPort'>;

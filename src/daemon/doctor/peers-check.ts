@@ -1,8 +1,8 @@
 /** Judges the node's Lightning peers, and the graph that it loads from them. */
 import { bytesOf } from '../../../protocols/hex.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
-import type { Output } from '../../api/contract.ts';
 import { counted } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
 import type { Config } from '../config/config.ts';
 import { discoveryOf } from '../discovery.ts';
 import { ok, warning, type Finding } from './finding.ts';

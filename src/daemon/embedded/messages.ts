@@ -1,6 +1,6 @@
-/** Defines what an app and its node's thread tell each other. Inputs, outputs and events are the JSON of the API. */
-import type { MethodName } from '../../api/contract.ts';
 import type { ErrorBody, ErrorKind } from '../../api/errors.ts';
+/** Defines what an app and its node's thread tell each other. Inputs, outputs and events are the JSON of the API. */
+import type { MethodName } from '../../features/all/contract.ts';
 import type { RateAnswer } from '../../lightning/rates/rate.ts';
 import type { ThreadOptions } from './options.ts';
 

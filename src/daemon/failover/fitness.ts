@@ -3,7 +3,7 @@ import { HttpChainRpc } from '../../adapters/bitcoind/rpc.ts';
 import { checkBackend } from '../../bitcoin/chain/backend.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { NODE_MIGRATIONS } from '../../node/node-migrations.ts';
+import { NODE_MIGRATIONS } from '../../features/all/node.ts';
 import type { Fitness } from '../../features/failover/failover.ts';
 import { messageOf, pause } from '../../features/failover/host.ts';
 import { rpcOptions, wantedChain } from '../chain-connection.ts';

@@ -1,6 +1,5 @@
 import { displayHash, bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
-import { methodNames, type MethodName, type NodeApi } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { EventHub } from '../../api/events.ts';
 import { TokenStore } from '../../api/tokens/token-store.ts';
@@ -10,9 +9,10 @@ import { alarmAdvice } from '../../common/alarms/alarm-advice.ts';
 import type { AlarmCode } from '../../common/alarms/alarms.ts';
 import { GateClosedError } from '../../common/runtime/gate.ts';
 import { StorageError } from '../../common/storage/database.ts';
-import { overriding } from '../../node/gate/overriding.ts';
+import { methodNames, type MethodName, type NodeApi } from '../../features/all/contract.ts';
 import type { Failover } from '../../features/failover/failover.ts';
 import type { Host } from '../../features/failover/host.ts';
+import { overriding } from '../../node/gate/overriding.ts';
 import type { Config } from '../config/config.ts';
 import type { RunningNode } from '../facade.ts';
 import type { LimitedTokens } from '../http/guard.ts';

@@ -7,6 +7,7 @@ import type { Token } from '../../api/tokens/token.ts';
 import { Hangup } from '../../common/hangup.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Contract } from '../../features/all/contract.ts';
 import { FrameWriter, type Item } from '../../sdk/client/frames.ts';
 import { CallIntake } from './call-intake.ts';
 import type { LimitedTokens } from './guard.ts';
@@ -17,7 +18,7 @@ import { PING_INTERVAL_MS } from './socket-clients.ts';
 const STOPPING = 'the node is stopping';
 
 export interface CallParts {
-  readonly answerer: Pick<Answerer, 'answer'>;
+  readonly answerer: Pick<Answerer<Contract>, 'answer'>;
   readonly limited: LimitedTokens;
   readonly logger: Logger;
   readonly clock: Clock;

@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify';
 import type { Answerer } from '../../api/answerer.ts';
-import { contract, type MethodName } from '../../api/contract.ts';
 import { gatherInput } from '../../api/http-input.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { Hangup } from '../../common/hangup.ts';
+import { contract, type Contract, type MethodName } from '../../features/all/contract.ts';
 
 /** Offers a method of the contract as an HTTP route. */
-export function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answerer, 'answer'>): void {
+export function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answerer<Contract>, 'answer'>): void {
   const spec: MethodSpec = contract[name];
   app.route({
     method: spec.http.method,

@@ -1,8 +1,8 @@
 import type { MethodCall } from '../../api/answerer.ts';
-import { contract, type MethodName } from '../../api/contract.ts';
 import { ApiError, invalidRequest } from '../../api/errors.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { BODY_LIMIT_BYTES } from '../../api/request-limits.ts';
+import { contract, type MethodName } from '../../features/all/contract.ts';
 import type { Item } from '../../sdk/client/frames.ts';
 
 const FIELDS = ['id', 'method', 'input'];
@@ -13,7 +13,7 @@ const isMethod = (name: unknown): name is MethodName => typeof name === 'string'
 export const isRead = ({ method }: Item): boolean => isMethod(method) && contract[method].http.method === 'GET';
 
 /** Returns method and input of a call. Throws `ApiError` where an HTTP request would not reach a method either. */
-export function readCall(item: Item, frameBytes: number): Pick<MethodCall, 'name' | 'json'> {
+export function readCall(item: Item, frameBytes: number): Pick<MethodCall<MethodName>, 'name' | 'json'> {
   const { method: name, input: json = {} } = item;
   // A misspelt `input` must not pass for an empty one: `invoice` would leave the amount to the payer.
   const other = Object.keys(item).find((field) => !FIELDS.includes(field));

@@ -1,11 +1,11 @@
 import { Answerer } from '../../api/answerer.ts';
-import { methodNames, type Api, type Output } from '../../api/contract.ts';
 import type { NodeEvents } from '../../api/events.ts';
 import { describeApi } from '../../api/openapi.ts';
 import { CALLS_PATH, READY_PATH } from '../../api/request-limits.ts';
 import { rights } from '../../api/rights.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { contract, methodNames, type Api, type Contract, type Output } from '../../features/all/contract.ts';
 import type { RunningNode } from '../facade.ts';
 import { READY_METHODS, readinessOf, startupByApi } from '../readiness.ts';
 import { CallStream } from './call-stream.ts';
@@ -60,7 +60,7 @@ export interface ApiServerOptions {
 /** Makes the server with all routes and streams. It does not listen yet. */
 export async function createApiServer(
   options: Omit<ApiServerOptions, 'api' | 'port'>,
-  answerer: Pick<Answerer, 'answer'>,
+  answerer: Pick<Answerer<Contract>, 'answer'>,
 ): Promise<HttpServer> {
   const { events, token, limited = noLimitedTokens, remote, origins = [], logger, clock = systemClock } = options;
   const routeHint = 'GET /openapi.json describes all methods';
@@ -78,7 +78,11 @@ export async function createApiServer(
   for (const name of methodNames) addRoute(app, name, answerer);
   // Few nodes are ever asked for the description, and making it takes time and memory.
   let description: unknown;
-  app.get('/openapi.json', { config: { public: true } }, async () => (description ??= describeApi(options.version)));
+  app.get(
+    '/openapi.json',
+    { config: { public: true } },
+    async () => (description ??= describeApi(contract, options.version)),
+  );
   app.get('/metrics', { config: { needs: ['read'] } }, async (_, reply) => {
     const { contentType, text } = await options.metrics();
     return reply.header('Content-Type', contentType).send(text);
@@ -102,7 +106,7 @@ export async function createApiServer(
 
 /** Starts to answer. Throws `ApiError` (`port_in_use`, or `listen_failed`) if it cannot listen. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
-  const answerer = new Answerer(options.api, options.events, options.clock ?? systemClock);
+  const answerer = new Answerer(contract, options.api, options.events, options.clock ?? systemClock);
   const server = await createApiServer(options, answerer);
   const close = async (): Promise<void> => {
     answerer.close();

@@ -1,11 +1,11 @@
-/** Says what a node serves at `public.listen`. */
 import { Answerer } from '../../api/answerer.ts';
-import type { Api } from '../../api/contract.ts';
 import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
 import type { NodeEvents } from '../../api/events.ts';
 import { Hangup } from '../../common/hangup.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
+/** Says what a node serves at `public.listen`. */
+import { contract, type Api } from '../../features/all/contract.ts';
 import { addressRouter } from '../../sdk/checkout/address-router.ts';
 import { orderRouter } from '../../sdk/checkout/order-routes.ts';
 import type { Router } from '../../sdk/checkout/public-routes.ts';
@@ -31,7 +31,7 @@ export async function openPublicPort(
   startup?: RunningNode['startup'],
 ): Promise<Pick<PublicServer, 'close'>> {
   // The routers call the node as an app does, so the contract checks whatever they pass on from strangers.
-  const answerer = new Answerer(api, events, systemClock);
+  const answerer = new Answerer(contract, api, events, systemClock);
   const node = typedMethods('this node', (name, json) =>
     answerer.answer({ name, json, caller: undefined, hangup: new Hangup() }),
   );

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Fastify from 'fastify';
-import type { Output } from '../../api/contract.ts';
+import type { Output } from '../../features/all/contract.ts';
 import { fundingFor } from '../../sdk/pay/stream/funding.ts';
 import { streamOfferOf, type StreamOffer } from '../../sdk/pay/stream/stream-offer.ts';
 import { paywall } from '../../sdk/paywall/paywall.ts';

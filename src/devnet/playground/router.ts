@@ -1,10 +1,10 @@
 /** Finds what answers a request: a route of the cluster, a method of a node, or one of the playground's own routes. */
 import { z } from 'zod';
-import { contract, methodNames, type MethodName } from '../../api/contract.ts';
 import { ApiError } from '../../api/errors.ts';
 import { gatherInput } from '../../api/http-input.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { Hangup } from '../../common/hangup.ts';
+import { contract, methodNames, type MethodName } from '../../features/all/contract.ts';
 import { controlRoutes, type Route } from '../cluster/control/routes.ts';
 import { version } from '../testing/in-process/node-life.ts';
 import type { PlaygroundRequest } from './contract.ts';

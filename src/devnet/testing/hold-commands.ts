@@ -1,5 +1,5 @@
 /** Lets a test make a node keep HTLCs. Both kinds of mesh do it through the node's own API. */
-import type { Input, Output } from '../../api/contract.ts';
+import type { Input, Output } from '../../features/all/contract.ts';
 import type { NodeName, TestNode } from './test-mesh.ts';
 
 export type HoldTerms = Input<'keephtlcs'>;

@@ -1,13 +1,23 @@
 /** The node's books for a period. `runnel audit report` shows them. */
 import { z } from 'zod';
 import type { Msat } from '../../../protocols/units.ts';
-import { entryKinds } from './entry.ts';
-import { blockHeight, count, hash32, nodeId, shortChannelId, since, unixMs, until, type Unit } from '../../api/fields.ts';
-import { withIso } from '../../api/iso-times.ts';
-import { methodForPrograms } from '../../api/method.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';
 import { day } from '../../api/contract/lists.ts';
 import { exchangeRate, fiatPrice } from '../../api/contract/rates.ts';
+import {
+  blockHeight,
+  count,
+  hash32,
+  nodeId,
+  shortChannelId,
+  since,
+  unixMs,
+  until,
+  type Unit,
+} from '../../api/fields.ts';
+import { withIso } from '../../api/iso-times.ts';
+import { methodForPrograms } from '../../api/method.ts';
+import { entryKinds } from './entry.ts';
 
 /** Sums over a long time may exceed all bitcoin, so these amounts have no upper limit. */
 const amount = (description: string): z.ZodCodec<z.ZodString, z.ZodType<Msat, Msat>> =>
@@ -58,7 +68,7 @@ const exampleBalances = {
 };
 const QUARTER = { since: 1_767_225_600_000, until: 1_775_001_599_999 };
 
-export const booksMethods = {
+export const methods = {
   books: methodForPrograms({
     summary: 'Add up the accounts of a period: balances, payments, fees and on-chain costs',
     description:

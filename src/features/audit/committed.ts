@@ -1,8 +1,8 @@
 import { equals } from 'uint8arrays';
 import { feerateOf } from '../../../machines/channel/commitments/balances.ts';
+import { localCommitment, type CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, CommitmentSignatures } from '../../../machines/channel/data.ts';
-import { localCommitment, type CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
 import { onEachFunding, spliceNamed } from '../../../machines/channel/splice/fundings.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';

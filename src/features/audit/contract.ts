@@ -1,10 +1,12 @@
-/** Exports a channel for an audit. The answer holds the file's header; the entries come from `journal`. */
 import { z } from 'zod';
+import { CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';
 import { channelId, channelRef, count, hash32, hex } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
-import { CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';
+/** Exports a channel for an audit. The answer holds the file's header; the entries come from `journal`. */
+import { journalstory } from './story/contract.ts';
 
-export const auditMethods = {
+export const methods = {
+  journalstory,
   audit: method({
     summary: 'Export a channel to a file that anyone can verify',
     description:

@@ -1,8 +1,8 @@
 import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { newChannelData } from '../../../machines/channel/channel.ts';
+import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { AuditError } from './errors.ts';

@@ -1,18 +1,14 @@
-/**
- * The proof of what a stream channel has paid. One signature of the payer covers the whole sum, so the file is short and
- * needs no journal.
- */
 import { z } from 'zod';
 import { scriptHashOutput, streamScript } from '../../../machines/stream/script.ts';
-import { LEAST_RETURN_SAT, spendableMsat, type StreamTerms, type Voucher } from '../../../machines/stream/terms.ts';
+import { LEAST_RETURN_SAT, spendableMsat, type StreamTerms } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
-import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+/** Checks the proof of what a stream channel has paid. */
+import { PROOF_FORMAT } from '../../lightning/streams/proof.ts';
 import { AuditError } from './errors.ts';
 
-const FORMAT = 'runnel-stream-proof';
 /** A proof has some 700 bytes. */
 export const MAX_PROOF_BYTES = 16_384;
 
@@ -25,7 +21,7 @@ const amount = z.string().regex(/^\d{1,19}$/, { error: 'expected a whole number'
 const publicKey = hex(33).refine((key) => secp256k1.isPublicKey(bytesOf(key)), { error: 'expected a public key' });
 
 const schema = z.object({
-  format: z.literal(FORMAT),
+  format: z.literal(PROOF_FORMAT),
   version: z.literal(1, { error: 'a later version of Runnel wrote this file' }),
   network: z.string().max(20),
   channel: z.string().regex(/^[\da-f]{64}:\d{1,5}$/i, { error: 'expected <txid>:<output>' }),
@@ -51,30 +47,13 @@ export interface StreamProof {
   readonly fundingScript: string;
 }
 
-export function formatStreamProof(network: string, terms: StreamTerms, { totalMsat, signature }: Voucher): string {
-  const proof: z.input<typeof schema> = {
-    format: FORMAT,
-    version: 1,
-    network,
-    channel: outpointKey(terms.outpoint),
-    capacitySat: String(terms.capacitySat),
-    expiryHeight: terms.expiryHeight,
-    payeeKey: hexOf(terms.payeeKey),
-    payerKey: hexOf(terms.payerKey),
-    refundKey: hexOf(terms.refundKey),
-    totalMsat: String(totalMsat),
-    signature: hexOf(signature),
-  };
-  return `${JSON.stringify(proof, undefined, 2)}\n`;
-}
-
 /**
  * Checks a proof. Returns undefined if the text is something else. Throws `AuditError` `audit_malformed` if a part of it
  * is missing or wrong, and `audit_signature` if the payer has not signed this total.
  */
 export function verifyStreamProof(text: string): StreamProof | undefined {
   const json = jsonOf(text);
-  if (Object(json).format !== FORMAT) return undefined;
+  if (Object(json).format !== PROOF_FORMAT) return undefined;
   const { data: proof, error } = schema.safeParse(json);
   if (proof === undefined) {
     const [issue] = error.issues;

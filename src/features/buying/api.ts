@@ -1,22 +1,19 @@
 import type { Purchase } from '../../../machines/liquidity/purchase.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { MAX_MSAT, minOf, toMsat, toSatFloor, type NodeId } from '../../../protocols/units.ts';
-import { ApiError } from '../../api/api-error.ts';
-import type { NodeApi, Output } from '../../api/contract.ts';
-import { isAllowed, requireRight } from '../../api/rights.ts';
-import type { Token } from '../../api/tokens/token.ts';
-import type { Buyer } from './buyer.ts';
-import { smallestSat } from './menus.ts';
-import type { Quote } from './quotes.ts';
 import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
 import { defined, seconds } from '../../api/answers/payments/payment-views.ts';
 import type { NodeNames } from '../../api/answers/reads.ts';
 import { findNode, type KnownNodes } from '../../api/answers/refs/find-node.ts';
-
-/** The parts of a node that these methods use. */
-export interface LiquidityApiParts extends KnownNodes {
-  readonly buyer: Buyer;
-}
+import { ApiError } from '../../api/api-error.ts';
+import type { Answers } from '../../api/method.ts';
+import { isAllowed, requireRight } from '../../api/rights.ts';
+import type { Token } from '../../api/tokens/token.ts';
+import type { Output } from '../all/contract.ts';
+import type { Buyer } from './buyer.ts';
+import type { methods } from './contract.ts';
+import { smallestSat } from './menus.ts';
+import type { Quote } from './quotes.ts';
 
 const STATE_TEXTS: Readonly<Record<Purchase['state'], string>> = {
   ordered: 'the order waits for its payment',
@@ -34,26 +31,24 @@ const STATE_TEXTS: Readonly<Record<Purchase['state'], string>> = {
 };
 
 /** The API's methods that buy inbound liquidity. */
-export function liquidityApi(
-  node: LiquidityApiParts,
-): Pick<NodeApi, 'liquidityQuotes' | 'liquidityBuy' | 'liquidityPurchases'> {
+export function liquidityApi(node: KnownNodes, buyer: Buyer): Answers<typeof methods> {
   const providerOf = (ref: string | undefined, caller: Token | undefined): NodeId | undefined => {
     if (ref === undefined) return undefined;
     const provider = findNode(node, ref);
-    const { providers } = node.buyer.settings;
+    const { providers } = buyer.settings;
     if (providers.length > 0 && !providers.includes(provider))
       requireRight(caller, 'all', 'a provider that liquidity.providers leaves out');
     return provider;
   };
   return {
     liquidityQuotes: async ({ amountSat, provider }, caller) => {
-      const quotes = await node.buyer.quotes.get(amountSat, providerOf(provider, caller), caller !== undefined);
+      const quotes = await buyer.quotes.get(amountSat, providerOf(provider, caller), caller !== undefined);
       return { quotes: quotes.map((quote) => quoteView(node, quote)) };
     },
     liquidityBuy: async ({ provider, ...input }, caller) =>
       purchaseView(
         node,
-        await node.buyer.orders.place({ ...input, provider: providerOf(provider, caller), tokenId: caller?.id }),
+        await buyer.orders.place({ ...input, provider: providerOf(provider, caller), tokenId: caller?.id }),
       ),
     liquidityPurchases: async ({ paymentHash: digits = '' }, caller) => {
       // A token that may only pay follows its own order by the whole hash, which it alone was told.
@@ -62,7 +57,7 @@ export function liquidityApi(
         purchases,
         trust,
         settings: { providers: _providers, addresses: _addresses, delays: _delays, ...settings },
-      } = node.buyer;
+      } = buyer;
       const found = purchases.all().filter(({ paymentHash }) => hexOf(paymentHash).startsWith(digits));
       if (digits !== '' && found.length === 0)
         throw new ApiError('notFound', 'purchase_unknown', `no purchase has the payment hash ${digits}`, {

@@ -1,5 +1,7 @@
 /** Methods that buy inbound liquidity from providers. */
 import { z } from 'zod';
+import { BOB, HASH, INVOICE } from '../../api/contract/examples.ts';
+import { keyFlag, spendingKey } from '../../api/contract/idempotency.ts';
 import {
   blockHeight,
   channelId,
@@ -14,20 +16,11 @@ import {
 } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
-import { BOB, HASH, INVOICE } from '../../api/contract/examples.ts';
-import { keyFlag, spendingKey } from '../../api/contract/idempotency.ts';
+
+export { optionsOf, settings } from './settings.ts';
 
 const named = { provider: nodeId, alias: z.string().optional() };
 const leaseBlocks = count.meta({ description: 'Blocks for which the provider promises to keep the channel open' });
-
-export const jitPurchase = z
-  .object({
-    ...named,
-    priceMsat: msat.meta({ description: 'What the provider may deduct; with `feePpm`, its least fee' }),
-    feePpm: count.optional().meta({ description: 'Share that it deducts, if the payer chooses the amount' }),
-    leaseBlocks,
-  })
-  .meta({ id: 'JitPurchase' });
 
 const quote = z
   .object({
@@ -107,7 +100,7 @@ const examplePurchase = {
   expiresAt: 1_795_003_600,
 } satisfies z.input<typeof purchase>;
 
-export const liquidityMethods = {
+export const methods = {
   liquidityQuotes: method({
     summary: 'Ask providers what a channel to this node costs',
     description:
@@ -206,4 +199,13 @@ export const liquidityMethods = {
       },
     },
   }),
+};
+
+export const alarms = {
+  /** A provider has not delivered a channel that was paid for, or closed it within the lease. */
+  provider_cheated:
+    '`runnel liquidity list` shows the purchase; ask the provider for the channel or a refund, and buy from another one meanwhile: the node avoids this one by itself',
+  /** The node has turned a payer away, or can receive less than its owner wants and cannot buy a channel. */
+  inbound_low:
+    'order a channel with `runnel liquidity buy <sat>`, which another wallet can pay; `runnel liquidity quotes <sat>` shows the prices, and for the node to buy by itself, liquidity.max_price_sat and liquidity.monthly_budget_sat must cover them',
 };

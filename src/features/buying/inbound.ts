@@ -5,19 +5,11 @@ import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { InvoiceRequest } from '../../lightning/payments/invoice-maker.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+import type { Obstacle, Receivable } from '../../lightning/slots.ts';
 import { NOT_NEEDED, reasonOf, unavailable } from './errors.ts';
 import type { JitInvoices, Reserved } from './jit-invoices.ts';
-import type { Menus, Range } from './menus.ts';
-import {
-  BUY,
-  hindered,
-  lacking,
-  overbooked,
-  refusedByOne,
-  tooSmall,
-  withoutCoins,
-  type Obstacle,
-} from './obstacles.ts';
+import type { Menus } from './menus.ts';
+import { BUY, hindered, lacking, overbooked, refusedByOne, tooSmall, withoutCoins } from './obstacles.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Rooms } from './room.ts';
 import type { Trust } from './trust.ts';
@@ -29,13 +21,6 @@ const RETRY_MS = 10_000;
 const PATIENCE_MS = 3_000;
 const NO_ANSWER = 'the providers have not answered yet';
 const REMEMBERED_INVOICES = 4_096;
-
-/** A payment arrives now if its amount lies in one of these ranges. */
-export interface Receivable {
-  readonly channels: Range | undefined;
-  /** A payment of such an amount buys a channel. Text says why none does. */
-  readonly purchase: Range | string;
-}
 
 /** Knows what the node can receive now, and what a purchase would add. Every way to ask for money goes by this class. */
 export class Inbound {

@@ -2,11 +2,7 @@ import type { Purchase } from '../../../machines/liquidity/purchase.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { LspsRefusal } from '../../../protocols/lsps/errors.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
-import {
-  DEFAULT_EXPIRY_SECONDS,
-  type InvoiceRequest,
-  type JitHint,
-} from '../../lightning/payments/invoice-maker.ts';
+import { DEFAULT_EXPIRY_SECONDS, type InvoiceRequest, type JitHint } from '../../lightning/payments/invoice-maker.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 import { reasonOf, unavailable } from './errors.ts';
 import { endOf, priceOf, type Menus } from './menus.ts';

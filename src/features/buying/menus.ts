@@ -10,6 +10,7 @@ import {
   type Sat,
 } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import type { Range } from '../../lightning/slots.ts';
 import { unavailable } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
 import { ANSWER_MS, NO_PROVIDER, type Providers } from './providers.ts';
@@ -22,11 +23,6 @@ const MENU_MS = 60_000;
 const NO_MENU_MS = 5_000;
 /** An invoice expires with the provider's promise, which must leave the payer at least so long. */
 const LEAST_SECONDS = 300;
-
-export interface Range {
-  readonly minMsat: Msat;
-  readonly maxMsat: Msat;
-}
 
 export interface Offer {
   readonly provider: NodeId;

@@ -1,20 +1,9 @@
-/** Puts into words why a payment would not arrive, and what the owner can do about it. */
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+/** Puts into words why a payment would not arrive, and what the owner can do about it. */
+import type { Obstacle } from '../../lightning/slots.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Hindrance, Refusal, Room } from './room.ts';
-
-export interface Obstacle {
-  /**
-   * With `possible` the payment may arrive all the same. With `passing` it fails now, but the cause should end by itself.
-   * With `lasting` it fails until somebody acts.
-   */
-  readonly kind: 'possible' | 'passing' | 'lasting';
-  /** This follows "cannot be paid" or "may fail". It tells what the channels hold, so it is not for every token. */
-  readonly reason: string;
-  /** The alarm has this advice, where more inbound liquidity is not the cure. */
-  readonly advice?: string;
-}
 
 export const BUY = 'It needs inbound liquidity: buy a channel with `runnel liquidity buy <sat>`';
 const OFFLINE = 'Some of its channels are offline: see `runnel channels`';

@@ -11,8 +11,8 @@ import { maxOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { SqlValue } from '../../common/storage/database.ts';
 import { defaultMaxFeeMsat } from '../../lightning/payments/fee-limit.ts';
+import type { Stake } from '../../lightning/risk/stakes.ts';
 import type { BuyerParts } from './parts.ts';
-import { buyingMigrations } from './schema.ts';
 
 export const DAY_MS = 86_400_000;
 export const MONTH_MS = 30 * DAY_MS;
@@ -55,6 +55,8 @@ function purchaseOf(row: Record<string, SqlValue>): Purchase {
 export const costOf = ({ kind, priceMsat }: Pick<Purchase, 'kind' | 'priceMsat'>): Msat =>
   kind === 'order' ? priceMsat + defaultMaxFeeMsat(priceMsat) : priceMsat;
 
+const UNDELIVERED: ReadonlySet<Purchase['state']> = new Set(['paying', 'paid', 'confirming', 'overdue']);
+
 /** Keeps all purchases in memory, and writes their changes with the turn that makes them. Unpaid ones are limited in number. */
 export class Purchases {
   readonly #parts: Pick<BuyerParts, 'database' | 'clock' | 'settings' | 'channels'>;
@@ -64,7 +66,6 @@ export class Purchases {
 
   constructor(parts: BuyerParts) {
     this.#parts = parts;
-    parts.database.migrate('buying', buyingMigrations);
     this.reset();
   }
 
@@ -76,6 +77,16 @@ export class Purchases {
   /** Lists the purchases, oldest first. */
   all(): Purchase[] {
     return [...this.#all.values()];
+  }
+
+  /** Lists the prices that are paid, or being paid, for channels that have not confirmed. */
+  stakes(): Stake[] {
+    return this.watched()
+      .filter(({ state }) => UNDELIVERED.has(state))
+      .map((purchase) => ({
+        amountMsat: purchase.kind === 'jit' ? purchase.feePaidMsat : costOf(purchase),
+        threats: [{ peer: purchase.provider, part: 'purchases' }],
+      }));
   }
 
   /** Lists the purchases that a change of a payment or a channel may concern. */

@@ -1,15 +1,15 @@
 /** Says how much the node's channels can receive, by the rules that decide on each HTLC when it comes. */
 import { equals } from 'uint8arrays';
-import { negotiated } from '../../../machines/channel/context.ts';
-import { isNearExposureLimit } from '../../../machines/channel/commitments/fee-exposure.ts';
 import { inboundIdOf } from '../../../machines/channel/announcement/short-ids.ts';
+import { isNearExposureLimit } from '../../../machines/channel/commitments/fee-exposure.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import { MAX_MSAT, maxOf, minOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
-import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { hintedAmong } from '../../lightning/payments/route-hints.ts';
 import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { awaitsSplice, exposureMsat } from '../../lightning/channels/splicing/splice-exposure.ts';
+import { hintedAmong } from '../../lightning/payments/route-hints.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Providers } from './providers.ts';
 import type { Purchases } from './purchases.ts';

@@ -12,9 +12,9 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { openingFeeMsat } from '../../../protocols/lsps/lsps2.ts';
 import { maxOf, minOf, sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { JitGate } from '../../lightning/payments/jit-gate.ts';
-import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';
 import type { BuyerParts } from './parts.ts';
 import { MONTH_MS, type Purchases } from './purchases.ts';
 

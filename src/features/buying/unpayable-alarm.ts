@@ -1,6 +1,6 @@
 import type { Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import type { Obstacle } from './obstacles.ts';
+import type { Obstacle } from '../../lightning/slots.ts';
 import type { BuyerParts } from './parts.ts';
 
 const CHECK_MS = 5_000;

@@ -4,35 +4,34 @@ import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../api/contract.ts';
+import { openRequests } from '../../api/answers/channels/open-api.ts';
 import { ApiError } from '../../api/errors.ts';
+import type { Answers } from '../../api/method.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import { placesIn, readUnsigned } from '../../bitcoin/cold/funding-psbt.ts';
 import { bitcoinNetwork, segwitAddress } from '../../bitcoin/wallet/address.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import { psbtBytes } from '../../common/input/psbt-text.ts';
+import type { Node } from '../../node/node.ts';
+import type { Output } from '../all/contract.ts';
 import { checkDraft } from './check-draft.ts';
 import type { ColdMover } from './cold-mover.ts';
-import { hotMoney, waitingMoves, type HotParts } from './hot-money.ts';
+import type { methods } from './contract.ts';
+import { hotMoney, waitingMoves } from './hot-money.ts';
 import { sourceName } from './move-planner.ts';
 import type { OutsideFundings } from './outside-fundings.ts';
 import type { OutsideFunding } from './outside-store.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
-import { openRequests, type OpenApiParts } from '../../api/answers/channels/open-api.ts';
+import type { ColdRule } from './settings.ts';
 
-export type ColdApiParts = OpenApiParts &
-  HotParts & {
-    readonly options: Pick<NodeOptions, 'chain' | 'chainName' | 'cold'>;
-    readonly outsideFundings: OutsideFundings;
-    readonly coldMover: Pick<ColdMover, 'plan'>;
-    readonly height: number;
-  };
-
-type Methods = Pick<NodeApi, 'psbtOpen' | 'psbtSend' | 'psbtList' | 'psbtShow' | 'psbtCancel' | 'cold'>;
+interface ColdParts {
+  readonly outsideFundings: OutsideFundings;
+  readonly coldMover: Pick<ColdMover, 'plan'>;
+  readonly rule: ColdRule | undefined;
+}
 
 /** The API's methods for outside wallets and cold storage. */
-export function coldApi(node: ColdApiParts): Methods {
-  const { outsideFundings, wallet } = node;
+export function coldApi(node: Node, { outsideFundings, coldMover, rule }: ColdParts): Answers<typeof methods> {
+  const { wallet } = node;
   return {
     async psbtOpen({ psbt, ...input }) {
       const draft = readUnsigned(psbtBytes(psbt));
@@ -52,20 +51,21 @@ export function coldApi(node: ColdApiParts): Methods {
     },
     async psbtShow({ txid }) {
       await outsideFundings.look();
-      const funding = findFunding(node, txid);
+      const funding = findFunding(outsideFundings, txid);
       if (funding.state !== 'cancelled') return toSign(node, funding);
       const message = `do not sign ${funding.txid}: its opening is cancelled, since ${funding.reason}`;
       throw new ApiError('conflict', 'psbt_cancelled', message, { hint: 'begin again with `runnel psbt open`' });
     },
-    psbtCancel: async ({ txid }) => openingView(node, await outsideFundings.cancel(findFunding(node, txid).txid)),
+    psbtCancel: async ({ txid }) =>
+      openingView(node, await outsideFundings.cancel(findFunding(outsideFundings, txid).txid)),
     async cold() {
-      const waitsFor = await waitsOf(node);
+      const waitsFor = await waitsOf(coldMover);
       const next = wallet.cold.next();
       return {
         ...(next && { nextAddress: { address: addressOf(node, next.script), index: next.index } }),
         ...hotMoney(node),
         movedSat: wallet.cold.receivedSat(),
-        rule: node.options.cold?.rule,
+        rule,
         moves: waitingMoves(node).map(({ txid, channel, amountSat, feeratePerKw }) => ({
           txid,
           ...(channel && { channelId: hexOf(channelIdOf(channel.data)) }),
@@ -78,7 +78,7 @@ export function coldApi(node: ColdApiParts): Methods {
   };
 }
 
-async function waitsOf({ coldMover }: ColdApiParts): Promise<string[]> {
+async function waitsOf(coldMover: ColdParts['coldMover']): Promise<string[]> {
   try {
     const { step, waitsFor = [] } = (await coldMover.plan()) ?? {};
     if (step === undefined) return [...waitsFor];
@@ -90,10 +90,10 @@ async function waitsOf({ coldMover }: ColdApiParts): Promise<string[]> {
   }
 }
 
-const addressOf = ({ options }: ColdApiParts, script: Uint8Array): string =>
+const addressOf = ({ options }: Node, script: Uint8Array): string =>
   segwitAddress(script, bitcoinNetwork(options.chainName));
 
-function findFunding({ outsideFundings }: ColdApiParts, ref: string): OutsideFunding {
+function findFunding(outsideFundings: OutsideFundings, ref: string): OutsideFunding {
   const digits = ref.replace(/[…:].*/, '');
   const [found, other] = outsideFundings.all().filter(({ txid }) => txid.startsWith(digits));
   if (found !== undefined && other === undefined) return found;
@@ -101,7 +101,7 @@ function findFunding({ outsideFundings }: ColdApiParts, ref: string): OutsideFun
   throw new ApiError('notFound', 'psbt_unknown', message, { hint: '`runnel psbt list` shows them' });
 }
 
-function openingView(node: ColdApiParts, funding: OutsideFunding): Output<'psbtCancel'> {
+function openingView(node: Node, funding: OutsideFunding): Output<'psbtCancel'> {
   const { txid, psbt, reason, spender, openedHeight } = funding;
   const state = funding.state === 'completing' ? 'awaitingOwner' : funding.state;
   return {
@@ -125,13 +125,13 @@ function openingView(node: ColdApiParts, funding: OutsideFunding): Output<'psbtC
   };
 }
 
-const toSign = (node: ColdApiParts, funding: OutsideFunding): Output<'psbtShow'> => ({
+const toSign = (node: Node, funding: OutsideFunding): Output<'psbtShow'> => ({
   ...openingView(node, funding),
   psbt: base64.encode(funding.psbt.bytes),
 });
 
 /** The funding transaction may bring the fee reserve along, in a further output. */
-function reserveWarningOf({ wallet }: ColdApiParts, { psbt }: OutsideFunding): { reserveWarning?: string } {
+function reserveWarningOf({ wallet }: Node, { psbt }: OutsideFunding): { reserveWarning?: string } {
   const broughtSat = sumOf(psbt.transaction.outs.filter(({ script }) => wallet.owns(script)).map(({ value }) => value));
   const { neededSat, availableSat } = wallet.feeReserve();
   const shortage = feeReserveWarning({ neededSat, availableSat: availableSat + broughtSat });

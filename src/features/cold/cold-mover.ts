@@ -1,16 +1,18 @@
 import { RunnelError } from '../../../protocols/errors.ts';
-import type { Chain } from '../../bitcoin/chain/chain.ts';
-import type { Alarms } from '../../common/alarms/alarms.ts';
-import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { broadcastBooked, type BroadcastParts } from '../../api/answers/closing/broadcast-booked.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { Own } from '../../node/feature.ts';
 import type { NodeOptions } from '../../node/node-options.ts';
+import type * as contract from './contract.ts';
 import { waitingMoves } from './hot-money.ts';
 import { MovePlanner, sourceName, type Plan, type PlannerParts, type Step } from './move-planner.ts';
+import type { ColdRule } from './settings.ts';
 
 export interface MoverParts extends PlannerParts, BroadcastParts {
-  readonly options: Pick<NodeOptions, 'clock' | 'logger' | 'cold'>;
+  readonly options: Pick<NodeOptions, 'clock' | 'logger'>;
   readonly chain: Chain;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly alarms: Own<typeof contract>['alarms'];
   readonly follower: { readonly isCurrent: boolean };
 }
 
@@ -41,8 +43,7 @@ export class ColdMover {
   #round: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor(parts: MoverParts) {
-    const rule = parts.options.cold?.rule;
+  constructor(parts: MoverParts, rule: ColdRule | undefined) {
     this.#parts = parts;
     this.#planner = rule && new MovePlanner(parts, rule, (channel) => this.#pauseOf(channel));
   }

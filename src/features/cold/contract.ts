@@ -1,6 +1,8 @@
 /** Opens channels from an outside wallet by PSBT, and shows what goes to cold storage. */
 import { z } from 'zod';
 import { SIGNING_BLOCKS } from '../../../machines/batch/batch.ts';
+import { BOB, CHANNEL, FUNDING_TXID, OUTPOINT } from '../../api/contract/examples.ts';
+import { openingsMethods } from '../../api/contract/openings.ts';
 import {
   blockHeight,
   channelId,
@@ -14,8 +16,8 @@ import {
   txidRef,
 } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
-import { BOB, CHANNEL, FUNDING_TXID, OUTPOINT } from '../../api/contract/examples.ts';
-import { openingsMethods } from '../../api/contract/openings.ts';
+
+export { optionsOf, settings } from './settings.ts';
 
 /** A PSBT may hold the whole transaction of each of its coins. */
 export const MAX_PSBT_BYTES = 8 * 1024 * 1024;
@@ -57,7 +59,7 @@ const example = {
 const exampleToSign = { ...example, expiresAtHeight: 1_111, psbt: PSBT };
 const TXID = FUNDING_TXID.slice(0, 8);
 
-export const coldMethods = {
+export const methods = {
   psbtOpen: method({
     summary: 'Open channels with the coins of an outside wallet',
     description:
@@ -161,4 +163,10 @@ export const coldMethods = {
       },
     },
   }),
+};
+
+export const alarms = {
+  /** More than the owner wants has been hot for days. */
+  cold_waiting:
+    'see in `runnel cold` what the rule waits for; raise cold.max_feerate or cold.keep_hot_sat, or close a channel that cannot be spliced',
 };

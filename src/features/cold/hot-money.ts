@@ -10,7 +10,7 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { leastFeerateAfter } from '../../lightning/channels/splicing/splice-plans.ts';
-import { leadingSplice } from '../../api/answers/events/splice-progress.ts';
+import { leadingSplice } from '../../lightning/channels/splicing/splice-progress.ts';
 
 export interface HotParts {
   readonly wallet: Wallet;

@@ -16,6 +16,7 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import {
   psbtError,
+  RAISE_FEE_ADVICE,
   signedTransaction,
   transactionIn,
   withFundings,
@@ -23,10 +24,10 @@ import {
 } from '../../bitcoin/cold/funding-psbt.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { PATIENCE_BLOCKS } from '../../lightning/chain/unconfirmed.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { PATIENCE_BLOCKS } from '../../lightning/chain/unconfirmed.ts';
 import type { ChannelOpener, OpenRequest } from '../../lightning/channels/opening/channel-opener.ts';
 import type { NodeOptions } from '../../node/node-options.ts';
 import { paysChannels, sharesCoins, type OutsideFunding, type OutsideStore } from './outside-store.ts';
@@ -42,8 +43,6 @@ export interface OutsideParts {
   readonly follower: { readonly isCurrent: boolean };
 }
 
-export const RAISE_FEE_ADVICE =
-  'spend its change with a higher fee in the wallet that signed it (CPFP), and never replace it';
 const STRAY_ADVICE =
   'while no block holds it, replace it with a transaction that pays you back; after that only the peer can help, by signing a refund, so keep this data folder';
 

@@ -78,7 +78,6 @@ export class OutsideStore {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('outside fundings', outsideMigrations);
   }
 
   /** Returns the oldest first. */

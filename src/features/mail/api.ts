@@ -3,28 +3,21 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { looksLikeAddress, readAddress, writeAddress } from '../../../protocols/mail/address.ts';
 import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Input, NodeApi, Output } from '../../api/contract.ts';
-import { DEFAULT_INBOX_LIMIT, DEFAULT_TIMEOUT_SECONDS } from './contract.ts';
-import { ApiError } from '../../api/errors.ts';
-import { mayUseTopic } from '../../api/rights.ts';
-import type { Token } from '../../api/tokens/token.ts';
-import type { Destination } from '../../lightning/onion-messages/types.ts';
-import type { InboxEntry } from './inbox.ts';
-import type { Mail } from './mail.ts';
 import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
 import { textOf } from '../../api/answers/payments/record-views.ts';
 import { findPayee, type KnownNodes } from '../../api/answers/refs/find-node.ts';
-
-/** The parts of a node that these methods use. */
-export interface MailApiParts extends KnownNodes {
-  readonly mail: Pick<Mail, 'post' | 'newAddress' | 'inbox'>;
-}
-
-type MailMethods = Pick<NodeApi, 'message' | 'reply' | 'inbox' | 'clearinbox' | 'mailaddress'>;
+import { ApiError } from '../../api/errors.ts';
+import type { Answers } from '../../api/method.ts';
+import { mayUseTopic } from '../../api/rights.ts';
+import type { Token } from '../../api/tokens/token.ts';
+import type { Destination } from '../../lightning/onion-messages/types.ts';
+import type { Input, Output } from '../all/contract.ts';
+import { DEFAULT_INBOX_LIMIT, DEFAULT_TIMEOUT_SECONDS, type methods } from './contract.ts';
+import type { InboxEntry } from './inbox.ts';
+import type { Mail } from './mail.ts';
 
 /** The API's methods for mail. A token with limits sends and reads only its own topics. */
-export function mailApi(node: MailApiParts): MailMethods {
-  const { mail } = node;
+export function mailApi(node: KnownNodes, mail: Mail): Answers<typeof methods> {
   const named = (nodeId: NodeId): Output<'message'>['hops'][number] => {
     const alias = aliasOf(node, nodeId);
     return { nodeId, ...(alias !== undefined && { alias }) };

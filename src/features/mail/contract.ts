@@ -1,11 +1,12 @@
-/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { z } from 'zod';
-import { DEFAULT_TOPIC, TOPIC } from '../../../protocols/mail/letter.ts';
-import { pastedId, pastedWord } from '../../common/input/clean.ts';
+import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
+import { ALICE, BOB } from '../../api/contract/examples.ts';
+/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
+import { messageNumber, topic } from '../../api/contract/mail-fields.ts';
 import { count, hex, integer, nodeId, payeeRule, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
-import { ALICE, BOB } from '../../api/contract/examples.ts';
+import { pastedId, pastedWord } from '../../common/input/clean.ts';
 
 export const DEFAULT_TIMEOUT_SECONDS = 15;
 export const DEFAULT_INBOX_LIMIT = 100;
@@ -17,12 +18,6 @@ const BODY_LIMIT_BYTES = 8 * MAX_BYTES;
 /** This is twice the longest address, which leaves room for line breaks. */
 const MAX_RECIPIENT_LENGTH = 16_384;
 const tooLong = { error: `expected less than ${MAX_BYTES} bytes, which is the size of the large onion` };
-
-export const topic = z.string().overwrite(pastedId).regex(TOPIC, {
-  error: 'expected a topic of 1 to 64 letters, digits, and . _ / - that begins with a letter or digit',
-});
-
-export const messageNumber = count.meta({ description: 'Number of the message in the inbox. Numbers only grow' });
 
 const topicOr = (fallback: string) =>
   topic.optional().meta({ description: `Topic, which names the app that the mail is for (default: ${fallback})` });
@@ -109,7 +104,7 @@ const received = z
 
 const ownTopics = topic.optional().meta({ description: 'Only this topic (default: all that the token may use)' });
 
-export const mailMethods = {
+export const methods = {
   message: method({
     summary: 'Send a private message to a node or a mail address',
     description:

@@ -84,7 +84,6 @@ export class Inbox {
   constructor(database: Database, isInUse: (topic: string) => boolean) {
     this.#database = database;
     this.#isInUse = isInUse;
-    database.migrate('mail', mailMigrations);
   }
 
   /** Stores letters in one transaction. Returns the entries of those that are no repetitions. */

@@ -3,7 +3,6 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { NewToken, TokenStore } from '../../api/tokens/token-store.ts';
 import type { Token } from '../../api/tokens/token.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 import type { Node } from '../../node/node.ts';
 import type { RelayStatus } from './relay-link.ts';
 import type { NwcService } from './service.ts';
@@ -17,23 +16,23 @@ const nostrKeyOf = (secret: Uint8Array): string => hexOf(secp256k1.publicKey(sec
 
 /** Makes, lists and revokes the connections of wallet apps. The code that serves them loads with the first one. */
 export class NwcConnections {
-  readonly #options: NodeOptions;
+  readonly #nostr: NostrTransport | undefined;
   readonly #tokens: TokenStore;
   readonly #store: NwcStore;
-  readonly #node: () => Node;
+  readonly #node: Node;
   readonly #stopping = new AbortController();
   #service: Promise<NwcService> | undefined;
 
-  constructor(options: NodeOptions, tokens: TokenStore, node: () => Node) {
-    this.#options = options;
-    this.#tokens = tokens;
+  constructor(node: Node, nostr: NostrTransport | undefined) {
     this.#node = node;
-    this.#store = new NwcStore(options.database);
+    this.#nostr = nostr;
+    this.#tokens = node.tokens;
+    this.#store = new NwcStore(node.options.database);
   }
 
   /** Serves the stored connections. A revoked one still hears how its payments end. */
   start(): void {
-    const { nostr } = this.#options;
+    const nostr = this.#nostr;
     if (nostr === undefined) return;
     for (const connection of this.#store.connections()) {
       if (this.#isValid(connection) || this.#store.unanswered(connection.tokenId).length > 0)
@@ -50,7 +49,8 @@ export class NwcConnections {
     limits: NewToken,
     named: readonly string[] | undefined,
   ): Promise<{ connection: StoredConnection; uri: string }> {
-    const { nostr, randomBytes, signer } = this.#options;
+    const nostr = this.#nostr;
+    const { randomBytes, signer } = this.#node.options;
     const relays = [...new Set(named ?? (await nostr?.defaultRelays()))];
     if (nostr === undefined || relays.length === 0) {
       throw new ApiError(
@@ -122,18 +122,18 @@ export class NwcConnections {
   #withService(nostr: NostrTransport, work: (service: NwcService) => void | Promise<void>): void {
     this.#load(nostr)
       .then((service) => (this.#stopping.signal.aborted ? undefined : work(service)))
-      .catch((err: unknown) => this.#options.logger.error({ err }, 'a wallet app could not be served'));
+      .catch((err: unknown) => this.#node.options.logger.error({ err }, 'a wallet app could not be served'));
   }
 
   #load(nostr: NostrTransport): Promise<NwcService> {
     if (this.#service !== undefined) return this.#service;
     // The subscription comes first, since payments end also while the code loads.
-    this.#options.events.subscribe((event) => {
+    this.#node.options.events.subscribe((event) => {
       if (event.type === 'payment' || event.type === 'invoice')
         this.#withService(nostr, (service) => service.hear(event));
     });
     return (this.#service = import('./service.ts').then(
-      ({ NwcService }) => new NwcService(this.#node(), this.#store, nostr, this.#stopping.signal),
+      ({ NwcService }) => new NwcService(this.#node, this.#store, nostr, this.#stopping.signal),
     ));
   }
 }

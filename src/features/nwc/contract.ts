@@ -1,11 +1,12 @@
-/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
 import { z } from 'zod';
-import { pastedWord } from '../../common/input/clean.ts';
+import { period, token, tokenName } from '../../api/contract/tokens.ts';
 import { hash32, integer, sat } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
-import { period, token, tokenName } from '../../api/contract/tokens.ts';
+/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
+import { integer as wholeNumber, list } from '../../api/setting-values.ts';
+import { pastedWord } from '../../common/input/clean.ts';
 
-export const MAX_NWC_RELAYS = 4;
+const MAX_NWC_RELAYS = 4;
 
 /** People also write a relay by its host alone, or as their browser shows it. */
 function relayUrlOf(text: string): string {
@@ -47,7 +48,7 @@ const example = {
   relays: [{ url: 'wss://relay.example.com', connected: true }],
 } satisfies z.input<typeof connection>;
 
-export const nwcMethods = {
+export const methods = {
   createnwc: method({
     summary: 'Connect a wallet app by Nostr Wallet Connect',
     description:
@@ -133,4 +134,17 @@ export const nwcMethods = {
     cli: { args: ['connection'], verb: 'nwc revoke', example: 'runnel nwc revoke phone' },
     example: { input: { connection: 'phone' }, output: example },
   }),
+};
+
+export const settings = {
+  nwc: z
+    .strictObject({
+      relays: list(relayUrl, MAX_NWC_RELAYS, 'wss://relay.example.com')
+        .default([])
+        .describe('Nostr relays for new connections of wallet apps; none is dialled before there is a connection'),
+      clockAheadSeconds: wholeNumber(0, 4_000_000_000)
+        .default(0)
+        .describe("For test clusters: seconds by which a warp has set this node's clock ahead of the apps' clocks"),
+    })
+    .describe('Wallet apps (Nostr Wallet Connect)'),
 };

@@ -1,28 +1,42 @@
-import type { NodeApi, Output } from '../../api/contract.ts';
-import type { NwcConnections } from './connections.ts';
-import type { StoredConnection } from './store.ts';
-import { newTokenOf, tokenView, type TokensApiParts } from '../../api/answers/tokens-api.ts';
+/** Wallet apps use the node by Nostr Wallet Connect (NIP-47), each with its own budget. */
+import { newTokenOf, tokenView } from '../../api/answers/tokens-api.ts';
+import { feature, type Own } from '../../node/feature.ts';
+import type { Output } from '../all/contract.ts';
+import { NwcConnections } from './connections.ts';
+import * as contract from './contract.ts';
+import { nwcMigrations, type StoredConnection } from './store.ts';
+import { gatedNostr, type NostrTransport } from './transport.ts';
 
-/** The parts of a node that these methods use. */
-export interface NwcApiParts extends TokensApiParts {
-  readonly nwc: NwcConnections;
+export interface NwcAdapters {
+  /** Reaches Nostr relays. Without it the node serves no wallet apps. */
+  readonly nostr?: NostrTransport | undefined;
 }
 
-/** The API's methods for the connections of wallet apps. */
-export function nwcApi(node: NwcApiParts): Pick<NodeApi, 'createnwc' | 'nwcs' | 'revokenwc'> {
-  const { nwc, options } = node;
-  const view = async (connection: StoredConnection): Promise<Output<'revokenwc'>> => ({
-    ...tokenView(node, nwc.tokenOf(connection)),
-    walletPubkey: connection.walletKey,
-    relays: await nwc.relaysOf(connection),
-  });
-  return {
-    createnwc: async ({ relays, can, ...limits }) => {
-      const rights = can ?? (limits.budgetSat === undefined ? ['invoice'] : ['invoice', 'pay']);
-      const { connection, uri } = await nwc.create(newTokenOf({ ...limits, can: rights }, options.clock.now()), relays);
-      return { ...(await view(connection)), uri };
-    },
-    nwcs: async () => ({ connections: await Promise.all(nwc.list().map(view)) }),
-    revokenwc: async ({ connection }) => view(nwc.revoke(connection)),
-  };
-}
+export const nwc = feature({
+  contract,
+  migrations: { nwc: nwcMigrations },
+  create(node, { options: { nostr } }: Own<typeof contract, NwcAdapters>) {
+    const nwc = new NwcConnections(node, nostr && gatedNostr(nostr, node.gate));
+    const view = async (connection: StoredConnection): Promise<Output<'revokenwc'>> => ({
+      ...tokenView(node, nwc.tokenOf(connection)),
+      walletPubkey: connection.walletKey,
+      relays: await nwc.relaysOf(connection),
+    });
+    return {
+      afterPeers: () => nwc.start(),
+      stop: () => nwc.stop(),
+      api: {
+        createnwc: async ({ relays, can, ...limits }) => {
+          const rights = can ?? (limits.budgetSat === undefined ? ['invoice'] : ['invoice', 'pay']);
+          const { connection, uri } = await nwc.create(
+            newTokenOf({ ...limits, can: rights }, node.options.clock.now()),
+            relays,
+          );
+          return { ...(await view(connection)), uri };
+        },
+        nwcs: async () => ({ connections: await Promise.all(nwc.list().map(view)) }),
+        revokenwc: async ({ connection }) => view(nwc.revoke(connection)),
+      },
+    };
+  },
+});

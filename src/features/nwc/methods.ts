@@ -4,7 +4,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { minOf } from '../../../protocols/units.ts';
-import { contract, type Input } from '../../api/contract.ts';
+import { coreContract, type Input } from '../../api/contract.ts';
 import { isAllowed, rights, type Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/invoice-maker.ts';
@@ -51,12 +51,12 @@ export const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['get_budget', { needs: rights, read: getBudget }],
   ['lookup_invoice', { needs: rights, read: lookupInvoice }],
   ['list_transactions', { needs: rights, read: listTransactions }],
-  ['make_invoice', { needs: contract.invoice.needs, change: makeInvoice }],
-  ['make_hold_invoice', { needs: contract.holdinvoice.needs, change: makeHoldInvoice }],
-  ['settle_hold_invoice', { needs: contract.settleinvoice.needs, change: settleHoldInvoice }],
-  ['cancel_hold_invoice', { needs: contract.cancelinvoice.needs, change: cancelHoldInvoice }],
-  ['pay_invoice', { needs: contract.pay.needs, pay: invoiceOrder }],
-  ['pay_keysend', { needs: contract.keysend.needs, pay: keysendOrder }],
+  ['make_invoice', { needs: coreContract.invoice.needs, change: makeInvoice }],
+  ['make_hold_invoice', { needs: coreContract.holdinvoice.needs, change: makeHoldInvoice }],
+  ['settle_hold_invoice', { needs: coreContract.settleinvoice.needs, change: settleHoldInvoice }],
+  ['cancel_hold_invoice', { needs: coreContract.cancelinvoice.needs, change: cancelHoldInvoice }],
+  ['pay_invoice', { needs: coreContract.pay.needs, pay: invoiceOrder }],
+  ['pay_keysend', { needs: coreContract.keysend.needs, pay: keysendOrder }],
 ]);
 
 export const methodsOf = (token: Token): string[] =>

@@ -3,13 +3,13 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { minOf, type Msat } from '../../../protocols/units.ts';
+import { paymentView } from '../../api/answers/payments/payment-views.ts';
 import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { defaultMaxFeeMsat } from '../../lightning/payments/fee-limit.ts';
 import type { PaymentRecord } from '../../lightning/payments/records.ts';
-import { paymentView } from '../../api/answers/payments/payment-views.ts';
-import type { Call } from './methods.ts';
 import { NwcError } from './errors.ts';
+import type { Call } from './methods.ts';
 import * as schemas from './params.ts';
 import type { Wallet } from './wallet.ts';
 

@@ -84,7 +84,6 @@ export class NwcStore {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('nwc', nwcMigrations);
   }
 
   connections(): StoredConnection[] {

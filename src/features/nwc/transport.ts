@@ -1,4 +1,6 @@
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Gate } from '../../common/runtime/gate.ts';
+import { overriding } from '../../node/gate/overriding.ts';
 
 /** A transport closes a socket on which a relay sends a longer message. */
 export const MAX_RELAY_MESSAGE_BYTES = 262_144;
@@ -24,4 +26,21 @@ export interface NostrTransport {
   /** Returns the relays of a connection that names none. */
   defaultRelays(): Promise<readonly string[]>;
   open(url: string, handlers: RelayHandlers): RelaySocket;
+}
+
+/** Holds what the node sends to relays until its commits are acknowledged. */
+export function gatedNostr(nostr: NostrTransport, gate: Gate): NostrTransport {
+  return overriding(nostr, {
+    open(url, handlers) {
+      const socket = nostr.open(url, handlers);
+      let isClosed = false;
+      return {
+        send: (text) => gate.after(() => (isClosed ? undefined : socket.send(text))),
+        close() {
+          isClosed = true;
+          socket.close();
+        },
+      };
+    },
+  });
 }

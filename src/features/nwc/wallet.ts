@@ -3,16 +3,16 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { Answerer } from '../../api/answerer.ts';
-import { contract, type Api, type Input, type Output } from '../../api/contract.ts';
+import { coreContract, type CoreContract, type Input, type Output } from '../../api/contract.ts';
 import { isAllowed } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { Hangup } from '../../common/hangup.ts';
 import { kindOf } from '../../common/input/payment-code.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
+import { localChannels } from '../../lightning/channels/local-channels.ts';
 import { PaymentError } from '../../lightning/payments/errors.ts';
 import type { InvoiceRecord, PaymentRecord } from '../../lightning/payments/records.ts';
 import { nodeApi } from '../../node/node-api.ts';
-import { localChannels } from '../../lightning/channels/local-channels.ts';
 import type { Node } from '../../node/node.ts';
 import { secondsOf } from './envelope.ts';
 import type { NwcStore, TransactionKey } from './store.ts';
@@ -35,21 +35,25 @@ const PAYMENT_STATES = { inFlight: 'pending', succeeded: 'settled', failed: 'fai
 export class Wallet {
   readonly node: Node;
   readonly store: NwcStore;
-  readonly #answerer: Answerer;
+  readonly #answerer: Answerer<Pick<CoreContract, Change>>;
   /** A caller that has hung up gets a payment as soon as it has begun. */
   readonly #hangup = new Hangup();
 
   constructor(node: Node, store: NwcStore) {
     this.node = node;
     this.store = store;
-    const api: Pick<Api, Change> = nodeApi(node);
-    this.#answerer = new Answerer(api as Api, node.options.events, node.options.clock);
+    this.#answerer = new Answerer<Pick<CoreContract, Change>>(
+      coreContract,
+      nodeApi(node),
+      node.options.events,
+      node.options.clock,
+    );
     this.#hangup.announce();
   }
 
   /** Calls the API as an HTTP request with this token would, with the same checks. */
   async change<Name extends Change>(caller: Token, name: Name, input: Input<Name>): Promise<Changed> {
-    const json = z.encode(contract[name].input as z.ZodType, input);
+    const json = z.encode(coreContract[name].input as z.ZodType, input);
     return (await this.#answerer.answer({ name, json, caller, hangup: this.#hangup })) as Changed;
   }
 

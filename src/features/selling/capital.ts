@@ -3,8 +3,8 @@ import { BUDGET_PERIOD_MS } from '../../../machines/liquidity/sale.ts';
 import { maxOf, minOf, sumOf, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
 import { dustMsat } from '../../lightning/risk/dust.ts';
+import type { ProviderParts } from './context.ts';
 import { exposureSinceSat } from './exposure.ts';
 import type { Sale } from './sale-store.ts';
 import type { ChannelSales } from './sales.ts';
@@ -21,7 +21,7 @@ export const SHORTAGES = {
 
 export type Shortage = keyof typeof SHORTAGES;
 
-type CapitalParts = Pick<NodeParts, 'wallet' | 'alarms' | 'channels' | 'options'>;
+type CapitalParts = Pick<ProviderParts, 'wallet' | 'alarms' | 'channels' | 'options'>;
 
 /** The budget counts these amounts. */
 interface BudgetUse {

@@ -1,6 +1,8 @@
 import type { EndingParts } from '../../api/answers/reads.ts';
+import type { Own } from '../../node/feature.ts';
 import type { NodeParts } from '../../node/node-parts.ts';
 import type { Capital } from './capital.ts';
+import type * as contract from './contract.ts';
 import type { SaleFeerates } from './sale-feerates.ts';
 import type { ChannelSales } from './sales.ts';
 import type { SellingSettings } from './settings.ts';
@@ -15,13 +17,13 @@ export type ProviderParts = Omit<EndingParts, 'height'> &
     | 'opener'
     | 'wallet'
     | 'feed'
-    | 'alarms'
     | 'peers'
     | 'waking'
     | 'lsps'
     | 'payments'
     | 'risk'
-  >;
+  > &
+  Pick<Own<typeof contract>, 'alarms'>;
 
 /** The files of this folder share these. */
 export interface Selling extends ProviderParts {

@@ -1,10 +1,12 @@
 /** This method shows a provider the channels that it has sold. */
 import { z } from 'zod';
+import { BOB, CHANNEL } from '../../api/contract/examples.ts';
+import { paging } from '../../api/contract/lists.ts';
 import { channelId, count, msat, nodeId, sat, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
-import { BOB, CHANNEL } from '../../api/contract/examples.ts';
-import { paging } from '../../api/contract/lists.ts';
+
+export { optionsOf, settings } from './settings.ts';
 
 const sale = z
   .object({
@@ -29,7 +31,7 @@ const sale = z
   })
   .meta({ id: 'LiquiditySale' });
 
-export const liquiditySalesMethods = {
+export const methods = {
   liquiditySales: method({
     summary: 'Show the channels that this node has sold, the capital in them, and their yield',
     description:
@@ -92,4 +94,10 @@ export const liquiditySalesMethods = {
       },
     },
   }),
+};
+
+export const alarms = {
+  /** This provider turns buyers away, for lack of coins, or because of unpaid channels or losses. */
+  sale_refused:
+    '`runnel liquidity sales` shows what is in use: send coins to the wallet, raise provider.unpaid_budget_sat, or wait until the unpaid channels are closed',
 };

@@ -2,10 +2,10 @@ import { Transaction } from 'bitcoinjs-lib';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import type { SaleCosts, SaleFunding } from '../../../machines/liquidity/sale.ts';
 import type { Sat } from '../../../protocols/units.ts';
-import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { shownLive } from '../../api/answers/channels/shown-channel.ts';
 import type { Here } from '../../api/answers/closing/closing-view.ts';
 import { hereOf, pendingOf } from '../../api/answers/closing/pending-api.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Selling } from './context.ts';
 
 type CloseCosts = Pick<SaleCosts, 'closeFeesSat' | 'lostSat'>;

@@ -1,6 +1,8 @@
 import { FORCEABLE } from '../../../machines/channel/commitments/deadlines.ts';
 import type { SaleEffect } from '../../../machines/liquidity/sale.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import type { ForwardHolder } from '../../lightning/payments/held-forwards.ts';
 import { Timers } from '../../lightning/payments/timers.ts';
 import { Capital } from './capital.ts';
 import type { ProviderParts, Selling } from './context.ts';
@@ -32,6 +34,7 @@ export class Provider {
   readonly settings: SellingSettings;
   readonly sales: ChannelSales;
   readonly capital: Capital;
+  readonly holder: ForwardHolder;
   readonly #costs: CostWatch;
   readonly #selling: Selling;
   readonly #reservations: Reservations;
@@ -41,11 +44,12 @@ export class Provider {
   #running: { readonly sinceMs: number; readonly unsubscribe: () => void } | undefined;
   #isWoken = false;
 
-  constructor(parts: ProviderParts) {
-    const { options, payments, lsps } = parts;
+  /** Without `terms` the node sells nothing new. */
+  constructor(parts: ProviderParts, terms: SellingSettings | undefined) {
+    const { options, lsps } = parts;
     const { database, clock } = options;
     const wake = (): void => this.#wake();
-    const settings = withinPolicy(options.selling ?? defaultSelling, options.channelPolicy);
+    const settings = withinPolicy(terms ?? defaultSelling, options.channelPolicy);
     const sales = new ChannelSales(new SaleStore(database), clock, (sale, effect) => this.#perform(sale, effect));
     const capital = new Capital(parts, settings, sales);
     this.settings = settings;
@@ -56,7 +60,7 @@ export class Provider {
     this.#reservations = new Reservations(database);
     this.#openings = new SaleOpenings(this.#selling);
     this.#timers = new Timers(clock, (work) => work());
-    payments.desk.held.holder = {
+    this.holder = {
       isReserved: (shortChannelId) => this.#reservations.get(shortChannelId, clock.now()) !== undefined,
       isUnpaid(channelIndex) {
         const sale = sales.ofChannel(channelIndex);
@@ -70,7 +74,7 @@ export class Provider {
         wake();
       },
     };
-    if (options.selling === undefined) return;
+    if (terms === undefined) return;
     lsps.serve({
       'lsps0.list_protocols': () => ({ protocols: [1, 2] }),
       ...orderMethods(this.#selling),
@@ -102,18 +106,20 @@ export class Provider {
     if (channel.isEnded || (channel.isUsable && this.#selling.payments.desk.held.size > 0)) this.#wake();
   }
 
-  /** Returns why the owner should not close an open channel yet, if it is leased. */
   leaseWarning(channel: LiveChannel): string | undefined {
     const blocks = leaseBlocksLeft(this.sales.ofChannel(channel.index), channel, this.#selling.feed.height);
     if (blocks === 0 || !isOpen(channel)) return undefined;
     return `the peer has paid for this channel to stay open for ${blocks} more ${blocks === 1 ? 'block' : 'blocks'}`;
   }
 
-  /** Returns why no rule of the node may take money out of a channel: it is leased, or is yet to be paid for. */
   reasonToKeep(channel: LiveChannel): string | undefined {
     const sale = this.sales.ofChannel(channel.index);
     const isForSale = sale !== undefined && sale.paidAtMs === undefined && sale.state !== 'reclaiming';
     return isForSale ? 'the channel was opened for a buyer, who may still pay for it' : this.leaseWarning(channel);
+  }
+
+  mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat): boolean {
+    return this.capital.mayCarryDust(channel, changeMsat);
   }
 
   persist(): void {
@@ -128,8 +134,8 @@ export class Provider {
 
   /** A node that never sold a channel spends no turn on this. */
   #wakeIfNeeded(): void {
-    const { selling, clock } = this.#selling.options;
-    if (selling !== undefined || !this.sales.store.isEmpty || this.#reservations.hasExpired(clock.now())) this.#wake();
+    const { isProvider, clock } = this.#selling.options;
+    if (isProvider === true || !this.sales.store.isEmpty || this.#reservations.hasExpired(clock.now())) this.#wake();
   }
 
   #wake(): void {

@@ -80,7 +80,6 @@ export class SaleStore {
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('liquidity sales', saleMigrations);
   }
 
   get isEmpty(): boolean {

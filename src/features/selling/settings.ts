@@ -1,35 +1,51 @@
+import { z } from 'zod';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { MAX_SATOSHIS, maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { amount, integer, type Tables } from '../../api/setting-values.ts';
 
-/** The terms on which a provider sells channels. The table `[provider]` of the settings describes each. */
-export interface SellingSettings {
-  readonly capitalSat: Sat;
-  readonly feeBaseSat: Sat;
-  readonly feePpm: number;
-  readonly minChannelSat: Sat;
-  readonly maxChannelSat: Sat;
-  readonly jitChannelSat: Sat;
-  readonly leaseBlocks: number;
-  readonly unpaidBudgetSat: Sat;
-  readonly batchSeconds: number;
-}
+const sat = amount(0n, MAX_SATOSHIS);
+const capacity = amount(20_000n, MAX_SATOSHIS);
 
-export const defaultSelling: SellingSettings = {
-  capitalSat: 0n,
-  feeBaseSat: 500n,
-  feePpm: 3_000,
-  minChannelSat: 100_000n,
-  maxChannelSat: 10_000_000n,
-  jitChannelSat: 500_000n,
-  leaseBlocks: 4_320,
-  unpaidBudgetSat: 100_000n,
-  batchSeconds: 5,
-};
+const provider = z
+  .strictObject({
+    capitalSat: sat
+      .default(0n)
+      .describe('Total capacity of the channels that the node offers to sell, in sat; with 0 it sells none'),
+    feeBaseSat: sat.default(500n).describe('Price of each channel beyond its on-chain fees, in sat'),
+    feePpm: integer(0, 200_000).default(3_000).describe("Price for each million sat of a channel's capacity, in sat"),
+    minChannelSat: capacity.default(100_000n).describe('Smallest channel that can be ordered, in sat'),
+    maxChannelSat: capacity.default(10_000_000n).describe('Largest channel on sale, in sat'),
+    jitChannelSat: capacity
+      .default(500_000n)
+      .describe('Capacity of a just-in-time channel, unless its first payment needs more, in sat'),
+    leaseBlocks: integer(1, 105_120)
+      .default(4_320)
+      .describe('Blocks for which the node promises to keep a sold channel open'),
+    unpaidBudgetSat: sat
+      .default(100_000n)
+      .describe(
+        'What the node may lose in any 24 hours on unpaid channels, or on dust and force closes of sold ones, in sat; both together can cost half as much again',
+      ),
+    batchSeconds: integer(0, 300)
+      .default(5)
+      .describe('Seconds for which a paid order waits for others that can share its funding transaction'),
+  })
+  .describe('Selling inbound liquidity');
+
+export const settings = { provider };
+
+/** The terms on which a provider sells channels. */
+export type SellingSettings = Readonly<z.output<typeof provider>>;
+export const defaultSelling: SellingSettings = provider.parse({});
+
+/** A node without `selling` sells no channels. */
+export const optionsOf = (tables: Tables<typeof settings>): { readonly selling?: SellingSettings } =>
+  tables.provider.capitalSat > 0n ? { selling: tables.provider } : {};
 
 /** Narrows the sizes on sale to those that the node may open at all. */
-export function withinPolicy(settings: SellingSettings, policy: ChannelPolicy): SellingSettings {
-  const maxChannelSat = minOf(settings.maxChannelSat, policy.maxFundingSatoshis);
+export function withinPolicy(terms: SellingSettings, policy: ChannelPolicy): SellingSettings {
+  const maxChannelSat = minOf(terms.maxChannelSat, policy.maxFundingSatoshis);
   const within = (capacitySat: Sat): Sat => minOf(maxOf(capacitySat, policy.minFundingSatoshis), maxChannelSat);
-  const sizes = { minChannelSat: within(settings.minChannelSat), jitChannelSat: within(settings.jitChannelSat) };
-  return { ...settings, ...sizes, maxChannelSat };
+  const sizes = { minChannelSat: within(terms.minChannelSat), jitChannelSat: within(terms.jitChannelSat) };
+  return { ...terms, ...sizes, maxChannelSat };
 }

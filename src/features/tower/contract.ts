@@ -1,12 +1,12 @@
 /** Methods of a daemon that is a watchtower. `towers.ts` has those by which a node uses one. */
 import { z } from 'zod';
-import { blockHeight, count, integer, msat, nodeId, sat, txid, unixMs } from '../../api/fields.ts';
-import { withIso } from '../../api/iso-times.ts';
-import { method } from '../../api/method.ts';
 import { ALICE, BOB } from '../../api/contract/examples.ts';
 import { alarm } from '../../api/contract/pending-types.ts';
 import { sync } from '../../api/contract/sync.ts';
 import { towerName } from '../../api/contract/towers.ts';
+import { blockHeight, count, integer, msat, nodeId, sat, txid, unixMs } from '../../api/fields.ts';
+import { withIso } from '../../api/iso-times.ts';
+import { method } from '../../api/method.ts';
 
 /** An invitation for guests has these terms unless its owner gives others. A million states take 370 MB of disk. */
 export const DEFAULT_GUEST_UPDATES = 1_000_000;
@@ -101,7 +101,7 @@ const exampleGuestInvitation = {
   },
 } satisfies z.input<typeof invitation>;
 
-export const towerMethods = {
+export const methods = {
   towerinvite: method({
     summary: 'Make an address at which a node can use this tower',
     description:

@@ -1,25 +1,21 @@
 import { toString } from 'uint8arrays';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { NodeApi, Output } from '../../api/contract.ts';
-import type { FeedType, WebhookPayload } from '../../api/contract/feed.ts';
-import type { webhooksMethods } from './contract.ts';
-import { ApiError } from '../../api/errors.ts';
-import { hasType } from '../../lightning/feed/money-feed.ts';
-import type { Webhook } from './webhook-store.ts';
-import type { WebhookStatus } from './webhooks.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
 import { checkCursor } from '../../api/answers/feed-api.ts';
 import { seconds } from '../../api/answers/payments/payment-views.ts';
+import type { FeedType, WebhookPayload } from '../../api/contract/feed.ts';
+import { ApiError } from '../../api/errors.ts';
+import type { Answers } from '../../api/method.ts';
+import { hasType } from '../../lightning/feed/money-feed.ts';
+import type { NodeParts } from '../../node/node-parts.ts';
+import type { Output } from '../all/contract.ts';
+import type { methods } from './contract.ts';
+import type { Webhook } from './webhook-store.ts';
+import type { Webhooks, WebhookStatus } from './webhooks.ts';
 
-export type WebhooksApiParts = Pick<NodeParts, 'webhooks' | 'moneyFeed' | 'options'>;
 type WebhookView = Output<'deletewebhook'>;
 
 /** The API's methods for webhooks. */
-export function webhooksApi({
-  webhooks,
-  moneyFeed,
-  options,
-}: WebhooksApiParts): Pick<NodeApi, keyof typeof webhooksMethods> {
+export function webhooksApi({ moneyFeed, options }: NodeParts, webhooks: Webhooks): Answers<typeof methods> {
   const view = (webhook: Webhook): WebhookView => webhookView(webhooks.statusOf(webhook));
   const find = (id: number): Webhook => {
     const webhook = webhooks.list().find((each) => each.id === id);

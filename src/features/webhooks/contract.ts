@@ -1,10 +1,10 @@
 /** Methods by which the owner has the feed's events posted to a URL. */
 import { z } from 'zod';
-import { pastedWord } from '../../common/input/clean.ts';
+import { chosenTypes, EXAMPLE_EVENT_ID, feedType } from '../../api/contract/feed.ts';
 import { count, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
-import { chosenTypes, EXAMPLE_EVENT_ID, feedType } from '../../api/contract/feed.ts';
+import { pastedWord } from '../../common/input/clean.ts';
 
 const EXAMPLE_URL = 'https://shop.example/webhook';
 
@@ -52,7 +52,7 @@ const exampleWebhook = {
   createdAt: 1_795_000_000,
 } satisfies z.input<typeof webhook>;
 
-export const webhooksMethods = {
+export const methods = {
   createwebhook: method({
     summary: 'Have events about money posted to a URL',
     description:
@@ -123,4 +123,10 @@ export const webhooksMethods = {
     cli: { args: ['id'], verb: 'webhook delete', example: 'runnel webhook delete 1' },
     example: { input: { id: 1 }, output: exampleWebhook },
   }),
+};
+
+export const alarms = {
+  /** The receiver of a webhook has not acknowledged an event for ten minutes. */
+  webhook_failing:
+    'no event is lost: `runnel webhook list` shows the error, and once the receiver works, `runnel webhook replay` posts what waits at once; `runnel webhook delete` ends the attempts',
 };

@@ -1,7 +1,8 @@
-import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { FeedEntry, MoneyFeed } from '../../lightning/feed/money-feed.ts';
+import type { Own } from '../../node/feature.ts';
+import type * as contract from './contract.ts';
 import type { AttemptResult, WebhookMessage, WebhookSender } from './webhook-sender.ts';
 import type { Delivery, Webhook, WebhookStore } from './webhook-store.ts';
 
@@ -12,7 +13,7 @@ export interface DeliveryOptions {
   readonly messageOf: (entry: FeedEntry) => WebhookMessage;
   /** Runs `work` in the transaction of the next turn, so that it shares the commit of the payments. */
   readonly write: (work: () => void) => Promise<void>;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly alarms: Own<typeof contract>['alarms'];
   readonly clock: Clock;
   readonly logger: Logger;
 }

@@ -1,3 +1,5 @@
+import type { Gate } from '../../common/runtime/gate.ts';
+
 /** These parts of a request are the same in each attempt. */
 export interface WebhookMessage {
   /** The value of the header `webhook-id`. */
@@ -25,3 +27,9 @@ export type WebhookSender = (
   message: WebhookMessage,
   signal: AbortSignal,
 ) => Promise<AttemptResult>;
+
+/** Holds each request until the node's commits are acknowledged. */
+export const gatedSender =
+  (send: WebhookSender, gate: Gate): WebhookSender =>
+  (target, message, signal) =>
+    gate.through(() => send(target, message, signal)).catch((error: Error) => ({ error: error.message }));

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { SideParameters } from '../../../machines/channel/data.ts';
 import type { StaticChannel } from '../../../machines/channel/connection/recovering.ts';
+import type { SideParameters } from '../../../machines/channel/data.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { isPeerAddress } from '../../common/input/peer-address.ts';
 import type { BackupStream } from './backup-stream.ts';

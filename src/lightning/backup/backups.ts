@@ -1,6 +1,5 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { EventHub } from '../../api/events.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
@@ -10,24 +9,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import { decodeBackup, type BackupOwner } from './backup-codec.ts';
-import type { BackupChannel, BackupContent } from './backup-content.ts';
-import {
-  BackupWriter,
-  channelIdIn,
-  type BackupFile,
-  type KnownInBackup,
-} from './backup-writer.ts';
-import { firstHeightOfSeed } from './birthday.ts';
-import { numChannelsIn } from './copy-codec.ts';
-import { BackupError } from './errors.ts';
-import {
-  isSame,
-  planRestore,
-  withoutAddresses,
-  type KnownChannels,
-  type RestorePlan,
-} from './restore.ts';
+import type { ChainFeed } from '../chain/chain-feed.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { announcedAddresses } from '../gossip/announced-addresses.ts';
@@ -37,7 +19,13 @@ import { fromBackup, isBackedUp, toBackup } from '../streams/backup.ts';
 import type { StreamStore } from '../streams/stream-store.ts';
 import type { Stream } from '../streams/stream.ts';
 import type { Streams } from '../streams/streams.ts';
-import type { ChainFeed } from '../chain/chain-feed.ts';
+import { decodeBackup, type BackupOwner } from './backup-codec.ts';
+import type { BackupChannel, BackupContent } from './backup-content.ts';
+import { BackupWriter, channelIdIn, type BackupFile, type KnownInBackup } from './backup-writer.ts';
+import { firstHeightOfSeed } from './birthday.ts';
+import { numChannelsIn } from './copy-codec.ts';
+import { BackupError } from './errors.ts';
+import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
 
 /** A start is to restore this. */
 export interface Recovery {
@@ -66,7 +54,7 @@ export interface BackupsOptions {
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
-  readonly events: EventHub;
+  readonly onWritten: (numChannels: number) => void;
   readonly channels: ChannelManager;
   readonly streams: Streams;
   readonly streamStore: Pick<StreamStore, 'known'>;
@@ -102,7 +90,7 @@ export class Backups {
   #onChange: () => void = () => {};
 
   constructor(options: BackupsOptions) {
-    const { signer, chainName, clock, randomBytes, events, logger, channels, wallet, feed } = options;
+    const { signer, chainName, clock, randomBytes, logger, channels, wallet, feed } = options;
     this.#options = options;
     this.owner = { network: chainName, nodeId: signer.node.nodeId, cipher: signer.backup };
     this.#writer = new BackupWriter({
@@ -118,7 +106,7 @@ export class Backups {
       onChanged: () => this.#onChange(),
       onWritten: (numChannels) => {
         options.alarms.clear('backup_outdated', ALARM_KEY);
-        events.publish({ type: 'backup', timeMs: clock.now(), numChannels });
+        options.onWritten(numChannels);
       },
       onProblem: (error) => {
         const reason = error instanceof Error ? error.message : String(error);

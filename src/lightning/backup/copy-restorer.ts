@@ -2,27 +2,39 @@ import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/commitments/de
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { ChainEvent } from '../../bitcoin/chain/chain.ts';
+import type { Chain, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Turn, TurnEvent } from '../../common/runtime/turn.ts';
+import type { ChainFeed } from '../chain/chain-feed.ts';
+import { FundingHistory } from '../chain/funding-history.ts';
+import { scriptsOfStream } from '../chain/watched-scripts.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LightningOptions } from '../options.ts';
+import type { PeerManager } from '../peers/peer-manager.ts';
+import { fromBackup } from '../streams/backup.ts';
+import type { Streams } from '../streams/streams.ts';
 import type { BackupContent } from './backup-content.ts';
 import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
+import type { Backups } from './backups.ts';
 import { decodeCopy } from './copy-codec.ts';
 import type { CopyStore, FoundCopy } from './copy-store.ts';
 import { withoutAddresses, type RestorePlan } from './restore.ts';
-import { fromBackup } from '../streams/backup.ts';
-import { FundingHistory } from '../chain/funding-history.ts';
-import { scriptsOfStream } from '../chain/watched-scripts.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
 
-export type RestorerParts = Pick<
-  NodeParts,
-  'alarms' | 'backups' | 'channels' | 'dispatcher' | 'feed' | 'peers' | 'startChain' | 'streams'
->;
+export interface RestorerParts {
+  readonly alarms: Alarms;
+  readonly backups: Backups;
+  readonly channels: ChannelManager;
+  readonly dispatcher: Dispatcher;
+  readonly feed: ChainFeed;
+  readonly peers: PeerManager;
+  readonly startChain: Pick<Chain, 'tip' | 'blockAt'>;
+  readonly streams: Streams;
+}
 
 export interface CopyRestorerOptions
-  extends RestorerParts, Pick<NodeOptions, 'chain' | 'chainHash' | 'clock' | 'logger' | 'signer'> {
+  extends RestorerParts, Pick<LightningOptions, 'chain' | 'chainHash' | 'clock' | 'logger' | 'signer'> {
   readonly store: CopyStore;
   /** Called when the node has all channels of this peer's copy. */
   readonly onRestored: (nodeId: NodeId) => void;

@@ -11,22 +11,15 @@ import { hasFeature } from '../../../protocols/wire/features.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { LiveActor } from '../../common/runtime/live-actor.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
+import type { LightningOptions } from '../options.ts';
 import { NONCE_BYTES } from './backup-codec.ts';
 import type { BackupContent } from './backup-content.ts';
-import {
-  copyFor,
-  decodeCopy,
-  digestOf,
-  encodeCopy,
-  numChannelsIn,
-  withoutUnfunded,
-} from './copy-codec.ts';
+import { copyFor, decodeCopy, digestOf, encodeCopy, numChannelsIn, withoutUnfunded } from './copy-codec.ts';
+import type { RestorerParts } from './copy-restorer.ts';
 import type { CopyRecord, CopyStore } from './copy-store.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
 
 export interface PeerCopiesOptions
-  extends Pick<NodeParts, 'backups' | 'peers'>, Pick<NodeOptions, 'clock' | 'logger' | 'randomBytes'> {
+  extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
   readonly store: CopyStore;
   /** Gets each copy that a peer returns, and tells whether it has channels that the node lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;

@@ -2,12 +2,12 @@ import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import { StorageError } from '../../common/storage/database.ts';
-import { CopyStore } from './copy-store.ts';
 import { lifecycleOf } from '../channels/lifecycle.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import type { LightningOptions } from '../options.ts';
 import { HeldBlobs, type Standing } from '../peers/held-blobs.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 import { CopyRestorer, type RestorerParts } from './copy-restorer.ts';
+import { CopyStore } from './copy-store.ts';
 import { PeerCopies } from './peer-copies.ts';
 
 type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
@@ -19,7 +19,7 @@ export class PeerStorage {
   readonly restorer: CopyRestorer;
   readonly #parts: RestorerParts;
 
-  constructor(options: NodeOptions, parts: RestorerParts) {
+  constructor(options: LightningOptions, parts: RestorerParts) {
     const { channels, feed, backups } = parts;
     const store = new CopyStore(options.database);
     const tried = (use: () => void): void => {

@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
-import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { StaticChannel } from '../../../machines/channel/connection/recovering.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';

@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/announcing.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/commitments/deadlines.ts';
-import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
 import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
+import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -10,10 +10,9 @@ import type { Turn } from '../../common/runtime/turn.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { MoneyFeed } from '../feed/money-feed.ts';
+import { walletEntry, type MoneyFeed } from '../feed/money-feed.ts';
+import type { Slots } from '../slots.ts';
 import type { Streams } from '../streams/streams.ts';
-import type { OutsideStore } from '../../features/cold/outside-store.ts';
-import { walletEntry } from '../../api/answers/events/feed-events.ts';
 import { BlockWatch } from './block-watch.ts';
 import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
 
@@ -36,7 +35,7 @@ export const chainMigrations: readonly Migration[] = [
 export class ChainFeed {
   readonly #database: Database;
   readonly #wallet: Wallet;
-  readonly #outsideStore: Pick<OutsideStore, 'handleChainEvent'>;
+  readonly #slots: Pick<Slots, 'outsideCoins'>;
   readonly #moneyFeed: Pick<MoneyFeed, 'add'>;
   readonly #channels: ChannelManager;
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
@@ -53,14 +52,14 @@ export class ChainFeed {
   constructor(options: {
     database: Database;
     wallet: Wallet;
-    outsideStore: Pick<OutsideStore, 'handleChainEvent'>;
+    slots: Pick<Slots, 'outsideCoins'>;
     moneyFeed: Pick<MoneyFeed, 'add'>;
     channels: ChannelManager;
     streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   }) {
     this.#database = options.database;
     this.#wallet = options.wallet;
-    this.#outsideStore = options.outsideStore;
+    this.#slots = options.slots;
     this.#moneyFeed = options.moneyFeed;
     this.#channels = options.channels;
     this.#streams = options.streams;
@@ -182,7 +181,7 @@ export class ChainFeed {
     if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
     for (const event of this.#pending) {
       this.#tellWallet(event);
-      this.#outsideStore.handleChainEvent(event);
+      this.#slots.outsideCoins.handleChainEvent(event);
     }
     if (this.#tip === undefined || this.#tip === this.#savedTip) return;
     this.#database.run(

@@ -10,9 +10,9 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { PeerManager } from '../peers/peer-manager.ts';
-import { leadingSplice, whyNotReplaceable } from '../../api/answers/events/splice-progress.ts';
+import { leadingSplice, whyNotReplaceable } from '../channels/splicing/splice-progress.ts';
 import { areCoinsFree, isSigningSplice, isWithoutCoins, SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
+import type { PeerManager } from '../peers/peer-manager.ts';
 import { nameOf } from './endings.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 

@@ -1,18 +1,23 @@
 import { createActor, type Actor } from 'xstate';
 import { deadlineFailure, FORCEABLE } from '../../../machines/channel/commitments/deadlines.ts';
-import { READING_MS, wakingMachine } from '../../../machines/waking/waking.machine.ts';
-import type { WakingEffect, WakingEvent, WakingTimer } from '../../../machines/waking/waking.machine.ts';
+import {
+  READING_MS,
+  wakingMachine,
+  type WakingEffect,
+  type WakingEvent,
+  type WakingTimer,
+} from '../../../machines/waking/waking.machine.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { SleepWatch } from '../../common/runtime/sleep-watch.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { Discovery } from '../discovery/discovery.ts';
+import type { LightningOptions } from '../options.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
 import type { ChainFeed } from './chain-feed.ts';
 import type { ChainFollower } from './chain-follower.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 
-type Options = Pick<NodeOptions, 'clock' | 'chain' | 'logger' | 'isChainOld' | 'lostAddress'>;
+type Options = Pick<LightningOptions, 'clock' | 'chain' | 'logger' | 'isChainOld' | 'lostAddress'>;
 
 interface Parts {
   readonly channels: ChannelManager;

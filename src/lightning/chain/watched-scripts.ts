@@ -6,14 +6,14 @@ import { returnScript, streamScript } from '../../../machines/stream/script.ts';
 import type { StreamTerms } from '../../../machines/stream/terms.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { Slots } from '../slots.ts';
 import type { Streams } from '../streams/streams.ts';
-import type { OutsideStore } from '../../features/cold/outside-store.ts';
 
 export interface WatchedScriptsOptions {
   readonly wallet: Pick<Wallet, 'watchedScripts'>;
   readonly channels: Pick<ChannelManager, 'all'>;
   readonly streams: Pick<Streams, 'all'>;
-  readonly outsideStore: Pick<OutsideStore, 'watchedScripts'>;
+  readonly slots: Pick<Slots, 'outsideCoins'>;
 }
 
 /**
@@ -27,7 +27,7 @@ export function watchedScripts({
   wallet,
   channels,
   streams,
-  outsideStore,
+  slots,
 }: WatchedScriptsOptions): () => Uint8Array[] | undefined {
   const ofChannel = remembered(scriptsOfChannel);
   const ofStream = remembered(scriptsOfStream);
@@ -35,7 +35,7 @@ export function watchedScripts({
     wallet.watchedScripts()?.concat(
       [...channels.all()].flatMap(({ data }) => ofChannel(data)),
       streams.all().flatMap(({ terms }) => ofStream(terms)),
-      outsideStore.watchedScripts(),
+      slots.outsideCoins.watchedScripts(),
     );
 }
 

@@ -1,4 +1,8 @@
-import { awaitedAnswers, promptAnswers, type PromptAnswer } from '../../../machines/channel/connection/awaited-answers.ts';
+import {
+  awaitedAnswers,
+  promptAnswers,
+  type PromptAnswer,
+} from '../../../machines/channel/connection/awaited-answers.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from './live-channel.ts';
 

@@ -1,7 +1,7 @@
+import { localCommitment, remoteCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
-import { localCommitment, remoteCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { secretStoreOf, type SecretStore } from '../../../machines/commitment/secrets.ts';

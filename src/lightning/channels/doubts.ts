@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/reestablish.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
 import { unsecuredSat } from '../../../machines/onchain/claims.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
@@ -10,12 +10,12 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import { pastUnknownIndexes } from '../backup/restore.ts';
+import { nameOf, type Endings } from '../chain/endings.ts';
+import type { Funding } from '../chain/funding.ts';
+import type { LightningOptions } from '../options.ts';
 import type { ChannelManager } from './channel-manager.ts';
 import { DoubtStore, EVERY_CHANNEL } from './doubt-store.ts';
 import type { LiveChannel } from './live-channel.ts';
-import { nameOf, type Endings } from '../chain/endings.ts';
-import type { Funding } from '../chain/funding.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 
 /** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
 const COMMITMENT_LOCKTIME = 0x20;
@@ -32,7 +32,7 @@ interface Parts {
   readonly endings: Pick<Endings, 'update'>;
 }
 
-type Options = Pick<NodeOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
+type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
 
 /**
  * Withholds our commitment of each channel whose latest state may be missing, as machines/doubt decides. The peer could

@@ -2,9 +2,9 @@ import { awaitedAnswers, promptAnswers } from '../../../machines/channel/connect
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { nameOf } from '../chain/endings.ts';
 import type { ChannelManager } from './channel-manager.ts';
 import type { LiveChannel } from './live-channel.ts';
-import { nameOf } from '../chain/endings.ts';
 
 /** A new connection mends most faults, so a channel may end this many in a row at once. */
 export const FREE_HANG_UPS = 2;

@@ -8,14 +8,14 @@ import {
   type ChannelSnapshot,
   type ChannelStateValue,
 } from '../../../machines/channel/channel.ts';
+import { localCommitment, prepareKeys } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated, type ChannelEnvironment } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
+import { remoteCommitmentTxids } from '../../../machines/channel/ending/spending.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { localCommitment, prepareKeys } from '../../../machines/channel/commitments/requests.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
-import { remoteCommitmentTxids } from '../../../machines/channel/ending/spending.ts';
 import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';

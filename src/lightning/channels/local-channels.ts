@@ -1,8 +1,8 @@
+import { inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { affordableMsat } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
-import type { ChannelManager } from './channel-manager.ts';
 import type { LocalChannel } from '../routing/route-request.ts';
+import type { ChannelManager } from './channel-manager.ts';
 
 /**
  * The node's own channels as the router sees them, with the amount that each can send. A channel that is full or

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { balancesBeside, commitmentSpec, type Version } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { balancesBeside, commitmentSpec, type Version } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
 import { isMutualClose } from '../../../machines/channel/ending/spending.ts';

@@ -1,4 +1,7 @@
+import { bytesOf } from '../../../protocols/hex.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import type { BlockMovement } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
 import { feedMigrations } from './schema.ts';
@@ -218,3 +221,9 @@ const entryOf = (row: EntryRow): FeedEntry => ({
   amountMsat: row.amount_msat ?? undefined,
   snapshot: row.snapshot ?? undefined,
 });
+
+export function walletEntry(movement: BlockMovement, isReversed: boolean): NewEntry {
+  const { txid, receivedSat, spentSat } = movement;
+  const type = isReversed ? 'onchain.reversed' : spentSat > receivedSat ? 'onchain.sent' : 'onchain.received';
+  return { type, subject: bytesOf(txid), snapshot: encodeJson(movement) };
+}

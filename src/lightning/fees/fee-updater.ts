@@ -1,13 +1,13 @@
-import { highestProposal } from '../../../machines/channel/commitments/fee-exposure.ts';
 import { namesClosingFee } from '../../../machines/channel/closing/negotiating.ts';
+import { highestProposal } from '../../../machines/channel/commitments/fee-exposure.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { nameOf } from '../chain/endings.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { nameOf } from '../chain/endings.ts';
 import {
   CLOSING_TARGET_BLOCKS,
   COMMITMENT_TARGET_BLOCKS,

@@ -1,21 +1,21 @@
+import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { affordableMsat, isFull, spendableMsat } from '../../../machines/channel/commitments/balances.ts';
-import { negotiated } from '../../../machines/channel/context.ts';
 import { exceedsDustExposure } from '../../../machines/channel/commitments/dust.ts';
 import { isNearExposureLimit } from '../../../machines/channel/commitments/fee-exposure.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { lossOf } from '../../../machines/channel/ending/lost-htlcs.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { breaksPeerReserve, receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
 import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { ChannelDirectory, OwnChannel } from './directory.ts';
-import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
-import { channelsInto } from '../routing/graph/channels-into.ts';
 import type { ChannelUpdates } from '../gossip/own/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 import type { RiskAccount } from '../risk/risk-account.ts';
+import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
+import { channelsInto } from '../routing/graph/channels-into.ts';
+import type { ChannelDirectory, OwnChannel } from './directory.ts';
 
 export interface DirectoryOptions {
   readonly channels: ChannelManager;

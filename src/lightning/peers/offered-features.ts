@@ -6,7 +6,7 @@ import {
   featureBits,
   FEATURES,
 } from '../../../protocols/wire/features.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { LightningOptions } from '../options.ts';
 
 /**
  * The features that this node supports (BOLT 9). Those that it cannot work without are required. Anchors are needed as
@@ -49,11 +49,11 @@ export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 /** Adds and removes the features that depend on the owner's settings. */
 export function asChosen(
   features: Uint8Array,
-  options: Pick<NodeOptions, 'channelPolicy' | 'legacyClose' | 'selling'>,
+  options: Pick<LightningOptions, 'channelPolicy' | 'legacyClose' | 'isProvider'>,
 ): Uint8Array {
   const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
   const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
   // bLIP 50, "Lightning Feature Bit": only providers set this bit.
-  if (options.selling !== undefined) bits.push(FEATURES.option_supports_lsps.bit + 1);
+  if (options.isProvider === true) bits.push(FEATURES.option_supports_lsps.bit + 1);
   return encodeFeatureBits(bits);
 }

@@ -6,17 +6,17 @@ import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type Message, type MessageOf, type StreamMessage } from '../../../protocols/wire/messages.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
+import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { Doubts } from '../channels/doubts.ts';
+import type { HangUps } from '../channels/hang-ups.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import type { ChannelAccepter } from '../channels/opening/channel-accepter.ts';
+import type { ChannelOpener } from '../channels/opening/channel-opener.ts';
+import type { SpliceAllowance } from '../channels/splicing/splice-allowance.ts';
 import type { Backlog } from './backlog.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerHandlers } from './peer.ts';
-import type { PeerStorage } from '../backup/peer-storage.ts';
-import type { ChannelAccepter } from '../channels/opening/channel-accepter.ts';
-import type { ChannelOpener } from '../channels/opening/channel-opener.ts';
-import type { Doubts } from '../channels/doubts.ts';
-import type { HangUps } from '../channels/hang-ups.ts';
-import type { SpliceAllowance } from '../channels/splicing/splice-allowance.ts';
 
 export interface PeerRouterOptions {
   readonly channels: ChannelManager;

@@ -1,7 +1,6 @@
 import { maxOf, minOf, toMsat, toSatCeil, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
 import { DEFAULT_MAX_UNBACKED_SAT } from '../fees/fee-reserve.ts';
-import { defaultBuying } from '../../features/buying/settings.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { LightningOptions } from '../options.ts';
 import type { Stake, Threat } from './stakes.ts';
 
 /** By default the node bears so many peers at their limit. */
@@ -30,14 +29,14 @@ export interface RiskLimits {
 }
 
 export type LimitOptions = Pick<
-  NodeOptions,
-  'maxPeerRiskSat' | 'maxRiskSat' | 'maxUnbackedSat' | 'buying' | 'channelPolicy'
+  LightningOptions,
+  'maxPeerRiskSat' | 'maxRiskSat' | 'maxUnbackedSat' | 'maxPurchaseRiskSat' | 'channelPolicy'
 >;
 
 /** By default a peer can use the largest of the separate limits once, beside the dust of two full channels. */
 export function riskLimits(options: LimitOptions): RiskLimits {
-  const { maxPeerRiskSat, maxRiskSat, maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, buying = defaultBuying } = options;
-  const largestSat = [maxUnbackedSat, buying.maxTrustedSat, buying.maxPriceSat].reduce(maxOf);
+  const { maxPeerRiskSat, maxRiskSat, maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, maxPurchaseRiskSat = 0n } = options;
+  const largestSat = maxOf(maxUnbackedSat, maxPurchaseRiskSat);
   const usualSat = largestSat + 2n * toSatCeil(options.channelPolicy.maxDustHtlcExposureMsat);
   const peerSat = maxPeerRiskSat ?? usualSat;
   return {

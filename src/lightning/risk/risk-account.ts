@@ -1,7 +1,6 @@
 import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
-import type { Purchase } from '../../../machines/liquidity/purchase.ts';
 import {
   MAX_MSAT,
   maxOf,
@@ -14,7 +13,6 @@ import {
   type Sat,
 } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
 import {
   awaitsSplice,
   exceedsSpliceExposure,
@@ -23,8 +21,9 @@ import {
   exposureMsat,
 } from '../channels/splicing/splice-exposure.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
-import type { Capital } from '../../features/selling/capital.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { LightningOptions } from '../options.ts';
+import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+import type { Slots } from '../slots.ts';
 import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
 import {
   countedMsat,
@@ -35,7 +34,7 @@ import {
   type RiskLimits,
 } from './limits.ts';
 import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
-import { channelStakes, htlcStake, purchaseStakes, type Channels, type Stake, type Threat } from './stakes.ts';
+import { channelStakes, htlcStake, type Channels, type Stake, type Threat } from './stakes.ts';
 import { isChosenFunding, limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
 
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
@@ -45,9 +44,9 @@ export interface RiskParts {
   readonly reserve: Pick<FeeReserve, 'backing' | 'isShort' | 'maxUnbackedSat'>;
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
-  readonly purchases: () => readonly Purchase[];
+  readonly purchases: Slots['purchases']['stakes'];
   /** The provider's budget limits the dust in the channels that it has sold. */
-  readonly mayCarryDust: Capital['mayCarryDust'];
+  readonly mayCarryDust: Slots['soldChannels']['mayCarryDust'];
 }
 
 export interface LimitedSum extends RiskSum {
@@ -67,13 +66,13 @@ export interface RiskReport extends LimitedSum {
  * present turn, so an amount counts until it is safe or lost.
  */
 export class RiskAccount {
-  readonly #options: Pick<NodeOptions, 'channelPolicy' | 'logger'>;
+  readonly #options: Pick<LightningOptions, 'channelPolicy' | 'logger'>;
   readonly #parts: RiskParts;
   readonly #limits: RiskLimits;
   /** A peer can cause refusals at will, so only the first one after each block is logged. */
   #refusedAtHeight: number | undefined;
 
-  constructor(options: LimitOptions & Pick<NodeOptions, 'logger'>, parts: RiskParts) {
+  constructor(options: LimitOptions & Pick<LightningOptions, 'logger'>, parts: RiskParts) {
     this.#options = options;
     this.#parts = parts;
     this.#limits = riskLimits(options);
@@ -207,7 +206,7 @@ export class RiskAccount {
   #isFarFromLimits(peer: NodeId, unlistedMsat: Msat, conditions: Conditions): boolean {
     const { channels, purchases } = this.#parts;
     const limits = this.#limits;
-    let peerMsat = unlistedMsat + sumOf(purchaseStakes(purchases()).map(({ amountMsat }) => amountMsat));
+    let peerMsat = unlistedMsat + sumOf(purchases().map(({ amountMsat }) => amountMsat));
     if (conditions.isReserveShort) peerMsat += toMsat(limits.peer.maxUnbackedSat);
     let nodeMsat = peerMsat;
     const exempt = new Map<NodeId, Msat>();
@@ -237,7 +236,7 @@ export class RiskAccount {
   }
 
   #stakes(conditions: Conditions, accepted: readonly AcceptedHtlc[] = this.#parts.accepted()): Stake[] {
-    return [...channelStakes(this.#parts.channels, accepted, conditions), ...purchaseStakes(this.#parts.purchases())];
+    return [...channelStakes(this.#parts.channels, accepted, conditions), ...this.#parts.purchases()];
   }
 
   #conditions(isReserveShort: boolean = this.#parts.reserve.isShort()): Conditions {

@@ -1,11 +1,9 @@
 /** Lists the amounts that peers could take. Each is listed once, however many peers and ways could take it. */
-import type { Purchase } from '../../../machines/liquidity/purchase.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
 import { htlcKey } from '../payments/htlc-key.ts';
-import { costOf } from '../../features/buying/purchases.ts';
 import { dustLimitMsat } from './dust.ts';
 import { isBalanceAtRisk, isChosenFunding, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
 
@@ -84,14 +82,3 @@ function* offeredHtlcs({ data, htlcs }: LiveChannel, isUndoable: boolean): Itera
     if (kind === 'htlc' && htlc?.direction === 'offered' && spend === undefined)
       yield { id: htlc.id, amountMsat: htlc.amountMsat, isPaid: paymentPreimage !== undefined };
 }
-
-const UNDELIVERED: ReadonlySet<Purchase['state']> = new Set(['paying', 'paid', 'confirming', 'overdue']);
-
-/** Lists the prices that are paid, or being paid, for channels that have not confirmed. */
-export const purchaseStakes = (purchases: readonly Purchase[]): Stake[] =>
-  purchases
-    .filter(({ state }) => UNDELIVERED.has(state))
-    .map((purchase) => ({
-      amountMsat: purchase.kind === 'jit' ? purchase.feePaidMsat : costOf(purchase),
-      threats: [{ peer: purchase.provider, part: 'purchases' }],
-    }));

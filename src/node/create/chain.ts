@@ -1,4 +1,5 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { alarmEvent } from '../../api/answers/events/channel-events.ts';
 import { persistentChain } from '../../bitcoin/chain/backend.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
@@ -8,24 +9,23 @@ import { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../common/alarms/alarms.ts';
 import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
-import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
-import type { Streams } from '../../lightning/streams/streams.ts';
-import { alarmEvent } from '../../api/answers/events/channel-events.ts';
-import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
-import { OutsideStore } from '../../features/cold/outside-store.ts';
-import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
-import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
-import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
-import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
-import type { NodeOptions } from '../node-options.ts';
 import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
+import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
 import { Endings } from '../../lightning/chain/endings.ts';
 import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
+import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
+import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
+import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
+import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
+import type { Slots } from '../../lightning/slots.ts';
+import type { Streams } from '../../lightning/streams/streams.ts';
+import type { NodeOptions } from '../node-options.ts';
 
 /**
  * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
@@ -42,7 +42,6 @@ export interface ChainParts {
   readonly feed: ChainFeed;
   readonly follower: ChainFollower;
   readonly funding: Funding;
-  readonly outsideStore: OutsideStore;
   readonly trustedFundings: TrustedFundings;
   readonly sweeper: Sweeper;
   readonly endings: Endings;
@@ -72,11 +71,13 @@ export function createChain(
     streams,
     dispatcher,
     moneyFeed,
+    slots,
   }: {
     readonly channels: ChannelManager;
     readonly streams: Streams;
     readonly dispatcher: Dispatcher;
     readonly moneyFeed: MoneyFeed;
+    readonly slots: Slots;
   },
   stopping: AbortSignal,
 ): ChainParts {
@@ -104,15 +105,14 @@ export function createChain(
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
     cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },
   });
-  const outsideStore = new OutsideStore(database);
-  const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed, outsideStore });
+  const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed, slots });
   const follower = new ChainFollower({
     chain,
     startChain,
     clock,
     dispatcher,
     feed,
-    watchedScripts: watchedScripts({ wallet, channels, streams, outsideStore }),
+    watchedScripts: watchedScripts({ wallet, channels, streams, slots }),
   });
   const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
   const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
@@ -128,7 +128,6 @@ export function createChain(
     feed,
     follower,
     funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
-    outsideStore,
     trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     sweeper,
     endings: new Endings({

@@ -1,9 +1,9 @@
+import { ChannelEvents } from '../../api/answers/events/channel-events.ts';
 import { checkChannels } from '../../lightning/channels/channel-check.ts';
 import { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import type { NodeOptions } from '../node-options.ts';
 import { ForwardingPolicies } from '../../lightning/policies/forwarding-policies.ts';
-import { ChannelEvents } from '../../api/answers/events/channel-events.ts';
+import type { NodeOptions } from '../node-options.ts';
 
 /** The node's channels with their forwarding policies, and the source of their events. */
 export interface ChannelParts {
@@ -23,10 +23,10 @@ export function createChannels({
   channelPolicy: policy,
   forwardingPolicy,
   journalLimits,
-  buying,
+  toSelfDelays,
 }: Pick<
   NodeOptions,
-  'database' | 'signer' | 'clock' | 'channelPolicy' | 'forwardingPolicy' | 'journalLimits' | 'buying'
+  'database' | 'signer' | 'clock' | 'channelPolicy' | 'forwardingPolicy' | 'journalLimits' | 'toSelfDelays'
 >): ChannelParts {
   const channelStore = new ChannelStore(database);
   const repairedIndexes = checkChannels(channelStore, signer);
@@ -35,7 +35,7 @@ export function createChannels({
     signer,
     clock,
     policy,
-    toSelfDelays: buying?.delays,
+    toSelfDelays,
     ...(journalLimits && { journalLimits }),
   });
   return {

@@ -2,8 +2,8 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { Dialler } from '../../lightning/onion-messages/dialler.ts';
 import { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import { Surroundings } from '../../lightning/onion-messages/surroundings.ts';
-import type { ChannelParts } from './channels.ts';
 import type { NodeOptions } from '../node-options.ts';
+import type { ChannelParts } from './channels.ts';
 import type { NetworkParts } from './network.ts';
 
 type Earlier = { readonly nodeId: NodeId } & Pick<ChannelParts, 'channels'> &

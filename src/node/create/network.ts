@@ -3,34 +3,34 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { StorageError } from '../../common/storage/database.ts';
+import { Backups } from '../../lightning/backup/backups.ts';
+import { Waking } from '../../lightning/chain/waking.ts';
+import { localChannels } from '../../lightning/channels/local-channels.ts';
+import { newAlias } from '../../lightning/channels/opening/aliases.ts';
+import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
+import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
 import { Discovery } from '../../lightning/discovery/discovery.ts';
 import type { Announcer } from '../../lightning/gossip/announcer.ts';
 import type { Stake } from '../../lightning/gossip/direct-gossip.ts';
 import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
+import { createAnnouncer } from '../../lightning/gossip/own/announcing.ts';
+import { ChannelUpdates } from '../../lightning/gossip/own/channel-updates.ts';
+import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.ts';
 import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
+import { initFeatures, nodeFeatures, asChosen } from '../../lightning/peers/offered-features.ts';
 import { peerLog, type PeerLog } from '../../lightning/peers/peer-log.ts';
 import { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../lightning/peers/peer-store.ts';
+import { BalanceFees } from '../../lightning/policies/balance-fees.ts';
 import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { LiquidityStore } from '../../lightning/routing/liquidity/liquidity-store.ts';
 import { Liquidity } from '../../lightning/routing/liquidity/liquidity.ts';
 import { Router } from '../../lightning/routing/router.ts';
-import type { ChainParts } from './chain.ts';
-import { newAlias } from '../../lightning/channels/opening/aliases.ts';
-import { Backups } from '../../lightning/backup/backups.ts';
-import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
-import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
-import type { ChannelParts } from './channels.ts';
-import { localChannels } from '../../lightning/channels/local-channels.ts';
 import type { NodeOptions } from '../node-options.ts';
-import { BalanceFees } from '../../lightning/policies/balance-fees.ts';
+import type { ChainParts } from './chain.ts';
+import type { ChannelParts } from './channels.ts';
 import type { StreamRows } from './streams.ts';
-import { Waking } from '../../lightning/chain/waking.ts';
-import { createAnnouncer } from '../../lightning/gossip/own/announcing.ts';
-import { ChannelUpdates } from '../../lightning/gossip/own/channel-updates.ts';
-import { initFeatures, nodeFeatures, asChosen } from '../../lightning/peers/offered-features.ts';
-import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.ts';
 
 /** The node's peers, the network as gossip describes it, and what the node announces of itself. */
 export interface NetworkParts {
@@ -177,6 +177,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       send: (nodeId, messages) => peers.send(nodeId, messages),
     }),
     backups: new Backups({
+      onWritten: (numChannels) => options.events.publish({ type: 'backup', timeMs: options.clock.now(), numChannels }),
       ...options,
       ...earlier,
       chain: earlier.startChain,

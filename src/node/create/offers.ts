@@ -1,10 +1,10 @@
+import { offerEvent, payoutEvent } from '../../api/answers/payments/offer-views.ts';
 import { OfferHub } from '../../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { Rates } from '../../lightning/rates/rates.ts';
-import { offerEvent, payoutEvent } from '../../api/answers/payments/offer-views.ts';
-import type { ChannelParts } from './channels.ts';
 import type { NodeOptions } from '../node-options.ts';
+import type { ChannelParts } from './channels.ts';
 
 interface Earlier extends Pick<ChannelParts, 'channels'> {
   readonly payments: PaymentHub;

@@ -2,27 +2,26 @@ import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts'
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { nodeName } from '../../api/answers/channels/shown-channel.ts';
+import { expiryEntry } from '../../api/answers/events/expiry-entry.ts';
+import { paymentEntry } from '../../api/answers/events/feed-events.ts';
+import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api/answers/events/payment-events.ts';
 import type { TokenStore } from '../../api/tokens/token-store.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Migration } from '../../common/storage/database.ts';
+import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
+import { channelDirectory } from '../../lightning/payments/channel-directory.ts';
 import { PaymentHub } from '../../lightning/payments/hub.ts';
-import type { JitGate } from '../../lightning/payments/jit-gate.ts';
 import type { Orders } from '../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
-import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
-import type { Streams } from '../../lightning/streams/streams.ts';
-import { nodeName } from '../../api/answers/channels/shown-channel.ts';
-import type { ChainParts } from './chain.ts';
-import { channelDirectory } from '../../lightning/payments/channel-directory.ts';
-import type { ChannelParts } from './channels.ts';
-import { expiryEntry } from '../../api/answers/events/expiry-entry.ts';
-import { paymentEntry } from '../../api/answers/events/feed-events.ts';
-import type { Inbound } from '../../features/buying/inbound.ts';
-import type { NetworkParts } from './network.ts';
-import type { NodeOptions } from '../node-options.ts';
 import type { RiskAccount } from '../../lightning/risk/risk-account.ts';
-import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api/answers/events/payment-events.ts';
+import type { Slots } from '../../lightning/slots.ts';
+import type { Streams } from '../../lightning/streams/streams.ts';
+import type { NodeOptions } from '../node-options.ts';
+import type { ChainParts } from './chain.ts';
+import type { ChannelParts } from './channels.ts';
+import type { NetworkParts } from './network.ts';
 
 type Earlier = {
   readonly nodeId: NodeId;
@@ -30,8 +29,7 @@ type Earlier = {
   readonly tokens: TokenStore;
   readonly streams: Streams;
   readonly moneyFeed: MoneyFeed;
-  readonly jit: () => JitGate;
-  readonly inbound: () => Pick<Inbound, 'handedOut'>;
+  readonly slots: Slots;
   readonly orders: () => Pick<Orders, 'ofInvoice'>;
   readonly risk: RiskAccount;
 } & Pick<ChannelParts, 'channels' | 'policies'> &
@@ -86,8 +84,7 @@ export function createPayments(
     tokens,
     streams,
     moneyFeed,
-    jit,
-    inbound,
+    slots,
     orders,
     channels,
     policies,
@@ -107,7 +104,7 @@ export function createPayments(
   const payments: PaymentHub = new PaymentHub({
     database,
     tokens,
-    jit,
+    jit: () => slots.jit,
     lockedSince: (tokenId, sinceMs) => streams.lockedSince(tokenId, sinceMs),
     clock,
     randomBytes,
@@ -147,7 +144,7 @@ export function createPayments(
         alarms.raise('channel_jammed', notice.key, { message, channelIndex: notice.channelIndex });
       }
       if (notice.type === 'jamOver') alarms.clear('channel_jammed', notice.key);
-      if (notice.type === 'invoice' && isForOthers(notice.invoice)) inbound().handedOut(notice.invoice);
+      if (notice.type === 'invoice' && isForOthers(notice.invoice)) slots.inbound.handedOut(notice.invoice);
       const event = paymentsEvent(notice, clock.now(), (id) => nodeName({ gossip }, id));
       if (event !== undefined) events.publish(event);
       if (notice.type !== 'payment' || notice.payment.finishedAtMs === undefined) return;

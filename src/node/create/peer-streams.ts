@@ -5,10 +5,10 @@ import { PeerLink } from '../../lightning/streams/peers/peer-link.ts';
 import { PeerPayee, type PeerPayment } from '../../lightning/streams/peers/peer-payee.ts';
 import { PeerPayer } from '../../lightning/streams/peers/peer-payer.ts';
 import { PeerStreams } from '../../lightning/streams/peers/peer-streams.ts';
+import type { NodeOptions } from '../node-options.ts';
 import type { ChainParts } from './chain.ts';
 import type { ChannelParts } from './channels.ts';
 import type { NetworkParts } from './network.ts';
-import type { NodeOptions } from '../node-options.ts';
 import type { StreamParts } from './streams.ts';
 
 /** These parts pay peers through stream channels, and are paid by them. */

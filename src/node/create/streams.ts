@@ -1,5 +1,6 @@
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Waking } from '../../lightning/chain/waking.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import { marginsOf } from '../../lightning/streams/margins.ts';
 import type { Costs } from '../../lightning/streams/payer-steps.ts';
@@ -9,10 +10,9 @@ import { StreamFunder } from '../../lightning/streams/stream-funder.ts';
 import { StreamReports } from '../../lightning/streams/stream-reports.ts';
 import { StreamStore } from '../../lightning/streams/stream-store.ts';
 import { Streams } from '../../lightning/streams/streams.ts';
+import type { NodeOptions } from '../node-options.ts';
 import type { ChainParts } from './chain.ts';
 import type { ChannelParts } from './channels.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { Waking } from '../../lightning/chain/waking.ts';
 
 /** The stream channels of a node, as they are on disk. */
 export interface StreamRows {

@@ -1,10 +1,10 @@
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import type { CoverOptions } from '../../lightning/towers/cover-options.ts';
 import { Towers } from '../../lightning/towers/towers.ts';
-import type { ChannelParts } from './channels.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { ChainParts } from './chain.ts';
-import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
+import type { ChannelParts } from './channels.ts';
 
 type Earlier = { readonly dispatcher: Dispatcher } & Pick<ChannelParts, 'channels'> &
   Pick<ChainParts, 'alarms' | 'wallet' | 'feed'>;

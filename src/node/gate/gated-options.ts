@@ -6,9 +6,7 @@ import { GateClosedError, type Gate } from '../../common/runtime/gate.ts';
 /** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { ConnectionTaker, TowerTransport } from '../../lightning/network/tower-transport.ts';
-import type { WebhookSender } from '../../features/webhooks/webhook-sender.ts';
 import type { NodeOptions } from '../node-options.ts';
-import type { NostrTransport } from '../../features/nwc/transport.ts';
 import { gatedNetwork } from './gated-network.ts';
 import { overriding } from './overriding.ts';
 
@@ -16,7 +14,7 @@ import { overriding } from './overriding.ts';
 type Withheld = (transaction: Transaction) => boolean;
 
 export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withheld): NodeOptions {
-  const { network, chain, towerTransport, events, nostr, sendWebhook } = options;
+  const { network, chain, towerTransport, events } = options;
   return {
     ...options,
     schedule: afterAcknowledgement(options, gate),
@@ -24,8 +22,6 @@ export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withh
     chain: gatedChain(chain, gate, isWithheld),
     towerTransport: gatedTowers(towerTransport, gate),
     events: overriding(events, { publish: (event) => gate.after(() => events.publish(event)) }),
-    ...(nostr && { nostr: gatedNostr(nostr, gate) }),
-    ...(sendWebhook && { sendWebhook: gatedWebhooks(sendWebhook, gate) }),
   };
 }
 
@@ -96,24 +92,3 @@ function gatedTowers(transport: TowerTransport, gate: Gate): TowerTransport {
     dial: (address, key, signal, take) => gate.through(() => transport.dial(address, key, signal, gated(take))),
   });
 }
-
-function gatedNostr(nostr: NostrTransport, gate: Gate): NostrTransport {
-  return overriding(nostr, {
-    open(url, handlers) {
-      const socket = nostr.open(url, handlers);
-      let isClosed = false;
-      return {
-        send: (text) => gate.after(() => (isClosed ? undefined : socket.send(text))),
-        close() {
-          isClosed = true;
-          socket.close();
-        },
-      };
-    },
-  });
-}
-
-const gatedWebhooks =
-  (send: WebhookSender, gate: Gate): WebhookSender =>
-  (target, message, signal) =>
-    gate.through(() => send(target, message, signal)).catch((error: Error) => ({ error: error.message }));

@@ -1,7 +1,7 @@
 /** Answers the buyer's browser: the page of an order, its status, and the script of the web component. */
 import { RunnelError } from '../../../protocols/errors.ts';
-import type { Output } from '../../api/contract.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
+import type { Output } from '../../features/all/contract.ts';
 import { problemAnswer, type Answer } from '../paywall/admission/answer.ts';
 import { ChallengeRate } from '../paywall/admission/challenge-rate.ts';
 import { checkoutScript, invoiceFacts, pageAnswer, STATUS_LIMITS, viewAnswer } from './payment-page.ts';

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { RunnelError } from '../../../protocols/errors.ts';
-import type { Output } from '../../api/contract.ts';
 import { escapeMarkup } from '../../common/markup.ts';
+import type { Output } from '../../features/all/contract.ts';
 import type { Answer } from '../paywall/admission/answer.ts';
 import type { PageStart, PaymentView } from './payment-view.ts';
 

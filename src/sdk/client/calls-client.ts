@@ -1,7 +1,7 @@
 import type { WebSocket } from 'ws';
-import type { MethodName } from '../../api/contract.ts';
 import { ApiError, ConnectionError, errorOfAnswer } from '../../api/errors.ts';
 import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../../api/request-limits.ts';
+import type { MethodName } from '../../features/all/contract.ts';
 import { typedMethods, type Carry, type Methods } from './client-methods.ts';
 import { fitsInFrame, FrameWriter, readFrame } from './frames.ts';
 import { openSocket } from './open-socket.ts';

@@ -1,9 +1,9 @@
 import type { z } from 'zod';
 import { safeDecode, safeEncode } from '../../api/compiled.ts';
-import { contract, methodNames, type Input, type MethodName, type Output } from '../../api/contract.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { fieldProblems } from '../../common/input/field-problems.ts';
+import { contract, methodNames, type Input, type MethodName, type Output } from '../../features/all/contract.ts';
 import type { ReadFeed } from './feed-types.ts';
 
 export type Methods = {

@@ -1,6 +1,6 @@
-/** The types of the feed for programs. They have an event that comes only to those who name it, only where it is named. */
-import type { Input, Output } from '../../api/contract.ts';
 import type * as all from '../../api/contract/feed.ts';
+/** The types of the feed for programs. They have an event that comes only to those who name it, only where it is named. */
+import type { Input, Output } from '../../features/all/contract.ts';
 
 export type AnyFeedType = all.FeedType;
 

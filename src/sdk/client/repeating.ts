@@ -1,7 +1,7 @@
 /** Decides which calls a client with several addresses may send again. */
 import { randomUUID } from 'node:crypto';
-import { contract, type MethodName } from '../../api/contract.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
+import { contract, type MethodName } from '../../features/all/contract.ts';
 import { wasNeverSent } from './transport.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Sends the client's requests to a node: on this machine, or on another one over TLS. */
 import type { ClientRequest as HttpRequest } from 'node:http';
 import { parseJson } from '../../../protocols/json.ts';
-import { contract, type MethodName } from '../../api/contract.ts';
 import { ConnectionError, errorOfAnswer } from '../../api/errors.ts';
+import { contract, type MethodName } from '../../features/all/contract.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { WrongKeyError } from './pinned-connection.ts';
 import { headersOf, requestOf, type Answer, type ClientRequest } from './request.ts';

@@ -1,18 +1,18 @@
 import type { ChannelFailure } from '../../../machines/channel/data.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
-import type { Output } from '../../api/contract.ts';
-import { JournalSurvey, type Counted, type Exchange, type Place } from '../../api/journal/survey.ts';
-import { traceJournal } from '../../api/sequence/trace-journal.ts';
-import type { Trace } from '../../api/sequence/trace.ts';
-import { replayTo } from '../../lightning/channels/moment.ts';
-import { PathSearch } from '../../lightning/channels/path-search.ts';
-import { Waypoints } from '../../lightning/channels/waypoints.ts';
 import { momentView } from '../../api/answers/channels/moment-view.ts';
 import { entryView } from '../../api/answers/channels/part-views.ts';
 import { EndingSearch } from '../../api/answers/closing/ending-entries.ts';
 import { isEnding } from '../../api/answers/closing/why.ts';
+import { JournalSurvey, type Counted, type Exchange, type Place } from '../../api/journal/survey.ts';
+import { traceJournal } from '../../api/sequence/trace-journal.ts';
+import type { Trace } from '../../api/sequence/trace.ts';
+import type { Output } from '../../features/all/contract.ts';
 import { AuditError } from '../../features/audit/errors.ts';
+import { replayTo } from '../../lightning/channels/moment.ts';
+import { PathSearch } from '../../lightning/channels/path-search.ts';
+import { Waypoints } from '../../lightning/channels/waypoints.ts';
 import type { FileJournal } from './file-journal.ts';
 import { withQuotedFailure } from './quoted-failure.ts';
 

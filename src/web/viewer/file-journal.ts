@@ -1,9 +1,9 @@
 import type { SegmentedJournals } from '../../api/sequence/trace-journal.ts';
-import type { ChainedEntry } from '../../lightning/channels/journal.ts';
 import { readEntryLine } from '../../features/audit/entry-line.ts';
 import { AuditError } from '../../features/audit/errors.ts';
 import { readHeader, type AuditHeader } from '../../features/audit/header.ts';
 import { linesOf } from '../../features/audit/lines.ts';
+import type { ChainedEntry } from '../../lightning/channels/journal.ts';
 
 /**
  * Serves the journal in an audit file. An entry is parsed only when it is asked for, so that a long file shows at once.

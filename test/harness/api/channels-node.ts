@@ -3,17 +3,17 @@ import { expect } from 'vitest';
 import { z } from 'zod';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { contract, type Output } from '../../../src/api/contract.ts';
-import { EventHub } from '../../../src/api/events.ts';
-import type { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
-import { Alarms } from '../../../src/common/alarms/alarms.ts';
-import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
-import type { ChannelManager } from '../../../src/lightning/channels/channel-manager.ts';
-import type { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { type ChannelsApiParts, channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
 import type { MomentsApiParts } from '../../../src/api/answers/channels/moments-api.ts';
 import { pendingApi } from '../../../src/api/answers/closing/pending-api.ts';
 import type { RaisedAlarms } from '../../../src/api/answers/reads.ts';
+import { EventHub } from '../../../src/api/events.ts';
+import type { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
+import { Alarms } from '../../../src/common/alarms/alarms.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
+import { contract, type Output } from '../../../src/features/all/contract.ts';
+import type { ChannelManager } from '../../../src/lightning/channels/channel-manager.ts';
+import type { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../../src/lightning/fees/fee-reserve.ts';
 import { type Bench, benchWith } from '../node/bench.ts';
 import { silentLog } from '../node/node-parts.ts';
@@ -37,7 +37,7 @@ interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
 function nodeOf(bench: Bench): ChannelsNode {
   return {
     doubts: { stateOf: () => 'trusted', end: () => [] },
-    provider: { leaseWarning: () => undefined },
+    slots: { soldChannels: { leaseWarning: () => undefined } },
     towers: { compare: () => Promise.resolve(), list: () => [] },
     nodeId: bench.nodeId,
     options: {

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { methodNames, type Api, type MethodName } from '../../../src/api/contract.ts';
 import type { FailoverInfo } from '../../../src/api/contract/failover.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { startApiServer } from '../../../src/daemon/http/server.ts';
+import { methodNames, type Api, type MethodName } from '../../../src/features/all/contract.ts';
 import { exampleOutput, fakeNode, TOKEN, type FakeNode } from './fake-node.ts';
 
 export const LEADER: FailoverInfo = {

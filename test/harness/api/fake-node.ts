@@ -6,7 +6,6 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { createLogger } from '../../../src/adapters/process/pino-logger.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
-import { contract, methodNames, type Api, type MethodName } from '../../../src/api/contract.ts';
 import { EventHub } from '../../../src/api/events.ts';
 import { TokenStore } from '../../../src/api/tokens/token-store.ts';
 import type { Token } from '../../../src/api/tokens/token.ts';
@@ -15,6 +14,7 @@ import type { Logger } from '../../../src/common/logging.ts';
 import { systemClock, type Clock } from '../../../src/common/runtime/clock.ts';
 import { startApiServer, type ApiServer } from '../../../src/daemon/http/server.ts';
 import type { RemoteAccess } from '../../../src/daemon/http/tls-listeners.ts';
+import { contract, methodNames, type Api, type MethodName } from '../../../src/features/all/contract.ts';
 
 export const TOKEN = 'a1'.repeat(32);
 

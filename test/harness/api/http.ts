@@ -1,8 +1,8 @@
 /** An API server before a fake node, one a test, and requests to it as a stranger would make them. */
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
-import { contract, type Api } from '../../../src/api/contract.ts';
 import type { Clock } from '../../../src/common/runtime/clock.ts';
 import type { ApiServer } from '../../../src/daemon/http/server.ts';
+import { contract, type Api } from '../../../src/features/all/contract.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from './fake-node.ts';
 
 export let server: ApiServer | undefined;

@@ -1,10 +1,10 @@
 import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import type { ChainedEntry } from '../../../src/lightning/channels/journal.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
-import type { SpliceOrder } from '../../../src/lightning/channels/splicing/splicer.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { writeAuditFile } from '../../../src/features/audit/write-file.ts';
+import type { ChainedEntry } from '../../../src/lightning/channels/journal.ts';
+import type { SpliceOrder } from '../../../src/lightning/channels/splicing/splicer.ts';
 import { ELSEWHERE } from '../channel/splices.ts';
 import { channelOf, mine, quiet, usable } from '../endings/endings.ts';
 

@@ -1,6 +1,6 @@
 import { newChannelData } from '../../../machines/channel/channel.ts';
-import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
+import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import type { BackupOwner } from '../../../src/lightning/backup/backup-codec.ts';

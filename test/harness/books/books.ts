@@ -1,10 +1,10 @@
 /** Reads the books of simulated nodes, and holds the books of adjacent periods against each other. */
 import { sumOf, toMsat } from '../../../protocols/units.ts';
-import type { Input, Output } from '../../../src/api/contract.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { booksApi } from '../../../src/features/accounting/feature.ts';
+import { booksApi } from '../../../src/features/accounting/api.ts';
+import type { Input, Output } from '../../../src/features/all/contract.ts';
 
 export type Summary = Output<'books'>;
 export type Entry = Output<'bookentries'>['entries'][number];

@@ -8,13 +8,13 @@ import {
   type ChannelActor,
   type ChannelSnapshot,
 } from '../../../machines/channel/channel.ts';
+import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
+import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import { negotiated, type ChannelEnvironment } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent, FundingDepth } from '../../../machines/channel/events.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
-import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { dueCheck } from '../../../machines/channel/splice/confirmable.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
+import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { SpliceCommand } from '../../../machines/channel/events.ts';
-import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
 import { p2wpkh } from '../../../machines/commitment/scripts.ts';
@@ -10,8 +10,8 @@ import { decodeMessage, encodeMessage, type Message } from '../../../protocols/w
 import { feeFor } from '../../../src/bitcoin/wallet/coin-selection.ts';
 import { signedCommitment } from '../../../src/lightning/channels/channel-wire.ts';
 import { expectLatestSigned } from '../../../src/lightning/channels/checkpoint.ts';
-import { signedSplice } from '../../../src/lightning/channels/splicing/splice-wire.ts';
 import { replacementOf, spliceOut, weightOf } from '../../../src/lightning/channels/splicing/splice-plans.ts';
+import { signedSplice } from '../../../src/lightning/channels/splicing/splice-wire.ts';
 import { ChannelPair, reachNormal, type PairOptions, type Party } from './pair.ts';
 
 export const SPLICING = ['option_quiesce', 'option_splice'] as const;

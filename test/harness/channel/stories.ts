@@ -2,11 +2,11 @@
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
-import type { Output } from '../../../src/api/contract.ts';
+import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
 import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
+import type { Output } from '../../../src/features/all/contract.ts';
 import { IN, out, SplicedChannel } from '../audit/spliced-channel.ts';
 import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell, usable } from '../endings/endings.ts';
 import { meshFor, playEnding } from '../endings/pair.ts';

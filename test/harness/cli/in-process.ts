@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TOKEN_FILE, writeApiFile } from '../../../src/adapters/files/access.ts';
-import type { Api } from '../../../src/api/contract.ts';
 import { runCommandLine, type Surroundings } from '../../../src/cli/main.ts';
+import type { Api } from '../../../src/features/all/contract.ts';
 import { TOKEN } from '../api/fake-node.ts';
 import { server, start as startServer, stop as stopServer } from '../api/http.ts';
 

@@ -5,7 +5,6 @@
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { WebSocket } from 'ws';
 import { createLogger } from '../../../src/adapters/process/pino-logger.ts';
-import type { Api } from '../../../src/api/contract.ts';
 import type { ApiServer } from '../../../src/daemon/http/server.ts';
 import { Miner } from '../../../src/devnet/cluster/chain/miner.ts';
 import { meshSchema, type ControlMessage, type Mesh } from '../../../src/devnet/cluster/control/contract.ts';
@@ -17,6 +16,7 @@ import type { NodeState } from '../../../src/devnet/cluster/node-life.ts';
 import { Traffic } from '../../../src/devnet/cluster/traffic.ts';
 import { untilFor } from '../../../src/devnet/cluster/wait.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
+import type { Api } from '../../../src/features/all/contract.ts';
 import { createClient } from '../../../src/sdk/client/client.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../api/fake-node.ts';
 

@@ -1,6 +1,5 @@
 /** Writes docs/reference/alarms.md. The advice is the node's own, so the page says what `runnel overview` says. */
-import { alarmAdvice } from '../../../src/common/alarms/alarm-advice.ts';
-import type { AlarmCode } from '../../../src/common/alarms/alarms.ts';
+import { alarmAdvice, type AlarmCode } from '../../../src/features/all/contract.ts';
 
 const topics = [
   'Fees and transactions',

@@ -1,5 +1,4 @@
 import type { Command, Option } from 'commander';
-import { contract, verbNames } from '../../../src/api/contract.ts';
 import type { VerbSpec } from '../../../src/api/method.ts';
 import { exitStatusHelp } from '../../../src/cli/exit.ts';
 import { createLocalVerbs } from '../../../src/cli/local/local-verbs.ts';
@@ -8,6 +7,7 @@ import { createDaemonCommand, daemonHelp } from '../../../src/cli/runneld-flags.
 import { topics } from '../../../src/cli/topics.ts';
 import { createVerbs } from '../../../src/cli/verbs.ts';
 import { configKeys } from '../../../src/daemon/config/keys.ts';
+import { contract, verbNames } from '../../../src/features/all/contract.ts';
 
 /*
  * Writes docs/reference/commands.md from the programs' own command lines, the API's contract and the table of settings. So the page

@@ -1,12 +1,12 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Output } from '../../../src/api/contract.ts';
+import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
+import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
 import { auditLines, verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
-import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
+import type { Output } from '../../../src/features/all/contract.ts';
 import { closingOf, settledMsat, type Facts } from './books.ts';
 import { both, type Who } from './table.ts';
 

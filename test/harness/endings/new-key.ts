@@ -1,6 +1,6 @@
+import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 /** Plays a peer that takes a new funding key for a splice, as eclair and LDK do. A node of a mesh never does. */
 import { negotiated } from '../../../machines/channel/context.ts';
-import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { onSplice } from '../../../machines/channel/splice/fundings.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';

@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { completeHtlcTransaction, htlcSighash } from '../../../machines/commitment/signatures.ts';
 import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';

@@ -1,7 +1,7 @@
 /** These helpers splice the channel of two whole nodes, and take out what either could give to a miner. */
 import type { Transaction } from 'bitcoinjs-lib';
-import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { signingOf } from '../../../machines/channel/splice/transaction.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';

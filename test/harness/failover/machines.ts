@@ -2,7 +2,6 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import { imageOf, restoreImage } from '../../../src/adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
-import type { NodeApi } from '../../../src/api/contract.ts';
 import type { Clock } from '../../../src/common/runtime/clock.ts';
 import { Gate } from '../../../src/common/runtime/gate.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
@@ -11,7 +10,8 @@ import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import type { NodeApi } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { digestOf } from '../../../src/features/failover/dump.ts';
 import { Failover } from '../../../src/features/failover/failover.ts';
 import type { CopyFolder, Host } from '../../../src/features/failover/host.ts';

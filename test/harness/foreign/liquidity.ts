@@ -1,7 +1,7 @@
 /** These helpers serve the tests in which other implementations buy channels, sell them, or pay over them. */
 import { afterAll, beforeAll, expect } from 'vitest';
 import { Market } from '../../../scripts/bench/liquidity/market.ts';
-import type { Input } from '../../../src/api/contract.ts';
+import type { Input } from '../../../src/features/all/contract.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
 import { netsOf } from '../books/books.ts';
 import { compilePrograms } from '../cluster/programs.ts';

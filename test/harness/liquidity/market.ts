@@ -9,11 +9,11 @@ import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import type { LspsMethod, LspsParams, LspsResult } from '../../../protocols/lsps/methods.ts';
 import { encodePayload } from '../../../protocols/onion/payload.ts';
 import { encodeFeatures } from '../../../protocols/wire/features.ts';
-import type { Output } from '../../../src/api/contract.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
+import type { Output } from '../../../src/features/all/contract.ts';
 import { defaultSelling, type SellingSettings } from '../../../src/features/selling/settings.ts';
+import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
 import { channelOf, offerByHand } from '../mesh/blinded.ts';
 import { apiOf } from '../opening/trio.ts';
 
@@ -222,7 +222,7 @@ export class Market {
 
   /** Returns the states of the sales, the oldest first. */
   get states(): string[] {
-    return this.provider.node.provider.sales.store
+    return this.provider.node.features.selling.provider.sales.store
       .list()
       .map(({ state }) => state)
       .reverse();

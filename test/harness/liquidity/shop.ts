@@ -1,10 +1,10 @@
 /** A simulated mesh in which a shop without coins or channels knows only its customer, who has a channel with each provider. */
 import { onTestFinished } from 'vitest';
 import { bytesOf } from '../../../protocols/hex.ts';
-import type { Input, NodeApi, Output } from '../../../src/api/contract.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import type { Input, NodeApi, Output } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { defaultBuying, type BuyingSettings } from '../../../src/features/buying/settings.ts';
 import { defaultSelling } from '../../../src/features/selling/settings.ts';
 
@@ -65,7 +65,7 @@ export class Street {
 
   /** Lists the states of the shop's purchases, oldest first. */
   get states(): string[] {
-    return this.shop.node.buyer.purchases.all().map(({ state }) => state);
+    return this.shop.node.features.buying.buyer.purchases.all().map(({ state }) => state);
   }
 
   get alarms(): string[] {

@@ -5,7 +5,6 @@ import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { ForeignInput } from '../../../src/bitcoin/sweep/sweep-wallet.ts';
 import { addressToScript, bitcoinNetwork } from '../../../src/bitcoin/wallet/address.ts';
 import { unsignedTransaction } from '../../../src/bitcoin/wallet/transaction-builder.ts';
-import type { AlarmCode } from '../../../src/common/alarms/alarms.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE, type Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
@@ -27,7 +26,7 @@ export interface Trial extends HeldPair {
   /** Every transaction that was given to the chain, by its id. */
   readonly offered: ReadonlyMap<string, Transaction>;
   /** Every alarm that was raised, with the height, as `code height`. */
-  readonly alarms: readonly { readonly node: string; readonly code: AlarmCode; readonly height: number }[];
+  readonly alarms: readonly { readonly node: string; readonly code: string; readonly height: number }[];
 }
 
 /** Plays a trial; where it fails, the end of the story is told with it. */
@@ -44,7 +43,7 @@ export async function legacyTrial(seed: string, play: (trial: Trial) => Promise<
 
 export function trialOf(pair: HeldPair): Trial {
   const { mesh } = pair;
-  const alarms: { node: string; code: AlarmCode; height: number }[] = [];
+  const alarms: { node: string; code: string; height: number }[] = [];
   for (const { name, node } of mesh.nodes) {
     const raise = node.alarms.raise.bind(node.alarms);
     node.alarms.raise = (code, key, details) => {

@@ -5,7 +5,7 @@ import type { Trace } from '../../../src/api/sequence/trace.ts';
 import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { usable } from '../endings/endings.ts';
 
 export const CAPACITY_MSAT = 1_000_000_000n;

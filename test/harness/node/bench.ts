@@ -13,16 +13,16 @@ import type { PaymentsEvent, Turn } from '../../../src/common/runtime/turn.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
+import { ChainFeed } from '../../../src/lightning/chain/chain-feed.ts';
 import { ChannelManager } from '../../../src/lightning/channels/channel-manager.ts';
 import type { ChannelWorld } from '../../../src/lightning/channels/channel-outbox.ts';
 import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { defaultJournalLimits, type JournalLimits } from '../../../src/lightning/channels/journal.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
-import { Backlog } from '../../../src/lightning/peers/backlog.ts';
-import { ChainFeed } from '../../../src/lightning/chain/chain-feed.ts';
 import { newAlias } from '../../../src/lightning/channels/opening/aliases.ts';
 import { ChannelAccepter } from '../../../src/lightning/channels/opening/channel-accepter.ts';
 import { ChannelOpener } from '../../../src/lightning/channels/opening/channel-opener.ts';
+import { Backlog } from '../../../src/lightning/peers/backlog.ts';
 import { PeerRouter } from '../../../src/lightning/peers/peer-router.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 import { silentLog } from './node-parts.ts';
@@ -91,7 +91,7 @@ export class Bench {
     this.wallet = new Wallet({ database, signer: signer.onchain, network: 'regtest', gapLimit: 2 });
     const streams = { all: () => [], blockConnected: () => {}, revertTo: () => {} };
     this.feed = new ChainFeed({
-      outsideStore: { handleChainEvent: () => {} },
+      slots: { outsideCoins: { handleChainEvent: () => {}, watchedScripts: () => [] } },
       database,
       wallet: this.wallet,
       channels: this.channels,

@@ -5,7 +5,7 @@ import { finalizeEvent, verifyEvent, type EventTemplate, type NostrEvent } from 
 import { expect, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { bytesOf } from '../../../protocols/hex.ts';
-import type { Input } from '../../../src/api/contract.ts';
+import type { Input } from '../../../src/features/all/contract.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
 import { hostedMesh, LINE } from '../mesh/test-meshes.ts';
 import { startRelay, type TestRelay } from './relay.ts';

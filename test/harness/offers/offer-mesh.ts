@@ -1,9 +1,9 @@
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Input, NodeApi, Output } from '../../../src/api/contract.ts';
 import type { Token } from '../../../src/api/tokens/token.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import type { Input, NodeApi, Output } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 
 /** Returns the API of a node's present process. Virtual time passes until each call is answered. */
 export function apiOf(mesh: Mesh, { node }: MeshNode): NodeApi {

@@ -1,9 +1,9 @@
-import type { NodeApi } from '../../../src/api/contract.ts';
 import { Mesh, type MeshOptions, type OpenOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { NodeApi } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
 
 /** Carol has an announced channel with Bob, who trusts Alice. */
 export interface Trio {

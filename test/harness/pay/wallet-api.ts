@@ -1,4 +1,4 @@
-import type { Api } from '../../../src/api/contract.ts';
+import type { Api } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../api/fake-node.ts';
 import type { FakeWallet } from './fake-wallet.ts';
 

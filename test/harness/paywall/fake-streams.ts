@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { maxOf } from '../../../protocols/units.ts';
-import type { Input, Output } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
+import type { Input, Output } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../api/fake-node.ts';
 
 type NodeStream = Output<'acceptstream'>;

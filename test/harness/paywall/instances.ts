@@ -1,5 +1,5 @@
 /** Several instances of one app on one store, before a node that pays refunds and counts sales. */
-import type { Input, Output } from '../../../src/api/contract.ts';
+import type { Input, Output } from '../../../src/features/all/contract.ts';
 import {
   paywall,
   type FetchHandler,

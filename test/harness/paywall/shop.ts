@@ -8,8 +8,8 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { parseChallenges, type Challenge } from '../../../protocols/http402/challenges.ts';
 import { formatL402Credential, l402ChallengeOf } from '../../../protocols/http402/l402.ts';
 import { parseReceipt, type Receipt } from '../../../protocols/http402/payment-scheme.ts';
-import type { Api } from '../../../src/api/contract.ts';
 import type { ApiServer } from '../../../src/daemon/http/server.ts';
+import type { Api } from '../../../src/features/all/contract.ts';
 import {
   paywall,
   type FetchHandler,

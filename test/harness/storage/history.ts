@@ -1,6 +1,6 @@
 /** Gives a node on files a past: two channels, payments, and copies of its folder from several moments. */
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { NodeOnFiles, type Files } from './node-on-files.ts';
 
 export interface History {

@@ -1,8 +1,8 @@
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { PurseContent } from '../../../protocols/stream/purse.ts';
 import { encodeMessage, type StreamMessage } from '../../../protocols/wire/messages.ts';
-import { termsOfPurse } from '../../../src/sdk/stream/purse-terms.ts';
 import type { StreamMargins } from '../../../src/lightning/streams/margins.ts';
+import { termsOfPurse } from '../../../src/sdk/stream/purse-terms.ts';
 import { signatureOf, StreamPair } from './stream-pair.ts';
 
 /** The payer's node locks the coins, and the test speaks for it on the connection. */

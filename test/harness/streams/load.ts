@@ -11,9 +11,9 @@ import {
 import { keyProofHash } from '../../../protocols/http402/stream-method.ts';
 import { parsePurse } from '../../../protocols/stream/purse.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { VoucherSigner } from '../../../src/lightning/streams/voucher-signer.ts';
 import { payer } from '../../../src/sdk/pay/payer.ts';
 import { termsOfPurse } from '../../../src/sdk/stream/purse-terms.ts';
-import { VoucherSigner } from '../../../src/lightning/streams/voucher-signer.ts';
 
 /** Buys once, and resolves with what the receipt says it cost. Rejects if it is not served. */
 export type Buy = () => Promise<Msat>;

@@ -1,9 +1,9 @@
 import type { Msat, Sat } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import type { NodeApi, Output } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import type { StreamMargins } from '../../../src/lightning/streams/margins.ts';
 import { CAPACITY_SAT, walletSat, type StreamView } from './stream-pair.ts';
 

@@ -4,11 +4,10 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
 import { parsePurse, type PurseContent } from '../../../protocols/stream/purse.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../../src/api/contract.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
-import type { Node } from '../../../src/node/node.ts';
+import type { NodeApi, Output } from '../../../src/features/all/contract.ts';
+import { nodeApi, type Node } from '../../../src/features/all/node.ts';
 import type { StreamMargins } from '../../../src/lightning/streams/margins.ts';
 
 export type StreamView = Output<'closestream'>;

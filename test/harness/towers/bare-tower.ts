@@ -6,9 +6,9 @@ import type { Chain, ChainEvent } from '../../../src/bitcoin/chain/chain.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
-import type { ListenOptions, TowerTransport } from '../../../src/lightning/network/tower-transport.ts';
 import type { Invitation } from '../../../src/features/tower/invitations.ts';
 import { Tower } from '../../../src/features/tower/tower.ts';
+import type { ListenOptions, TowerTransport } from '../../../src/lightning/network/tower-transport.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { completeJustice } from '../../../machines/tower/lnd-justice.ts';
 import { BlobError, decryptKit } from '../../../protocols/watchtower/lnd-blob.ts';
@@ -10,8 +10,8 @@ import {
   encodeLndMessage,
   type LndMessage,
 } from '../../../protocols/watchtower/lnd-messages.ts';
-import type { MeshTower } from '../../../src/devnet/testing/simulated/tower.ts';
 import { coverOf } from '../../../src/api/answers/cover-view.ts';
+import type { MeshTower } from '../../../src/devnet/testing/simulated/tower.ts';
 import type { TowerStanding } from '../../../src/lightning/towers/towers.ts';
 import { channelOf, settled, usable } from '../endings/endings.ts';
 import { Guarded } from './guarded.ts';

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { setImmediate as nextPass } from 'node:timers/promises';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { contract } from '../../../src/api/contract.ts';
 import { MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from '../../../src/api/request-limits.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput, TOKEN } from '../../harness/api/fake-node.ts';
 import { fake, server, start, stop } from '../../harness/api/http.ts';
 

@@ -1,10 +1,10 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
-import type { Output } from '../../../src/api/contract.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
+import type { Output } from '../../../src/features/all/contract.ts';
 import { shown, world, type World } from '../../harness/api/channels-node.ts';
 import { benches } from '../../harness/node/bench.ts';
 import { preimage, type Remote } from '../../harness/node/remote.ts';

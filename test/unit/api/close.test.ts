@@ -1,10 +1,10 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../protocols/hex.ts';
-import type { NodeEvent } from '../../../src/api/events.ts';
 import { channelBalances } from '../../../src/api/answers/channels/channel-balances.ts';
 import { raiseFee } from '../../../src/api/answers/closing/raise-fee.ts';
 import { ChannelEvents } from '../../../src/api/answers/events/channel-events.ts';
+import type { NodeEvent } from '../../../src/api/events.ts';
 import { shown, world } from '../../harness/api/channels-node.ts';
 import { type Bench, benches } from '../../harness/node/bench.ts';
 import { preimage, type Remote } from '../../harness/node/remote.ts';

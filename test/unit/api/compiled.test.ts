@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { mirrorOf, safeDecode, safeEncode } from '../../../src/api/compiled.ts';
-import { contract, methodNames } from '../../../src/api/contract.ts';
+import { contract, methodNames } from '../../../src/features/all/contract.ts';
 
 const ODD = [undefined, null, true, -1, 1.5, 2 ** 53, -1n, 5n, 2n ** 64n, '', '5', ` ${'AB'.repeat(32)} `, [], {}];
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { contract, methodNames } from '../../../src/api/contract.ts';
 import { parseChannelRef } from '../../../src/api/fields.ts';
 import type { MethodSpec } from '../../../src/api/method.ts';
 import { isPeerAddress } from '../../../src/common/input/peer-address.ts';
+import { contract, methodNames } from '../../../src/features/all/contract.ts';
 
 describe('the contract', () => {
   it.each(methodNames)('%s has a summary, a CLI example and JSON examples that its schemas accept', (name) => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { contract, methodNames } from '../../../src/api/contract.ts';
 import { unixMs, unixSeconds } from '../../../src/api/fields.ts';
 import { addIsoTimes, withIso } from '../../../src/api/iso-times.ts';
 import { describeApi } from '../../../src/api/openapi.ts';
+import { contract, methodNames } from '../../../src/features/all/contract.ts';
 import { isTime, isoName, objectsIn, timesWithoutIso } from '../../harness/api/iso-times.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -14,7 +14,7 @@ describe('times in ISO 8601', () => {
   });
 
   it('are described for every time that an answer or an event may have', () => {
-    const { paths, components } = describeApi('1.2.3') as { readonly paths: Json; readonly components: Json };
+    const { paths, components } = describeApi(contract, '1.2.3') as { readonly paths: Json; readonly components: Json };
     const shapes = [
       ...objectsIn(Object.values(paths).flatMap((path) => Object.values(path as Json))),
       ...objectsIn(components),

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { contract, type Output } from '../../../src/api/contract.ts';
-import { renderMoment } from '../../../src/cli/render/moment.ts';
 import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
 import { momentsApi } from '../../../src/api/answers/channels/moments-api.ts';
+import { renderMoment } from '../../../src/cli/render/moment.ts';
+import { contract, type Output } from '../../../src/features/all/contract.ts';
 import { world, type World } from '../../harness/api/channels-node.ts';
 import { preimage } from '../../harness/node/remote.ts';
 

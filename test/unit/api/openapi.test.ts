@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { contract, methodNames } from '../../../src/api/contract.ts';
 import { describeApi } from '../../../src/api/openapi.ts';
+import { contract, methodNames } from '../../../src/features/all/contract.ts';
 import { fakeNode, serve } from '../../harness/api/fake-node.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- a document of no known shape, walked
 type Json = { [key: string]: any };
 
-const description = describeApi('1.2.3') as Json;
+const description = describeApi(contract, '1.2.3') as Json;
 
 function* walk(value: unknown): Generator<Json> {
   if (typeof value !== 'object' || value === null) return;

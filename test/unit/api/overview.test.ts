@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { hexOf } from '../../../protocols/hex.ts';
-import { contract, type NodeApi, type Output } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import { alarmAdvice } from '../../../src/common/alarms/alarm-advice.ts';
 import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FORWARDING } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { contract, type NodeApi, type Output } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { ask, start, stop } from '../../harness/api/http.ts';
 
 /** What a hop of the mesh asks for an amount (BOLT 7). */

@@ -1,13 +1,10 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { negotiated } from '../../../machines/channel/context.ts';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { pendingChannel } from '../../../src/api/contract/pending-types.ts';
-import { renderPendingBody } from '../../../src/cli/render/pending.ts';
-import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import type { Here } from '../../../src/api/answers/closing/closing-view.ts';
 import { deadlinesOf } from '../../../src/api/answers/closing/pending-api.ts';
 import {
@@ -16,6 +13,9 @@ import {
   totalsOf,
   type PendingView,
 } from '../../../src/api/answers/closing/pending-channel-view.ts';
+import { pendingChannel } from '../../../src/api/contract/pending-types.ts';
+import { renderPendingBody } from '../../../src/cli/render/pending.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import {
   addHtlc,
   ChannelPair,

@@ -2,8 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { outputCharts } from '../../../machines/onchain/output-charts.ts';
 import type { OutputKind, OutputRow, OutputState } from '../../../machines/onchain/output.ts';
-import { pendingOutput } from '../../../src/api/contract/pending-types.ts';
-import { perVbyte } from '../../../src/common/feerates.ts';
 import {
   outputView,
   outputViews,
@@ -11,6 +9,8 @@ import {
   type PendingOutput,
 } from '../../../src/api/answers/closing/pending-view.ts';
 import { sweepFees } from '../../../src/api/answers/closing/sweep-fees.ts';
+import { pendingOutput } from '../../../src/api/contract/pending-types.ts';
+import { perVbyte } from '../../../src/common/feerates.ts';
 
 const bytes = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 const COMMITMENT = bytes(0xc0);

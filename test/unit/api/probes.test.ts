@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { contract, type NodeApi, type Output } from '../../../src/api/contract.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FORWARDING, type MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { contract, type NodeApi, type Output } from '../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 
 const AMOUNT = 10_000_000n;
 const feeMsat =

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { contract, methodNames } from '../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import type { MethodSpec } from '../../../src/api/method.ts';
 import { rights, type Right } from '../../../src/api/rights.ts';
 import type { Token } from '../../../src/api/tokens/token.ts';
+import { contract, methodNames } from '../../../src/features/all/contract.ts';
 import { createClient } from '../../../src/sdk/client/client.ts';
 import { TOKEN } from '../../harness/api/fake-node.ts';
 import { ask, exampleRequest, fake, post, server, start, stop } from '../../harness/api/http.ts';

@@ -6,14 +6,14 @@ import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import { MAX_MSAT } from '../../../protocols/units.ts';
 import { encodeMessage, type Message, type MessageName } from '../../../protocols/wire/messages.ts';
 import { streamMessages } from '../../../protocols/wire/streams.ts';
-import type { Output } from '../../../src/api/contract.ts';
-import { formatMsat } from '../../../src/common/amounts.ts';
-import { decodeWire } from '../../../src/lightning/channels/decoded.ts';
-import { policyOf } from '../../../src/lightning/routing/graph/channel.ts';
 import { detailOf } from '../../../src/api/answers/channels/channel-views.ts';
 import { shownLive } from '../../../src/api/answers/channels/shown-channel.ts';
 import { graphApi } from '../../../src/api/answers/graph-api.ts';
 import { decodeApi } from '../../../src/api/answers/payments/decode-api.ts';
+import { formatMsat } from '../../../src/common/amounts.ts';
+import type { Output } from '../../../src/features/all/contract.ts';
+import { decodeWire } from '../../../src/lightning/channels/decoded.ts';
+import { policyOf } from '../../../src/lightning/routing/graph/channel.ts';
 import { world } from '../../harness/api/channels-node.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 /**

@@ -4,9 +4,9 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
 import { rights } from '../../../src/api/rights.ts';
 import { topics } from '../../../src/cli/topics.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
 

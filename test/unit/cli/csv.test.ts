@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
 import { csvLine } from '../../../src/cli/csv/csv.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { parseCsv } from '../../harness/cli/csv.ts';
 import { fake, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';

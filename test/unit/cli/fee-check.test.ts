@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { fake, makeFolder, run, start, stop } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);

@@ -2,9 +2,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
 import { render } from '../../../src/cli/render/render.ts';
 import { psbtBytes } from '../../../src/common/input/psbt-text.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { dataDir, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
 

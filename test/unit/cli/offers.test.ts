@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { fake, makeFolder, runnel, server, start, stop } from '../../harness/cli/in-process.ts';
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { localTime } from '../../../src/common/local-time.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { fake, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
 

@@ -2,9 +2,9 @@ import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TOKEN_FILE, writeApiFile } from '../../../src/adapters/files/access.ts';
-import { contract, verbNames, type VerbName } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import type { VerbSpec } from '../../../src/api/method.ts';
+import { contract, verbNames, type VerbName } from '../../../src/features/all/contract.ts';
 import { exampleOutput, TOKEN } from '../../harness/api/fake-node.ts';
 import { dataDir, fake, makeFolder, run, runnel, server, start, stop } from '../../harness/cli/in-process.ts';
 

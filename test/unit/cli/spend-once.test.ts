@@ -1,8 +1,8 @@
 /** No answer of the command line says "not done" while the money may have left. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { contract } from '../../../src/api/contract.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { startMesh } from '../../../src/devnet/testing/testing.ts';
+import { contract } from '../../../src/features/all/contract.ts';
 import { makeFolder, run, runnel, server, start, stop } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);

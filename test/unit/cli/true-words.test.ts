@@ -7,10 +7,10 @@ import { SIGNATURE_WORDS, TAG_LETTERS, TIMESTAMP_WORDS } from '../../../protocol
 import { signedHash } from '../../../protocols/invoice/words.ts';
 import { encodeInvoiceError } from '../../../protocols/offer/invoice-error.ts';
 import { CONTENT_TYPES } from '../../../protocols/onion/message-payload.ts';
-import type { Api } from '../../../src/api/contract.ts';
 import { FeeEstimateUnavailableError } from '../../../src/bitcoin/chain/errors.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import type { Api } from '../../../src/features/all/contract.ts';
 import { makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
 import { walletSat } from '../../harness/endings/books.ts';
 import { channelOf, isClosed, openBetween, tell } from '../../harness/endings/endings.ts';

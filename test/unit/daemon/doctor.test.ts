@@ -1,11 +1,11 @@
 /** The findings of `runnel doctor` that need a public network, or minutes. test/e2e/doctor.test.ts has the others. */
 import { expect, it } from 'vitest';
-import type { Output } from '../../../src/api/contract.ts';
 import type { Sync } from '../../../src/api/contract/sync.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { clockByPeers } from '../../../src/daemon/doctor/clock-check.ts';
 import { examine } from '../../../src/daemon/doctor/examine.ts';
 import { checkPeers, knowsProvider } from '../../../src/daemon/doctor/peers-check.ts';
+import type { Output } from '../../../src/features/all/contract.ts';
 import { exampleOutput, fakeNode } from '../../harness/api/fake-node.ts';
 
 type Info = Partial<Output<'getinfo'>>;

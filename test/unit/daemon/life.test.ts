@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeApi } from '../../../src/api/contract.ts';
 import { withResolvers } from '../../../src/common/runtime/with-resolvers.ts';
 import type { ChainConnection } from '../../../src/daemon/chain-connection.ts';
 import { NodeLife } from '../../../src/daemon/node-life.ts';
-import type { Node } from '../../../src/node/node.ts';
+import type { NodeApi } from '../../../src/features/all/contract.ts';
+import type { Node } from '../../../src/features/all/node.ts';
 import { silentLog } from '../../harness/node/node-parts.ts';
 
 /** A node whose chain comes, or turns out to be of no use, when the test says so. */

@@ -1,10 +1,10 @@
 /** Alice pays dave over bob and carol, or over the dearer erin. Whole nodes tell her who was slow and who garbled. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { PresentTurn } from '../../../src/lightning/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
 import { Upstream } from '../../../src/lightning/payments/upstream.ts';
-import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 
 const CHANNELS = ['alice bob', 'bob carol', 'carol dave', 'bob erin', 'erin dave'].map((pair) => pair.split(' '));
 

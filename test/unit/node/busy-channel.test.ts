@@ -3,11 +3,11 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { MAX_BUSY_REFUSALS } from '../../../src/lightning/payments/busy-hops.ts';
 import { ForwardQueue } from '../../../src/lightning/payments/forward-queue.ts';
 import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
 import { loseFrom } from '../../harness/endings/endings.ts';
 import { apiOf } from '../../harness/offers/offer-mesh.ts';
 

@@ -6,7 +6,7 @@ import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import { encodeFeatureBits } from '../../../protocols/wire/features.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { benchWith, idOf } from '../../harness/node/bench.ts';
 import { LoneNode } from '../../harness/node/lone-node.ts';
 import { preimage, Remote } from '../../harness/node/remote.ts';

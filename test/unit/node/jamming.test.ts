@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_PEER_SHARES, MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
+import { keepHtlcsApi } from '../../../src/api/answers/payments/keep-htlcs-api.ts';
 import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
-import { keepHtlcsApi } from '../../../src/api/answers/payments/keep-htlcs-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { isThorough } from '../../harness/effort.ts';
 
 const NO_LIMITS = { ...DEFAULT_PEER_SHARES, slotsPercent: 100, liquidityPercent: 100 };

@@ -8,7 +8,7 @@ import { KNOWN_BLOCKS } from '../../../src/bitcoin/chain/identity.ts';
 import { BITCOIN_NETWORKS } from '../../../src/bitcoin/light/networks.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 
 async function meshOf(...nodes: string[]): Promise<Mesh> {
   const mesh = await Mesh.create({ seed: 'laptop', nodes });

@@ -7,7 +7,7 @@ import { decodeMessage, type MessageOf } from '../../../protocols/wire/messages.
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { summaryOf } from '../../harness/books/books.ts';
 
 interface Options {

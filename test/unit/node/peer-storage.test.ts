@@ -4,8 +4,8 @@ import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { renderPeerBackups } from '../../../src/cli/render/backup.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { CopyStore } from '../../../src/lightning/backup/copy-store.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
 import { BLOCKS, StreamPair } from '../../harness/streams/stream-pair.ts';
 

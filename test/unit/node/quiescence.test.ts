@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { QUIESCENCE_MS } from '../../../src/lightning/channels/quiescence-watch.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
 import { channelsOf } from '../../harness/backup/lossy-mesh.ts';
 
 /** Alice has channels to Bob. */

@@ -8,9 +8,9 @@ import { fundingOutput, fundingWitness } from '../../../machines/commitment/fund
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
-import { decodeBackup } from '../../../src/lightning/backup/backup-codec.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import { expectSigned } from '../../../src/features/audit/spend.ts';
+import { decodeBackup } from '../../../src/lightning/backup/backup-codec.ts';
 import {
   anchorOf,
   channelsOf,

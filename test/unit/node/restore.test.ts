@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { nodeApi } from '../../../src/features/all/node.ts';
 import type { BackupError } from '../../../src/lightning/backup/errors.ts';
 import { rowText } from '../../../src/lightning/channels/journal.ts';
 import { replayChannel } from '../../../src/lightning/channels/replay.ts';
-import { nodeApi } from '../../../src/node/node-api.ts';
 import {
   anchorOf,
   channelsOf,

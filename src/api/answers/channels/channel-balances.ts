@@ -1,11 +1,11 @@
-import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
 import { simpleCloseTxids } from '../../../../machines/channel/closing/simple-closes.ts';
+import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
 import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../../protocols/units.ts';
-import type { Output } from '../../contract.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import type { Output } from '../../contract.ts';
 import { hereOf, pendingOf } from '../closing/pending-api.ts';
 import type { PendingOutput } from '../closing/pending-view.ts';
 import type { EndingParts } from '../reads.ts';

@@ -1,8 +1,8 @@
-import type { Output } from '../../contract.ts';
 import { listed } from '../../../common/listed.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { hasLostState } from '../../../lightning/towers/tower-link.ts';
 import type { TowerStanding } from '../../../lightning/towers/towers.ts';
+import type { Output } from '../../contract.ts';
 import { isWorking } from '../cover-view.ts';
 
 type ChannelCover = NonNullable<Output<'channel'>['cover']>;

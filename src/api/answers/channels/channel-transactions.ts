@@ -5,12 +5,12 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
-import type { Output } from '../../contract.ts';
 import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { unseenChildOf } from '../../../lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
+import type { Output } from '../../contract.ts';
 import type { OwnChannels } from '../reads.ts';
 import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
 

@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
@@ -9,17 +9,17 @@ import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { minOf, toMsat } from '../../../../protocols/units.ts';
-import type { Output } from '../../contract.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import { isFunded, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
-import type { Towers } from '../../../lightning/towers/towers.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
 import type { ChannelUpdates } from '../../../lightning/gossip/own/channel-updates.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
 import type { ForwardingPolicies } from '../../../lightning/policies/forwarding-policies.ts';
+import type { Towers } from '../../../lightning/towers/towers.ts';
+import type { Output } from '../../contract.ts';
 import { closingTree } from '../closing/closing-tree.ts';
 import type { EndingEntries } from '../closing/ending-entries.ts';
 import { hereOf, pendingOf, subjectOf } from '../closing/pending-api.ts';
@@ -46,7 +46,7 @@ export interface ChannelPolicies {
 /** The parts of a node that the view of one channel uses. */
 export interface ChannelDetails extends EndingParts, ChannelPolicies {
   readonly channels: OwnChannels['channels'];
-  readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer' | 'chainName'>;
+  readonly options: Pick<LightningOptions, 'channelPolicy' | 'signer' | 'chainName'>;
   readonly towers: Pick<Towers, 'list'>;
   readonly updates: Pick<ChannelUpdates, 'theirs'>;
 }

@@ -1,12 +1,12 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { NodeApi } from '../../contract.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { type ChannelStore } from '../../../lightning/channels/channel-store.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
 import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
+import type { NodeApi } from '../../contract.ts';
 import { closeChannel, type CloseParts } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
@@ -29,7 +29,7 @@ export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes
   readonly channels: OwnChannels['channels'];
   readonly channelStore: ChannelStore;
   readonly options: CloseParts['options'] &
-    Pick<NodeOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };
+    Pick<LightningOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };
   readonly doubts: CloseParts['doubts'];
   readonly sweeper: CloseParts['sweeper'];
   readonly towers: ChannelDetails['towers'] & CloseParts['towers'];

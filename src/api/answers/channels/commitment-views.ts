@@ -1,7 +1,11 @@
+import {
+  localCommitment,
+  remoteCommitment,
+  type CommitmentRequest,
+} from '../../../../machines/channel/commitments/requests.ts';
+import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
-import { localCommitment, remoteCommitment, type CommitmentRequest } from '../../../../machines/channel/commitments/requests.ts';
 import {
   buildCommitment,
   type CommitmentOutput,

@@ -1,14 +1,13 @@
 /** Shows a channel at a moment of its journal. The API and the viewer of audit files share this. */
 import { wholeValue } from '../../../../machines/channel/channel.ts';
-import { negotiated } from '../../../../machines/channel/context.ts';
-import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { onSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Output } from '../../contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { decodedMessage, decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
@@ -16,7 +15,8 @@ import type { Hop } from '../../../lightning/channels/hops.ts';
 import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { Moment } from '../../../lightning/channels/moment.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
-import { leadingSplice, spliceProgress } from '../events/splice-progress.ts';
+import { leadingSplice, spliceProgress } from '../../../lightning/channels/splicing/splice-progress.ts';
+import type { Output } from '../../contract.ts';
 import { closingTree } from '../closing/closing-tree.ts';
 import type { Here, PendingSubject } from '../closing/closing-view.ts';
 import type { EndingEntries } from '../closing/ending-entries.ts';

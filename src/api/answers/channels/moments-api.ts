@@ -1,13 +1,13 @@
-import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
+import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { NodeApi } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
 import { replayTo } from '../../../lightning/channels/moment.ts';
 import { PathSearch } from '../../../lightning/channels/path-search.ts';
 import { Waypoints } from '../../../lightning/channels/waypoints.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
+import type { NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
 import { isEnding } from '../closing/why.ts';
@@ -19,7 +19,7 @@ import { aliasOf } from './shown-channel.ts';
 /** The parts of a node that `moment` uses. */
 export interface MomentsApiParts extends EndingParts {
   readonly channelStore: ChannelStore;
-  readonly options: Pick<NodeOptions, 'channelPolicy' | 'signer'>;
+  readonly options: Pick<LightningOptions, 'channelPolicy' | 'signer'>;
 }
 
 /** The API's view of a channel at an earlier moment. */

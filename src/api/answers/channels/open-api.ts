@@ -3,14 +3,14 @@ import { isValidShutdownScript } from '../../../../machines/commitment/closing-t
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
-import type { Input, NodeApi } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
-import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { ChannelOpener, OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
 import { commitmentFeerate } from '../../../lightning/fees/feerates.ts';
+import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
+import type { Input, NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 
 /** The number of blocks within which a funding transaction should confirm if the user names no feerate. */

@@ -4,8 +4,8 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { FEATURES, hasFeature, type FeatureName } from '../../../../protocols/wire/features.ts';
-import type { Output } from '../../contract.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
+import type { Output } from '../../contract.ts';
 
 type Channel = Output<'channel'>;
 

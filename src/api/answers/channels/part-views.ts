@@ -4,11 +4,11 @@ import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Output } from '../../contract.ts';
 import { decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { sentWith } from '../../../lightning/channels/entry-words.ts';
 import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
 import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import type { Output } from '../../contract.ts';
 
 type JournalEntryView = Output<'journal'>['entries'][number];
 

@@ -3,14 +3,14 @@ import { capacityAfter, feeOf } from '../../../../machines/channel/splice/fundin
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { SpliceOrder, SpliceOutcome, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
-import type { Provider } from '../../../features/selling/provider.ts';
+import type { Slots } from '../../../lightning/slots.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
 import {
@@ -26,7 +26,7 @@ import {
 export interface SpliceApiParts extends SpliceOrderParts, OwnChannels, NodeNames {
   readonly splicer: SpliceOrderParts['splicer'] & Pick<Splicer, 'splice'>;
   readonly wallet: SpliceOrderParts['wallet'] & Pick<Wallet, 'payoutScript'>;
-  readonly provider: Pick<Provider, 'leaseWarning'>;
+  readonly slots: { readonly soldChannels: Pick<Slots['soldChannels'], 'leaseWarning'> };
 }
 
 /** The API's methods that resize channels. */
@@ -41,7 +41,7 @@ export function spliceApi(node: SpliceApiParts): Pick<NodeApi, 'spliceIn' | 'spl
     async spliceOut({ channel: ref, amountSat, address, feeratePerKw, maxTotalSat, breakLease }) {
       const feerate = await spliceFeerate(node, feeratePerKw);
       const channel = findLiveChannel(node, ref);
-      const lease = breakLease === true ? undefined : node.provider.leaseWarning(channel);
+      const lease = breakLease === true ? undefined : node.slots.soldChannels.leaseWarning(channel);
       if (lease !== undefined) {
         throw new ApiError('refused', 'channel_leased', `${lease}, and a splice out would shrink it`, {
           hint: 'wait for the end of the lease, or break your promise with `--break-lease`',

@@ -2,14 +2,19 @@
 import { MAX_COUNT } from '../../../../machines/interactive/rules.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
 import { maxOf, type Sat } from '../../../../protocols/units.ts';
-import { ApiError } from '../../errors.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { dustLimit, feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { WalletError, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import { SpliceError, type SpliceOrder, type SplicePlan, type Splicer } from '../../../lightning/channels/splicing/splicer.ts';
+import {
+  SpliceError,
+  type SpliceOrder,
+  type SplicePlan,
+  type Splicer,
+} from '../../../lightning/channels/splicing/splicer.ts';
+import { ApiError } from '../../errors.ts';
 import { FUNDING_TARGET_BLOCKS } from './open-api.ts';
 
 /** The parts of a node that are needed to plan a splice. */

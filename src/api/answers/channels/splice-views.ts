@@ -7,12 +7,16 @@ import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { Output } from '../../contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
 import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
-import { leadingSplice, spliceProgress, whyNotReplaceable } from '../events/splice-progress.ts';
+import {
+  leadingSplice,
+  spliceProgress,
+  whyNotReplaceable,
+} from '../../../lightning/channels/splicing/splice-progress.ts';
+import type { Output } from '../../contract.ts';
 import type { EndingParts } from '../reads.ts';
 import { aliasOf } from './shown-channel.ts';
 

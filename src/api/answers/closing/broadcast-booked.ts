@@ -1,12 +1,12 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { BroadcastRejectedError } from '../../../bitcoin/chain/errors.ts';
 import type { Funding } from '../../../lightning/chain/funding.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 
 /** The parts of a node that are needed to broadcast a transaction. */
 export interface BroadcastParts {
   readonly funding: Pick<Funding, 'broadcast'>;
-  readonly options: Pick<NodeOptions, 'logger'>;
+  readonly options: Pick<LightningOptions, 'logger'>;
 }
 
 /**

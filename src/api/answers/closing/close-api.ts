@@ -5,19 +5,19 @@ import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
-import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import type { Towers } from '../../../lightning/towers/towers.ts';
-import type { Doubts } from '../../../lightning/channels/doubts.ts';
 import { coldClosingScript, type ClosingParts } from '../../../lightning/chain/cold-payouts.ts';
+import type { Doubts } from '../../../lightning/channels/doubts.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { closingFeerate } from '../../../lightning/fees/feerates.ts';
-import type { Provider } from '../../../features/selling/provider.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
+import type { Slots } from '../../../lightning/slots.ts';
+import type { Towers } from '../../../lightning/towers/towers.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import { summaryOf } from '../channels/channel-views.ts';
 import { shownLive } from '../channels/shown-channel.ts';
 import { forceCloseWarning, type ReserveParts } from '../reserve-warnings.ts';
@@ -32,10 +32,10 @@ export interface CloseParts extends RaiseFeeParts {
   readonly wallet: RaiseFeeParts['wallet'] & ReserveParts['wallet'] & ClosingParts['wallet'];
   readonly peers: ClosingParts['peers'];
   readonly reserve: ReserveParts['reserve'];
-  readonly options: RaiseFeeParts['options'] & Pick<NodeOptions, 'chainName'>;
+  readonly options: RaiseFeeParts['options'] & Pick<LightningOptions, 'chainName'>;
   readonly doubts: Pick<Doubts, 'stateOf' | 'end'>;
   readonly towers: Pick<Towers, 'compare'>;
-  readonly provider: Pick<Provider, 'leaseWarning'>;
+  readonly slots: { readonly soldChannels: Pick<Slots['soldChannels'], 'leaseWarning'> };
 }
 
 /** Closes a channel together with its peer, or by force with our commitment. */
@@ -45,7 +45,7 @@ export function closeChannel(node: CloseParts, channel: LiveChannel, options: Cl
       hint: 'restart the node, and report it',
     });
   }
-  const lease = options.breakLease === true ? undefined : node.provider.leaseWarning(channel);
+  const lease = options.breakLease === true ? undefined : node.slots.soldChannels.leaseWarning(channel);
   if (lease !== undefined) {
     throw new ApiError('refused', 'channel_leased', lease, {
       hint: 'wait for the end of the lease, or break your promise with `--break-lease`',

@@ -1,21 +1,21 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { feerateOf } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
+import { leadingClose, simpleClosing } from '../../../../machines/channel/closing/simple-closes.ts';
+import { feerateOf } from '../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../../machines/channel/ending/found-splices.ts';
-import { leadingClose, simpleClosing } from '../../../../machines/channel/closing/simple-closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
-import type { StateValue } from '../../fields.ts';
 import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
 import { isOwnRevoked, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
+import type { StateValue } from '../../fields.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
 
 export type Closing = NonNullable<PendingChannel['closing']>;

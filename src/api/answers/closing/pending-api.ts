@@ -1,6 +1,6 @@
 import { FORMAT } from '../../../../machines/channel/commitments/balances.ts';
-import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { openerCost } from '../../../../machines/commitment/fees.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
@@ -9,11 +9,11 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../contract.ts';
-import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
+import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
 import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
 import type { EndingParts, OwnChannels, RaisedAlarms } from '../reads.ts';
@@ -103,7 +103,9 @@ export const isClosing = ({ lifecycle }: LiveChannel): boolean => CLOSING.has(li
 
 /** The alarms that are raised now, each with advice. */
 export function alarmsOf(node: RaisedAlarms): AlarmView[] {
-  return node.alarms.list().map(({ code, message, channelIndex, sinceMs, isMild, advice = alarmAdvice[code] }) => {
+  return node.alarms.list().map((alarm) => {
+    const { code, message, channelIndex, sinceMs, isMild } = alarm;
+    const advice = adviceOn(alarm);
     const channel = channelIndex === undefined ? undefined : node.channels.get(channelIndex);
     return {
       code,

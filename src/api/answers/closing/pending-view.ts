@@ -1,10 +1,10 @@
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { Depths, OutputHtlc, OutputKind, OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { Output } from '../../contract.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import type { SweepStatus } from '../../../bitcoin/sweep/sweeper.ts';
 import { perVbyte } from '../../../common/feerates.ts';
+import type { Output } from '../../contract.ts';
 import { accountOf, deadlineOf, holderOf, isContested, type WatchedOutput } from './output-account.ts';
 import type { Punisher } from './punisher.ts';
 

@@ -1,15 +1,16 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import type { Output } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { RAISE_FEE_ADVICE } from '../../../bitcoin/cold/funding-psbt.ts';
 import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { type FeeBump, type Wallet, WalletError } from '../../../bitcoin/wallet/wallet.ts';
-import { RAISE_FEE_ADVICE } from '../../../features/cold/outside-fundings.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
+import type { Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { EventHub } from '../../events.ts';
 import { shownLive } from '../channels/shown-channel.ts';
 import type { EndingParts } from '../reads.ts';
 import { broadcastBooked, type BroadcastParts } from './broadcast-booked.ts';
@@ -22,7 +23,7 @@ export const BUMP_TARGET_BLOCKS = 2;
 
 /** The parts of a node that are needed to raise the fee of a transaction. */
 export interface RaiseFeeParts extends EndingParts, BroadcastParts {
-  readonly options: Pick<NodeOptions, 'channelPolicy' | 'logger' | 'clock' | 'events'> & {
+  readonly options: Pick<LightningOptions, 'channelPolicy' | 'logger' | 'clock'> & { readonly events: EventHub } & {
     readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
   };
   readonly dispatcher: ReplaceCloseParts['dispatcher'];

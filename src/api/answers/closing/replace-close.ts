@@ -1,6 +1,4 @@
 import { matchesState } from 'xstate';
-import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
-import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { mayChangeClosingFeerate } from '../../../../machines/channel/closing/negotiating.ts';
 import {
   closesOf,
@@ -11,15 +9,18 @@ import {
   simpleCloseTxids,
   simpleClosing,
 } from '../../../../machines/channel/closing/simple-closes.ts';
+import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import type { CloseTerms } from '../../../../machines/commitment/simple-closing-transaction.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import type { Output } from '../../contract.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
 import { signedSimpleClose } from '../../../lightning/channels/channel-wire.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
+import type { Output } from '../../contract.ts';
+import type { EventHub } from '../../events.ts';
 import type { OwnChannels } from '../reads.ts';
 
 /** A peer has this long to sign a replacement. After that a child pays the higher fee. */
@@ -27,7 +28,7 @@ const PATIENCE_MS = 10_000;
 
 /** The parts of a node that are needed to replace a simple close. */
 export interface ReplaceCloseParts extends Pick<OwnChannels, 'channels'> {
-  readonly options: Pick<NodeOptions, 'clock' | 'events'>;
+  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly wallet: Pick<Wallet, 'expects'>;
 }

@@ -3,10 +3,10 @@ import type { ChannelData, ChannelFailure } from '../../../../machines/channel/d
 import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../protocols/wire/text.ts';
-import type { Output } from '../../contract.ts';
 import { peersWords } from '../../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../../lightning/channels/journal.ts';
 import { hasLostRace, isOwnRevoked } from '../../../lightning/channels/lifecycle.ts';
+import type { Output } from '../../contract.ts';
 import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
 import type { EndingEntries } from './ending-entries.ts';
 

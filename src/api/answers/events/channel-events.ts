@@ -4,14 +4,14 @@ import type { HtlcChange, HtlcRow } from '../../../../machines/htlc/htlc-table.t
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { NodeEvent } from '../../events.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import type { Alarm } from '../../../common/alarms/alarms.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import { changedRegions } from '../../../lightning/channels/journal.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf, type Settlement } from '../../../lightning/channels/settlement.ts';
-import { spliceProgress, type SpliceProgress } from './splice-progress.ts';
+import { spliceProgress, type SpliceProgress } from '../../../lightning/channels/splicing/splice-progress.ts';
+import type { NodeEvent } from '../../events.ts';
 
 /** The parts of a channel from which events are made. */
 export type EventfulChannel = Pick<LiveChannel, 'index' | 'data' | 'value' | 'lifecycle' | 'isEnded' | 'htlcs'>;

@@ -3,12 +3,12 @@ import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
 import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
-import type { FeedEvent, FeedType } from '../../contract/feed.ts';
 import type { BlockMovement } from '../../../bitcoin/wallet/wallet.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
+import { CHANNEL_LOST, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
-import { CHANNEL_LOST, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
+import type { FeedEvent } from '../../contract/feed.ts';
 import { invoiceView, paymentView, seconds } from '../payments/payment-views.ts';
 import type { NodeNames } from '../reads.ts';
 import { transactionViews, type TransactionsApiParts } from '../transactions-api.ts';
@@ -45,12 +45,6 @@ export function lostChannelEntry(data: ChannelData & { readonly funding: Funding
     lostMsat: data.toLocalMsat,
   };
   return { type: CHANNEL_LOST, subject: bytesOf(fundingTxid), snapshot: encodeJson(lost) };
-}
-
-export function walletEntry(movement: BlockMovement, isReversed: boolean): NewEntry {
-  const { txid, receivedSat, spentSat } = movement;
-  const type: FeedType = isReversed ? 'onchain.reversed' : spentSat > receivedSat ? 'onchain.sent' : 'onchain.received';
-  return { type, subject: bytesOf(txid), snapshot: encodeJson(movement) };
 }
 
 /** Returns the function that shows entries. It takes many at once, since transactions need a look at all channels. */

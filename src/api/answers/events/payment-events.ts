@@ -1,6 +1,5 @@
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { NodeEvent } from '../../events.ts';
 import { feeReserveWarning } from '../../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve } from '../../../bitcoin/wallet/types.ts';
 import { formatMsat } from '../../../common/amounts.ts';
@@ -13,6 +12,7 @@ import type {
   PaymentsNotice,
   ProbeRecord,
 } from '../../../lightning/payments/records.ts';
+import type { NodeEvent } from '../../events.ts';
 import { attemptFailureText, failureText } from '../payments/failure-text.ts';
 import type { NodeName } from '../payments/learnt-view.ts';
 import { failedHopOf } from '../payments/payment-views.ts';

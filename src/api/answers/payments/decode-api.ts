@@ -9,12 +9,12 @@ import { offerId, readOffer } from '../../../../protocols/offer/offer.ts';
 import { readPayerProof } from '../../../../protocols/offer/payer-proof.ts';
 import { isPast, MAINNET, toMs } from '../../../../protocols/offer/rules.ts';
 import type { BlindedPath, BlindedPayInfo } from '../../../../protocols/onion/blinded-path.ts';
-import type { NodeApi } from '../../contract.ts';
-import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../contract/decode.ts';
 import { networkOf } from '../../../bitcoin/chain/chain-hashes.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { NodeApi } from '../../contract.ts';
+import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../contract/decode.ts';
 import { defined } from './payment-views.ts';
 
 type Fields = ValuesOf<typeof INVOICE_FIELDS>;

@@ -1,11 +1,11 @@
+import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { NodeApi, Output } from '../../contract.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { ForwardRecord } from '../../../lightning/payments/records.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { pageOf } from './list-query.ts';
 

@@ -1,6 +1,6 @@
 import { bytesOf } from '../../../../protocols/hex.ts';
-import type { NodeApi } from '../../contract.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { NodeApi } from '../../contract.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { defined, invoiceView, newInvoiceView } from './payment-views.ts';

@@ -1,12 +1,12 @@
 /** Turns the input of a method that makes an invoice into the terms for `PaymentHub.createInvoice`. */
 import { bytesOf } from '../../../../protocols/hex.ts';
-import type { Input } from '../../contract.ts';
-import { invalidRequest } from '../../errors.ts';
 import { invoicedMsat, worthOf, type FiatPrice } from '../../../common/currencies.ts';
 import { readFiatPrice } from '../../../common/input/prices.ts';
 import type { InvoiceRequest } from '../../../lightning/payments/invoice-maker.ts';
 import { PRICED_EXPIRY_SECONDS } from '../../../lightning/rates/rate.ts';
 import type { Rates } from '../../../lightning/rates/rates.ts';
+import type { Input } from '../../contract.ts';
+import { invalidRequest } from '../../errors.ts';
 import { defined } from './payment-views.ts';
 
 export interface PricingParts {

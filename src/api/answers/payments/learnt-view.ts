@@ -1,8 +1,8 @@
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import type { Output } from '../../contract.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { Finding } from '../../../lightning/routing/liquidity/findings.ts';
+import type { Output } from '../../contract.ts';
 
 type LearntView = Output<'payment'>['attempts'][number]['learnt'][number];
 

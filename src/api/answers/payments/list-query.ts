@@ -1,7 +1,7 @@
+import type { Page } from '../../../lightning/payments/records.ts';
 import type { Input } from '../../contract.ts';
 import { requireRight } from '../../rights.ts';
 import type { Token } from '../../tokens/token.ts';
-import type { Page } from '../../../lightning/payments/records.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
 import { defined } from './payment-views.ts';

@@ -2,13 +2,13 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { readInvoiceRequest } from '../../../../protocols/offer/invoice-request.ts';
 import { invoiceExpiresAtMs, writeBolt12Invoice, type Bolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
-import type { Output } from '../../contract.ts';
-import type { NodeEvent } from '../../events.ts';
-import type { Token } from '../../tokens/token.ts';
 import type { Code } from '../../../lightning/offers/code-store.ts';
 import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
 import type { Payout } from '../../../lightning/offers/payouts.ts';
+import type { Output } from '../../contract.ts';
+import type { NodeEvent } from '../../events.ts';
+import type { Token } from '../../tokens/token.ts';
 import { defined, seconds } from './payment-views.ts';
 import { requestFactsOf } from './request-facts.ts';
 

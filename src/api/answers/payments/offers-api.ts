@@ -1,12 +1,12 @@
 import { readOffer } from '../../../../protocols/offer/offer.ts';
-import type { Input, NodeApi } from '../../contract.ts';
-import type { offersMethods } from '../../contract/offers.ts';
-import { isAllowed } from '../../rights.ts';
 import { invoicedMsat } from '../../../common/currencies.ts';
 import type { Code, CodeList, CodeStore } from '../../../lightning/offers/code-store.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { Input, NodeApi } from '../../contract.ts';
+import type { offersMethods } from '../../contract/offers.ts';
+import { isAllowed } from '../../rights.ts';
 import { obstacleNotes, type InboundParts } from '../inbound-warning.ts';
 import { findCode } from '../refs/find-code.ts';
 import { priceIn, type PricingParts } from './invoice-terms.ts';
@@ -14,7 +14,7 @@ import { fetchedView, offerView, payoutView } from './offer-views.ts';
 import { defined, invoiceView } from './payment-views.ts';
 
 /** The parts of a node that these methods use. */
-export interface OffersApiParts extends PricingParts, Pick<InboundParts, 'buyer'> {
+export interface OffersApiParts extends PricingParts, Pick<InboundParts, 'slots'> {
   readonly offers: OfferHub;
   readonly payments: Pick<PaymentHub, 'getInvoice'>;
 }
@@ -24,7 +24,7 @@ export function offersApi({
   offers: hub,
   payments,
   rates,
-  buyer,
+  slots,
 }: OffersApiParts): Pick<NodeApi, keyof typeof offersMethods> {
   return {
     offer: async ({ singleUse: isSingleUse, ...terms }, caller) => {
@@ -38,7 +38,7 @@ export function offersApi({
       });
       const amountMsat =
         price === undefined ? terms.amountMsat : invoicedMsat(price, (await rates.get(price.currency)).rate);
-      return { ...offerView(made), ...obstacleNotes(buyer.inbound.obstacleTo(amountMsat), caller, 'offer') };
+      return { ...offerView(made), ...obstacleNotes(slots.inbound.obstacleTo(amountMsat), caller, 'offer') };
     },
     offers: async ({ offerId, ...query }) => {
       const { codes, ...page } = listed(hub.offers.store, 'offer', offerId, query);

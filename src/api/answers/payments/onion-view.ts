@@ -5,8 +5,8 @@ import {
   type FinalPayload,
   type ForwardPayload,
 } from '../../../../protocols/onion/payload.ts';
-import type { Output } from '../../contract.ts';
 import { framed, type HopPayload } from '../../../lightning/routing/hop-payloads.ts';
+import type { Output } from '../../contract.ts';
 import { defined } from './payment-views.ts';
 
 /** Shows a layer of an onion without its secrets: a node that learned a keysend's preimage could take the payment. */

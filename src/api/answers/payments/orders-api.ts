@@ -1,13 +1,13 @@
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Input, NodeApi, Output } from '../../contract.ts';
-import { ApiError, invalidRequest } from '../../errors.ts';
-import type { Token } from '../../tokens/token.ts';
 import { readFiatPrice } from '../../../common/input/prices.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { Order, Orders } from '../../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { Input, NodeApi, Output } from '../../contract.ts';
+import { ApiError, invalidRequest } from '../../errors.ts';
+import type { Token } from '../../tokens/token.ts';
 import { renewedView, type InboundParts } from '../inbound-warning.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { defined } from './payment-views.ts';
@@ -17,7 +17,7 @@ const ORDER_SECONDS = 900;
 
 /** The parts of a node that these methods use. */
 export interface OrdersApiParts extends PricingParts, InboundParts {
-  readonly options: Pick<NodeOptions, 'randomBytes'>;
+  readonly options: Pick<LightningOptions, 'randomBytes'>;
   readonly orders: Orders;
   readonly payments: Pick<PaymentHub, 'getInvoice' | 'invoiceLabelled' | 'setLabel'>;
 }
@@ -50,7 +50,7 @@ export function ordersApi(node: OrdersApiParts): Pick<NodeApi, 'order' | 'showor
     }
     const request = await invoiceTermsOf(node, { ...terms, expirySeconds });
     // Any visitor of a shop can cause orders, so unpaid ones must not pile up.
-    return node.buyer.inbound.createInvoice(defined({ isTemporary: true, tokenId, ...request }));
+    return node.slots.inbound.createInvoice(defined({ isTemporary: true, tokenId, ...request }));
   }
 
   return {

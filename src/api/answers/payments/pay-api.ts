@@ -3,8 +3,6 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { writeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import { readOffer, type Offer } from '../../../../protocols/offer/offer.ts';
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
-import type { Input, NodeApi } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import { formatPrice, invoicedMsat } from '../../../common/currencies.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
@@ -13,6 +11,7 @@ import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { FetchTerms } from '../../../lightning/offers/fetch-invoice.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { paymentHashOf } from '../../../lightning/payments/payable.ts';
@@ -21,13 +20,14 @@ import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/payment-req
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import { RateError } from '../../../lightning/rates/rate.ts';
 import type { Rates } from '../../../lightning/rates/rates.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { Input, NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import type { NodeNames } from '../reads.ts';
 import { defined, paymentView } from './payment-views.ts';
 
 /** The parts of a node that this method uses. */
 export interface PayApiParts extends NodeNames {
-  readonly options: Pick<NodeOptions, 'addresses' | 'clock'>;
+  readonly options: Pick<LightningOptions, 'addresses' | 'clock'>;
   readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey' | 'successActions'>;
   readonly rates: Pick<Rates, 'get' | 'settings'>;
   readonly offers: Pick<OfferHub, 'fetchInvoice'>;

@@ -3,11 +3,11 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { INVOICE_FIELDS } from '../../../../protocols/offer/fields.ts';
 import { invoiceForm, readStoredInvoice } from '../../../../protocols/offer/invoice.ts';
 import { writePayerProof } from '../../../../protocols/offer/payer-proof.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi } from '../../contract.ts';
 import { DEFAULT_PROOF_PARTS, PROOF_PARTS } from '../../contract/payer-proof.ts';
 import { ApiError } from '../../errors.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
 import { findHash } from '../refs/find-hash.ts';
 
 const FIELDS_OF: Readonly<Record<(typeof PROOF_PARTS)[number], readonly (keyof typeof INVOICE_FIELDS)[]>> = {
@@ -22,7 +22,7 @@ const FIELDS_OF: Readonly<Record<(typeof PROOF_PARTS)[number], readonly (keyof t
 
 /** The parts of a node that the method uses. */
 export interface PayerProofApiParts {
-  readonly options: Pick<NodeOptions, 'signer'>;
+  readonly options: Pick<LightningOptions, 'signer'>;
   readonly payments: Pick<PaymentHub, 'getPayment' | 'searchHashes'>;
 }
 

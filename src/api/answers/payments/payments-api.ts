@@ -1,12 +1,12 @@
 import { hexOf } from '../../../../protocols/hex.ts';
+import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import type { Slots } from '../../../lightning/slots.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import { ApiError } from '../../errors.ts';
 import { isAllowed } from '../../rights.ts';
 import type { Token } from '../../tokens/token.ts';
-import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import type { PaymentRecord } from '../../../lightning/payments/records.ts';
-import type { Buyer } from '../../../features/buying/buyer.ts';
 import type { OwnChannels } from '../reads.ts';
 import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
@@ -30,7 +30,7 @@ const notOwn = (paymentHash: string): ApiError =>
 /** The parts of a node that these methods use. */
 export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts {
   readonly channels: OwnChannels['channels'];
-  readonly buyer: Pick<Buyer, 'inbound'>;
+  readonly slots: Slots;
   readonly offers: Pick<OfferHub, 'offers'>;
   readonly payments: Pick<
     PaymentHub,
@@ -61,7 +61,7 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       const terms = await invoiceTermsOf(node, input);
       const isTemporary = input.temporary === true;
       return newInvoiceView(
-        await node.buyer.inbound.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })),
+        await node.slots.inbound.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })),
       );
     },
     invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {

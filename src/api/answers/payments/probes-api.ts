@@ -1,11 +1,11 @@
 import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import type { NodeApi, Output } from '../../contract.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { ProbeRequest } from '../../../lightning/payments/probe.ts';
 import type { ProbeAttemptRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 import { nodeName } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';

@@ -1,7 +1,7 @@
-import type { NodeApi, Output } from '../../contract.ts';
 import { readCurrency } from '../../../common/input/prices.ts';
 import type { Conversion, ExchangeRate } from '../../../lightning/rates/rate.ts';
 import type { Rates } from '../../../lightning/rates/rates.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 
 /** The API's methods for exchange rates. */
 export const ratesApi = ({

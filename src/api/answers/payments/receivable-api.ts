@@ -1,9 +1,9 @@
 import { maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
+import { isBolt12 } from '../../../lightning/payments/desk.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi } from '../../contract.ts';
 import { invalidRequest } from '../../errors.ts';
 import { isAllowed } from '../../rights.ts';
-import { isBolt12 } from '../../../lightning/payments/desk.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { renewedView, type InboundParts } from '../inbound-warning.ts';
 import { findHash } from '../refs/find-hash.ts';
 
@@ -21,7 +21,7 @@ function roundedDown(amountMsat: Msat): Msat {
 /** The API's methods that say what the node can receive, and keep an invoice payable. */
 export const receivableApi = (node: ReceivableApiParts): Pick<NodeApi, 'receivable' | 'renewinvoice'> => ({
   receivable: async (_, caller) => {
-    const { channels, purchase } = await node.buyer.inbound.receivable();
+    const { channels, purchase } = await node.slots.inbound.receivable();
     const ranges = [channels, purchase].filter((range) => typeof range === 'object');
     const details = isAllowed(caller, ['read']) && {
       ...(channels && { channels }),

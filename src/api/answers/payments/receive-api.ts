@@ -1,8 +1,8 @@
 import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
-import type { NodeApi, Output } from '../../contract.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 
 const RECORD_TTL_SECONDS = 3_600;
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { RawRecord } from '../../../../protocols/wire/tlv.ts';
-import type { Output } from '../../contract.ts';
 import { PODCAST_TYPE } from '../../../lightning/payments/tips/podcast-record.ts';
+import type { Output } from '../../contract.ts';
 
 type RecordsView = Pick<Output<'settleinvoice'>, 'records' | 'message'>;
 

@@ -1,6 +1,6 @@
-import type { NodeApi, Output } from '../../contract.ts';
 import { refundAmountsOf } from '../../../common/paid-amount.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 import type { NodeNames } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { defined, paymentView } from './payment-views.ts';

@@ -1,15 +1,15 @@
 import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import type { NodeApi, Output } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
+import { localChannels } from '../../../lightning/channels/local-channels.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { FindRouteRequest } from '../../../lightning/payments/payment-request.ts';
 import type { NoRoute } from '../../../lightning/routing/no-route.ts';
 import type { Router } from '../../../lightning/routing/router.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
-import { localChannels } from '../../../lightning/channels/local-channels.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import type { OwnChannels } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
 import { findNode, type KnownNodes } from '../refs/find-node.ts';
@@ -23,7 +23,7 @@ export interface RoutesApiParts extends OwnChannels, KnownNodes {
   readonly channels: OwnChannels['channels'];
   readonly router: Pick<Router, 'findParts' | 'findRoutes' | 'explain'>;
   readonly payments: Pick<PaymentHub, 'routeQuestion' | 'rebalance'>;
-  readonly options: Pick<NodeOptions, 'weights'>;
+  readonly options: Pick<LightningOptions, 'weights'>;
 }
 
 /** The API's methods that find routes, and rebalance channels over circular ones. */

@@ -1,13 +1,13 @@
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
+import { mustLoad, type ChannelStore } from '../../../lightning/channels/channel-store.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi } from '../../contract.ts';
 import { findMentions, RECENT_ENTRIES, type Mentions } from '../../sequence/mentions.ts';
 import { namesOf, traceJournal } from '../../sequence/trace-journal.ts';
 import type { Trace } from '../../sequence/trace.ts';
-import { mustLoad, type ChannelStore } from '../../../lightning/channels/channel-store.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
@@ -17,7 +17,7 @@ export interface SequenceApiParts extends OwnChannels, NodeNames {
   readonly nodeId: NodeId;
   readonly channelStore: ChannelStore;
   readonly payments: Pick<PaymentHub, 'searchHashes' | 'htlcPeriods'>;
-  readonly options: Pick<NodeOptions, 'clock'>;
+  readonly options: Pick<LightningOptions, 'clock'>;
 }
 
 /** The API's view of a payment in the node's journals. Tests give a small `recentEntries`, as if they were long. */

@@ -1,7 +1,7 @@
-import type { NodeApi, Output } from '../../contract.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { Share } from '../../../lightning/payments/tips/split.ts';
 import type { Tip } from '../../../lightning/payments/tips/tip-store.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { defined } from './payment-views.ts';

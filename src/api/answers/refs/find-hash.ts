@@ -1,8 +1,8 @@
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
-import { ApiError } from '../../errors.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { HashMatch, Hashed } from '../../../lightning/payments/hash-search.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import { ApiError } from '../../errors.ts';
 import { onlyCandidate } from './candidates.ts';
 
 const HASH_DIGITS = 64;

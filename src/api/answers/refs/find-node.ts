@@ -1,11 +1,11 @@
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { ApiError } from '../../errors.ts';
 import { pastedId } from '../../../common/input/clean.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { ChannelGraph } from '../../../lightning/routing/graph/channel-graph.ts';
+import { ApiError } from '../../errors.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { onlyCandidate, type Candidate } from './candidates.ts';

@@ -1,7 +1,7 @@
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import { ApiError } from '../../errors.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { ApiError } from '../../errors.ts';
 import { shownLive } from '../channels/shown-channel.ts';
 import { hereOf, pendingOf } from '../closing/pending-api.ts';
 import { ALL_TRANSACTIONS, waitingOfWallet } from '../closing/wallet-transactions.ts';

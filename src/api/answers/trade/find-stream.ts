@@ -1,7 +1,7 @@
-import { ApiError } from '../../errors.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import type { StreamStore } from '../../../lightning/streams/stream-store.ts';
 import type { Stream } from '../../../lightning/streams/stream.ts';
+import { ApiError } from '../../errors.ts';
 import { onlyCandidate } from '../refs/candidates.ts';
 
 export interface StreamRows {

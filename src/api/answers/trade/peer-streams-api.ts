@@ -1,11 +1,11 @@
-import type { NodeApi } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
-import type { Token } from '../../tokens/token.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { leftMsat, paidMsat } from '../../../lightning/streams/money.ts';
 import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
 import type { PeerPayer } from '../../../lightning/streams/peers/peer-payer.ts';
 import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
+import type { NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { Token } from '../../tokens/token.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
 import { streamView, type StreamViewParts } from './stream-views.ts';

@@ -1,12 +1,13 @@
 import { hexOf, bytesOf } from '../../../../protocols/hex.ts';
-import type { NodeApi, Output } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
-import { isAllowed } from '../../rights.ts';
-import type { Token } from '../../tokens/token.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import { placeOf } from '../../../lightning/payments/http-records/place.ts';
 import type { PurchaseRecord } from '../../../lightning/payments/http-records/purchases.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { NodeApi, Output } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
+import type { EventHub } from '../../events.ts';
+import { isAllowed } from '../../rights.ts';
+import type { Token } from '../../tokens/token.ts';
 import { purchaseEvent } from '../events/payment-events.ts';
 import { defined } from '../payments/payment-views.ts';
 
@@ -15,7 +16,7 @@ type PurchaseView = Output<'updatepurchase'>;
 /** The parts of a node that these methods use. */
 export interface PurchasesApiParts {
   readonly payments: Pick<PaymentHub, 'purchases' | 'allow'>;
-  readonly options: Pick<NodeOptions, 'clock' | 'events'>;
+  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
 }
 
 /** The API's methods for what was bought by HTTP. */

@@ -1,6 +1,7 @@
-import type { NodeApi } from '../../contract.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import { sumOf, type Sales } from '../../../lightning/payments/http-records/sales.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { NodeApi } from '../../contract.ts';
+import type { EventHub } from '../../events.ts';
 import { defined } from '../payments/payment-views.ts';
 
 const MINUTE_MS = 60_000;
@@ -8,7 +9,7 @@ const MINUTE_MS = 60_000;
 /** The parts of a node that these methods use. */
 export interface SalesApiParts {
   readonly sales: Sales;
-  readonly options: Pick<NodeOptions, 'clock' | 'events'>;
+  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
 }
 
 /** The API's methods for what was sold by HTTP. */

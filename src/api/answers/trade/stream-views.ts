@@ -1,8 +1,6 @@
 import { refundDescriptor } from '../../../../machines/stream/descriptor.ts';
 import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { Output } from '../../contract.ts';
-import type { NodeEvent } from '../../events.ts';
 import type { StreamSigner } from '../../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
@@ -10,6 +8,8 @@ import { claimsOf } from '../../../lightning/streams/claims.ts';
 import { leftMsat, paidMsat } from '../../../lightning/streams/money.ts';
 import type { PayeeStream, Stream } from '../../../lightning/streams/stream.ts';
 import { isSigned } from '../../../lightning/streams/vouchers.ts';
+import type { Output } from '../../contract.ts';
+import type { NodeEvent } from '../../events.ts';
 
 export type StreamView = Output<'closestream'>;
 

@@ -2,23 +2,23 @@ import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { bytesOf, hexOf, txidOf } from '../../../../protocols/hex.ts';
 import { formatPurse } from '../../../../protocols/stream/purse.ts';
 import { toMsat, type Sat } from '../../../../protocols/units.ts';
-import type { NodeApi } from '../../contract.ts';
-import { ApiError } from '../../errors.ts';
 import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import type { Waking } from '../../../lightning/chain/waking.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import { placeOf } from '../../../lightning/payments/http-records/place.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import { formatStreamProof } from '../../../features/audit/stream-proof.ts';
 import { leftMsat } from '../../../lightning/streams/money.ts';
 import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
 import type { PeerPayer } from '../../../lightning/streams/peers/peer-payer.ts';
+import { formatStreamProof } from '../../../lightning/streams/proof.ts';
 import type { StreamAccepter } from '../../../lightning/streams/stream-accepter.ts';
 import type { StreamFunder } from '../../../lightning/streams/stream-funder.ts';
 import type { StreamReports } from '../../../lightning/streams/stream-reports.ts';
 import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
 import type { Streams } from '../../../lightning/streams/streams.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
-import type { Waking } from '../../../lightning/chain/waking.ts';
+import type { NodeApi } from '../../contract.ts';
+import { ApiError } from '../../errors.ts';
 import { defined } from '../payments/payment-views.ts';
 import { findStream, type StreamRows } from './find-stream.ts';
 import { paywallView, refundView, streamView, type StreamViewParts } from './stream-views.ts';
@@ -43,7 +43,7 @@ export interface StreamsApiParts extends StreamViewParts, StreamRows {
   readonly streamFunder: Pick<StreamFunder, 'fund'>;
   readonly streamAccepter: Pick<StreamAccepter, 'accept' | 'refusal'>;
   readonly streamReports: Pick<StreamReports, 'take' | 'close' | 'serverCloses'>;
-  readonly options: Pick<NodeOptions, 'chainName' | 'signer'>;
+  readonly options: Pick<LightningOptions, 'chainName' | 'signer'>;
 }
 
 const MAX_ENDED = 1_000;

@@ -1,7 +1,7 @@
 import { RunnelError } from '../../../../protocols/errors.ts';
-import type { MethodName } from '../../../api/contract.ts';
 import { answerTo } from '../../../api/error-answer.ts';
 import { kindOfStatus } from '../../../api/errors.ts';
+import type { MethodName } from '../../../features/all/contract.ts';
 import type { Failure } from '../messages.ts';
 import { withOptionNames } from './option-names.ts';
 

@@ -1,5 +1,5 @@
-import { contract, type MethodName } from '../../../api/contract.ts';
 import type { MethodSpec, VerbSpec } from '../../../api/method.ts';
+import { contract, type MethodName } from '../../../features/all/contract.ts';
 import { configKeys } from '../../config/keys.ts';
 
 const START_OPTIONS: Readonly<Record<string, string>> = {

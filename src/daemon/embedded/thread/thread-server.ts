@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Answerer } from '../../../api/answerer.ts';
-import type { Api } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import { eventSchemas, type NodeEvents } from '../../../api/events.ts';
 import { outputJson } from '../../../api/output-json.ts';
 import { Hangup } from '../../../common/hangup.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { systemClock } from '../../../common/runtime/clock.ts';
+import { contract, type Api, type Contract } from '../../../features/all/contract.ts';
 import { parseTypes } from '../../http/event-types.ts';
 import { readCall } from '../../http/read-call.ts';
 import type { Request, ToApp, ToThread } from '../messages.ts';
@@ -26,7 +26,7 @@ export interface ThreadServerParts {
 /** Answers the requests of the app, by the rules that the API has for the token that may do all. */
 export class ThreadServer {
   readonly #parts: ThreadServerParts;
-  readonly #answerer: Answerer;
+  readonly #answerer: Answerer<Contract>;
   /** Holds what ends each call that is under way, and each subscription. */
   readonly #cancels = new Map<number, () => void>();
   readonly #underway = new Set<Promise<void>>();
@@ -34,7 +34,7 @@ export class ThreadServer {
 
   constructor(parts: ThreadServerParts) {
     this.#parts = parts;
-    this.#answerer = new Answerer(parts.api, parts.events, systemClock);
+    this.#answerer = new Answerer(contract, parts.api, parts.events, systemClock);
   }
 
   receive(message: Exclude<ToThread, { type: 'stop' | 'rate' }>): void {

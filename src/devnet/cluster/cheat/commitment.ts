@@ -1,8 +1,8 @@
 /** Signs the commitment that a cheater keeps. */
 import type { Transaction } from 'bitcoinjs-lib';
+import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
-import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { hexOf } from '../../../../protocols/hex.ts';

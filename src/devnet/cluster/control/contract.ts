@@ -1,9 +1,9 @@
 /** Describes the requests and answers of the cluster's control server, except those of its nodes' APIs. */
 import { z } from 'zod';
-import { towerMethods } from '../../../features/tower/contract.ts';
 import type { eventSchema } from '../../../api/events.ts';
 import { blockHeight, channelId, channelRef, count, integer, nodeId } from '../../../api/fields.ts';
 import { anyName as nodeName } from '../../../common/input/names.ts';
+import { methods as towerMethods } from '../../../features/tower/contract.ts';
 import { linkSchema, shapeSchema } from '../../link-shaping/inputs.ts';
 import { chainRulesSchema } from '../chain/inputs.ts';
 import { cheatSteps } from '../cheat/steps.ts';

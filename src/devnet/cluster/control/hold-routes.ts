@@ -1,6 +1,6 @@
-/** Adds the control server's routes by which a node keeps HTLCs and gives them back. */
-import type { Input } from '../../../api/contract.ts';
 import { keepTerms } from '../../../api/contract/keep-htlcs.ts';
+/** Adds the control server's routes by which a node keeps HTLCs and gives them back. */
+import type { Input } from '../../../features/all/contract.ts';
 import { nodeInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
 import { assertUp } from './controlled-node.ts';

@@ -5,9 +5,9 @@
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Transform, pipeline, type Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { contract, methodNames } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { MethodSpec } from '../../../api/method.ts';
+import { contract, methodNames } from '../../../features/all/contract.ts';
 import type { ClusterControl } from './control.ts';
 import { assertUp, type ControlledDaemon } from './controlled-node.ts';
 

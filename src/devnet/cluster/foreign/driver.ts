@@ -1,8 +1,8 @@
 /** Describes what the cluster asks of a node of another implementation, whichever it is. */
 import { z } from 'zod';
 import type { Msat, Sat } from '../../../../protocols/units.ts';
-import type { Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
+import type { Output } from '../../../features/all/contract.ts';
 
 export type Invoice = Output<'invoices'>['invoices'][number];
 export type Graph = Output<'graph'>;

@@ -1,8 +1,8 @@
 /** Holds one commitment of a channel as the victim's neighbour knows it, and says how the neighbour spends its outputs. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { CommitmentRequest } from '../../../../machines/channel/commitments/requests.ts';
+import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import {
   buildCommitment,
   type BuiltCommitment,

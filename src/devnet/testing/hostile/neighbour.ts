@@ -3,7 +3,6 @@
  * of a node, does nothing by itself, and keeps every commitment that it ever had.
  */
 import type { Transaction } from 'bitcoinjs-lib';
-import { affordableMsat, FORMAT } from '../../../../machines/channel/commitments/balances.ts';
 import {
   channelAt,
   restoreChannel,
@@ -11,13 +10,14 @@ import {
   type ChannelSnapshot,
   type ChannelStateValue,
 } from '../../../../machines/channel/channel.ts';
+import { affordableMsat, FORMAT } from '../../../../machines/channel/commitments/balances.ts';
+import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
 import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
-import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { inputsOf, type SpliceSigning } from '../../../../machines/channel/splice/transaction.ts';

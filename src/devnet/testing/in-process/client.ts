@@ -1,12 +1,12 @@
 /** Makes the typed client of a node in this process. It goes past the sockets, whose timing no seed could replay. */
 import { parseJson } from '../../../../protocols/json.ts';
-import type { MethodName } from '../../../api/contract.ts';
 import { answerTo } from '../../../api/error-answer.ts';
 import { ApiError, ConnectionError, errorOfAnswer } from '../../../api/errors.ts';
 import { eventSchemas, type EventType, type NodeEvent } from '../../../api/events.ts';
 import { outputJson } from '../../../api/output-json.ts';
 import { Hangup } from '../../../common/hangup.ts';
 import { parseTypes } from '../../../daemon/http/event-types.ts';
+import type { MethodName } from '../../../features/all/contract.ts';
 import { typedMethods } from '../../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../../sdk/client/client.ts';
 import { EventQueue, typesQuery } from '../../../sdk/client/event-queue.ts';

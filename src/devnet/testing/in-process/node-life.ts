@@ -4,8 +4,8 @@ import { ApiError, ConnectionError } from '../../../api/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { apiOf } from '../../../daemon/daemon-api.ts';
 import { noTowerApi } from '../../../daemon/tower-api.ts';
-import { nodeApi } from '../../../node/node-api.ts';
-import type { Node } from '../../../node/node.ts';
+import { contract, type Contract, type MethodName } from '../../../features/all/contract.ts';
+import { nodeApi, type Node } from '../../../features/all/node.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import type { Pace } from './pace.ts';
@@ -26,7 +26,7 @@ export class NodeLife {
   readonly pace: Pick<Pace, 'quiet' | 'beginWaiting'>;
   readonly #simulated: MeshNode;
   readonly #simulation: Mesh;
-  readonly #answerer: Answerer;
+  readonly #answerer: Answerer<Contract>;
   readonly #url: string;
 
   /** The node must be up. */
@@ -53,7 +53,7 @@ export class NodeLife {
         stop: () => void this.#stopAfterAnswer(),
       },
     );
-    this.#answerer = new Answerer(api, events, clock);
+    this.#answerer = new Answerer(contract, api, events, clock);
   }
 
   get isOver(): boolean {
@@ -67,7 +67,7 @@ export class NodeLife {
   }
 
   /** Answers once the mesh is quiet. Rejects with `ConnectionError` if the process ends before it has the answer. */
-  async answer(call: MethodCall): Promise<unknown> {
+  async answer(call: MethodCall<MethodName>): Promise<unknown> {
     if (!this.#simulated.isReady) throw new ApiError('unavailable', 'node_starting', 'the node is not up yet');
     const { name } = this.#simulated;
     this.#simulation.trace(() => `${name} is called: ${call.name}`);

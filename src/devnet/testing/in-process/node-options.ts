@@ -4,7 +4,7 @@ import { generateMnemonic } from '../../../bitcoin/keys/mnemonic.ts';
 import { behaviourOf } from '../../../daemon/behaviour.ts';
 import { configKeys } from '../../../daemon/config/keys.ts';
 import { configSchema } from '../../../daemon/config/schema.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
+import type { NodeOptions } from '../../../features/all/node.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
 
 const tables = [...new Set(configKeys.flatMap(({ path }) => (path.length > 1 ? path.slice(0, 1) : [])))];

@@ -1,5 +1,5 @@
+import type { Node } from '../../../features/all/node.ts';
 import { defaultAnnouncerTimes } from '../../../lightning/gossip/announcer-times.ts';
-import type { Node } from '../../../node/node.ts';
 import type { MeshHost } from './host.ts';
 
 /**

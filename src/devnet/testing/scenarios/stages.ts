@@ -1,7 +1,6 @@
 /** Starts the mesh of one run, in this process or as processes. */
 import { ApiError } from '../../../api/errors.ts';
-import { nodeApi } from '../../../node/node-api.ts';
-import type { Node } from '../../../node/node.ts';
+import { nodeApi, type Node } from '../../../features/all/node.ts';
 import type { MeshHost } from '../in-process/host.ts';
 import { startInProcess } from '../in-process/mesh.ts';
 import { MeshError } from '../mesh-error.ts';

@@ -1,6 +1,6 @@
 /** Declares what a step of a scenario is: plain data that a seed draws before the run, and code that acts on it. */
 import type { z } from 'zod';
-import type { Input, Output } from '../../../api/contract.ts';
+import type { Input, Output } from '../../../features/all/contract.ts';
 import type { Seeded } from '../seeded.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import type { TestMesh } from '../test-mesh.ts';

@@ -1,6 +1,5 @@
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
-import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
 import { entryLine } from '../../../features/audit/entry-line.ts';
 import { headerLine, NO_GOSSIP } from '../../../features/audit/header.ts';
 import type { Line } from '../../../features/audit/lines.ts';
@@ -8,6 +7,7 @@ import { signedHeader } from '../../../features/audit/make-header.ts';
 import type { AuditReport } from '../../../features/audit/report.ts';
 import { verifyLines, type VerifyOptions } from '../../../features/audit/verify.ts';
 import { versionFor } from '../../../features/audit/version.ts';
+import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
 
 /**
  * The lines of an audit file that gives out these entries of a channel, as its node would sign it: who owns the node

@@ -1,7 +1,7 @@
 import { BLANK_IMAGE, imageOf, restoreImage, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
 import { openRewindable } from '../../../adapters/sqlite/sqlite-database.ts';
 import type { Database, Migration, RewindableDatabase } from '../../../common/storage/database.ts';
-import { NODE_MIGRATIONS } from '../../../node/node-migrations.ts';
+import { NODE_MIGRATIONS } from '../../../features/all/node.ts';
 
 /** This many databases wait for the next mesh, which is enough for the largest topology. */
 const MAX_SPARE = 100;

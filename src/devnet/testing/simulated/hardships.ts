@@ -1,5 +1,6 @@
+import type { AlarmCode } from '../../../features/all/contract.ts';
+
 /** Tells the problems that a hard world causes for sound nodes from those that show a fault in a node. */
-import type { AlarmCode } from '../../../common/alarms/alarms.ts';
 
 /** These alarms report the world, not the node: its chain, its miners, its wallet's funds. */
 const ALARMS = [

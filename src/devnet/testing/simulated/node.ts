@@ -10,12 +10,11 @@ import { EventHub } from '../../../api/events.ts';
 import { CHAIN_HASHES } from '../../../bitcoin/chain/chain-hashes.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { createNode, type Node, type NodeOptions } from '../../../features/all/node.ts';
+import type { Recovery } from '../../../lightning/backup/backups.ts';
 import { DoubtStore } from '../../../lightning/channels/doubt-store.ts';
 import type { SignatureChecker } from '../../../lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../../lightning/network/network.ts';
-import type { Recovery } from '../../../lightning/backup/backups.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
-import { createNode, type Node } from '../../../node/node.ts';
 import type { ChosenPolicy } from '../../../lightning/policies/forwarding-policies.ts';
 import type { StreamMargins } from '../../../lightning/streams/margins.ts';
 import type { MemoryHub } from '../network/memory-network.ts';
@@ -126,7 +125,7 @@ export class MeshNode extends MeshProgram<Node> {
     this.#hasStopped = false;
     const node = this.#make(process);
     // The sockets to Nostr relays are real, and must end with the simulated process.
-    this.endListeners.add(() => node.nwc.stop());
+    this.endListeners.add(() => node.features.nwc.stop());
     return {
       running: node,
       start: () => node.start(),

@@ -1,9 +1,9 @@
 /** Lets the owner of a simulated node ask for splices. */
 import { minOf, type Sat } from '../../../../protocols/units.ts';
+import type { Node } from '../../../features/all/node.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import type { SpliceOrder } from '../../../lightning/channels/splicing/splicer.ts';
-import type { Node } from '../../../node/node.ts';
 
 /** No wallet of a mesh has this script. */
 export const ELSEWHERE = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(2));

@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 // A test may fake the global timers, which would then never end a delay.
 import { clearTimeout, setTimeout } from 'node:timers';
-import { contract, type MethodName } from '../../../api/contract.ts';
+import { contract, type MethodName } from '../../../features/all/contract.ts';
 import type { TestMesh, TestNode } from '../test-mesh.ts';
 import type { Fault, FaultDice } from './faults.ts';
 import { beforeItsEnd, type PaymentJson } from './stuck-payment.ts';

@@ -3,10 +3,10 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { WebSocket, WebSocketServer } from 'ws';
-import { contract, type MethodName } from '../../../api/contract.ts';
 import type { ErrorBody } from '../../../api/errors.ts';
 import { CALLS_PATH } from '../../../api/request-limits.ts';
 import { rawAnswer } from '../../../daemon/http/unreadable-requests.ts';
+import { contract, type MethodName } from '../../../features/all/contract.ts';
 import { readFrame, type Item } from '../../../sdk/client/frames.ts';
 import type { Answer, EventJson, NodeFaults } from './node-faults.ts';
 

@@ -4,7 +4,7 @@ import { createServer, request, type IncomingHttpHeaders, type IncomingMessage, 
 import type { AddressInfo, Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { parseJson } from '../../../../protocols/json.ts';
-import { contract, methodNames, type MethodName } from '../../../api/contract.ts';
+import { contract, methodNames, type MethodName } from '../../../features/all/contract.ts';
 import type { NodeFaults } from './node-faults.ts';
 import { proxyStream } from './proxy-streams.ts';
 

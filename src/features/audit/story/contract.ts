@@ -1,9 +1,9 @@
 /** Tells a channel's life in a few sentences, with the figures for its two pictures. */
 import { z } from 'zod';
-import { markKinds, parties } from './types.ts';
+import { SCID } from '../../../api/contract/examples.ts';
 import { channelRef, count, msat, paymentHash } from '../../../api/fields.ts';
 import { methodForPrograms } from '../../../api/method.ts';
-import { SCID } from '../../../api/contract/examples.ts';
+import { markKinds, parties } from './types.ts';
 
 const party = z.enum(parties).meta({
   description: '`undecided` while either side may still get the money; `unknown` if the journal cannot say whose it is',

@@ -1,3 +1,4 @@
+import type { SegmentedJournals } from '../../../api/sequence/trace-journal.ts';
 /** Tells the stories of channels from journals that need no check. Nodes and audit files share this. */
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import { letOthersWork } from '../../../common/runtime/other-work.ts';
@@ -5,7 +6,6 @@ import { ChannelReplay } from '../../../lightning/channels/replay.ts';
 import { StoryRecord } from './record.ts';
 import { storyOf } from './story.ts';
 import type { BalancePlot, ChannelStory } from './types.ts';
-import type { SegmentedJournals } from '../../../api/sequence/trace-journal.ts';
 
 export interface Told {
   /** Absent for a journal without entries. */

@@ -1,7 +1,7 @@
 import type { Gate } from '../../../common/runtime/gate.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
+import type { Slots } from '../../../lightning/slots.ts';
 import type { BillStatus, Cashier } from './cashier.ts';
 
 /** A guest has a week to pay. */
@@ -9,18 +9,18 @@ const EXPIRY_SECONDS = 7 * 86_400;
 
 interface Payee {
   readonly payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>;
-  readonly buyer: { readonly inbound: { handedOut(invoice: InvoiceRecord): void } };
+  readonly slots: Pick<Slots, 'inbound'>;
   readonly gate: Gate;
 }
 
 /** Returns the cashier that takes payments by the invoices of a node. */
-export function nodeCashier({ payments, buyer, gate }: Payee): Cashier {
+export function nodeCashier({ payments, slots, gate }: Payee): Cashier {
   return {
     async bill(priceMsat, description) {
       const request = { amountMsat: priceMsat, description, expirySeconds: EXPIRY_SECONDS };
       const made = await payments.createInvoice(request);
       const { invoice = '', paymentHash } = made;
-      buyer.inbound.handedOut(made);
+      slots.inbound.handedOut(made);
       await gate.passed();
       return { priceMsat, invoice, paymentHash };
     },

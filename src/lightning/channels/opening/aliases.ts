@@ -1,5 +1,5 @@
-import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { scidFromParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channel-manager.ts';

@@ -1,8 +1,8 @@
 import { equals, fromString } from 'uint8arrays';
 import { hasVariation } from '../../../../machines/channel/channel-type.ts';
-import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/commitments/deadlines.ts';
 import { withEstimate } from '../../../../machines/channel/commitments/fee-exposure.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../../protocols/wire/bolt1.ts';
@@ -10,9 +10,9 @@ import { encodeMessage, type MessageOf } from '../../../../protocols/wire/messag
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
+import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
-import type { RiskAccount } from '../../risk/risk-account.ts';
 import { acceptedTerms, typeRefusal } from './opening-terms.ts';
 
 export interface ChannelAccepterOptions {

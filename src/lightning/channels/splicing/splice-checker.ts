@@ -13,10 +13,10 @@ import type { NodeId } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
-import type { ChannelManager } from '../channel-manager.ts';
-import type { LiveChannel } from '../live-channel.ts';
 import { estimateFor } from '../../fees/feerates.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
+import type { ChannelManager } from '../channel-manager.ts';
+import type { LiveChannel } from '../live-channel.ts';
 
 export interface SpliceCheckerOptions {
   readonly channels: Pick<ChannelManager, 'get'>;

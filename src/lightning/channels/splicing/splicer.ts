@@ -22,12 +22,12 @@ import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
-import type { ChannelManager } from '../channel-manager.ts';
-import type { LiveChannel } from '../live-channel.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
+import type { ChannelManager } from '../channel-manager.ts';
+import type { LiveChannel } from '../live-channel.ts';
 import { leastFeerateAfter, replacementOf, replacementOfAll, spliceIn, spliceOut } from './splice-plans.ts';
-import { whyNotReplaceable } from '../../../api/answers/events/splice-progress.ts';
+import { whyNotReplaceable } from './splice-progress.ts';
 
 /** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
 export type SpliceOrder = { readonly feeratePerKw: number } & (

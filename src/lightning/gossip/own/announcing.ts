@@ -1,16 +1,25 @@
 import { fromHostPort } from '../../../../protocols/gossip/node-address.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
+import type { LightningOptions } from '../../options.ts';
+import { nodeFeatures, asChosen } from '../../peers/offered-features.ts';
+import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
 import { Announcer } from '../announcer.ts';
 import type { GossipService } from '../gossip-service.ts';
-import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
-import type { NodeOptions } from '../../../node/node-options.ts';
 import type { ChannelUpdates } from './channel-updates.ts';
-import { nodeFeatures, asChosen } from '../../peers/offered-features.ts';
 
 export interface AnnouncingOptions extends Pick<
-  NodeOptions,
-  'chainHash' | 'clock' | 'signer' | 'profile' | 'network' | 'announcerTimes' | 'channelPolicy' | 'legacyClose' | 'tor'
+  LightningOptions,
+  | 'chainHash'
+  | 'clock'
+  | 'signer'
+  | 'profile'
+  | 'network'
+  | 'announcerTimes'
+  | 'channelPolicy'
+  | 'legacyClose'
+  | 'isProvider'
 > {
+  readonly tor?: (() => { readonly mode: string; readonly onionAddresses: readonly string[] }) | undefined;
   readonly self: NodeId;
   readonly gossip: GossipService;
   readonly graph: ChannelGraph;

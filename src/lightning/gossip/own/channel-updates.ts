@@ -9,9 +9,9 @@ import { u64, type Database, type Migration, type StorageError } from '../../../
 import { WriteBehind } from '../../../common/storage/write-behind.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { GossipStore } from '../store.ts';
 import { directionOf, type EdgePolicy } from '../../routing/graph/channel.ts';
 import { readVerifiedUpdate } from '../../routing/graph/verified-update.ts';
+import type { GossipStore } from '../store.ts';
 
 const [TYPE_HIGH, TYPE_LOW] = [MESSAGE_TYPE_NUMBERS.channel_update >> 8, MESSAGE_TYPE_NUMBERS.channel_update & 0xff];
 

@@ -1,13 +1,13 @@
 import { unsignedAnnouncement } from '../../../../machines/channel/announcement/announcing.ts';
+import { formerIdsOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { AnnouncementSignatures, NegotiatedChannel } from '../../../../machines/channel/data.ts';
-import { formerIdsOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { signChannelAnnouncement } from '../../../../protocols/gossip/channel-announcement.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { AnnouncedChannel, Announcer } from '../announcer.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
+import type { AnnouncedChannel, Announcer } from '../announcer.ts';
 
 /** Gives the announcer this node's channels with their policies. */
 export class OwnAnnouncements {

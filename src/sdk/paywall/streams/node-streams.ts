@@ -1,8 +1,8 @@
 /** Here the paywall and its node agree on how a stream channel is. */
 import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
+import type { Output } from '../../../features/all/contract.ts';
 import type { Seller } from '../admission/seller.ts';
 import type { StreamRecord, StreamState } from '../credit/stream-account.ts';
 

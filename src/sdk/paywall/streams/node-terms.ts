@@ -1,6 +1,6 @@
-import type { Output } from '../../../api/contract.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Output } from '../../../features/all/contract.ts';
 import type { Seller } from '../admission/seller.ts';
 
 /** The height of the chain is among the terms, and new blocks come every ten minutes. */

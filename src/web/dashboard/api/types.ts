@@ -1,5 +1,4 @@
 import type { z } from 'zod';
-import type { Contract, MethodName } from '../../../api/contract.ts';
 import type { eventSchema } from '../../../api/events.ts';
 import type { AutoMine, Spike } from '../../../devnet/cluster/chain/texts.ts';
 import type { CheatStep } from '../../../devnet/cluster/cheat/steps.ts';
@@ -8,6 +7,7 @@ import type { LessonRun } from '../../../devnet/cluster/lessons/contract.ts';
 import type { LinkView } from '../../../devnet/link-shaping/inputs.ts';
 import type { LinkShape } from '../../../devnet/link-shaping/shape.ts';
 import type { PlaygroundMesh } from '../../../devnet/playground/contract.ts';
+import type { Contract, MethodName } from '../../../features/all/contract.ts';
 
 export type { MethodName };
 export type Input<Name extends MethodName> = z.input<Contract[Name]['input']>;

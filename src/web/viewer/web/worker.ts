@@ -2,9 +2,9 @@
 import * as wasm from 'tiny-secp256k1';
 import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { JournalStories } from '../../../features/audit/story/stories.ts';
 import type { Place } from '../../../api/journal/survey.ts';
 import { readQuery } from '../../../api/search/query.ts';
+import { JournalStories } from '../../../features/audit/story/stories.ts';
 import { asJson } from '../../../features/audit/story/types.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';

@@ -1,4 +1,4 @@
-import type { NodeApi } from '../../../../src/api/contract.ts';
+import type { NodeApi } from '../../../../src/features/all/contract.ts';
 import type { StreamPair } from '../stream-pair.ts';
 
 export const SIDES = ['payer', 'payee'] as const;

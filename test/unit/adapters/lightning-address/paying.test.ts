@@ -1,14 +1,14 @@
 /** Whole nodes pay what an address leads to, and prove what they paid. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
-import { contract, type Input } from '../../../../src/api/contract.ts';
+import { payApi } from '../../../../src/api/answers/payments/pay-api.ts';
+import { payerProofApi } from '../../../../src/api/answers/payments/payer-proof-api.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { Hangup } from '../../../../src/common/hangup.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { contract, type Input } from '../../../../src/features/all/contract.ts';
 import type { Addresses, Resolved } from '../../../../src/lightning/payments/addresses/addresses.ts';
-import { payApi } from '../../../../src/api/answers/payments/pay-api.ts';
-import { payerProofApi } from '../../../../src/api/answers/payments/payer-proof-api.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../../harness/offers/offer-mesh.ts';
 

@@ -5,8 +5,8 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { keyOfSecret, type StaticKey } from '../../../../protocols/noise/handshake.ts';
 import { TcpTowerTransport } from '../../../../src/adapters/tcp/tower-transport.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
-import type { TowerConnection, TowerListener } from '../../../../src/lightning/network/tower-transport.ts';
 import { MAX_INVITATIONS } from '../../../../src/features/tower/invitations.ts';
+import type { TowerConnection, TowerListener } from '../../../../src/lightning/network/tower-transport.ts';
 
 const keyOf = (seed: number): StaticKey => keyOfSecret(sha256(Uint8Array.of(seed, seed >> 8)));
 const keys = Array.from({ length: MAX_INVITATIONS }, (_, seed) => keyOf(seed));

@@ -5,7 +5,7 @@ import { namesOf } from '../../../../src/api/sequence/trace-journal.ts';
 import { renderJudgement } from '../../../../src/cli/render/audit.ts';
 import { renderMatches } from '../../../../src/cli/render/search.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { headlineOfAll, isFaultless } from '../../../../src/features/audit/report-words.ts';
 import { checkFiles } from '../../../../src/web/viewer/check-files.ts';
 import { readAll } from '../../../../src/web/viewer/limits.ts';

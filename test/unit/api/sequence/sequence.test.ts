@@ -1,6 +1,7 @@
 /** Payments on simulated meshes, whose journals have a checkpoint after every 12 entries. */
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { sequenceApi } from '../../../../src/api/answers/payments/sequence-api.ts';
 import { sequenceOf, type Sequence } from '../../../../src/api/sequence/sequence.ts';
 import { isMessage, type Trace } from '../../../../src/api/sequence/trace.ts';
 import { gapWords, rowWords } from '../../../../src/api/sequence/words.ts';
@@ -8,9 +9,8 @@ import { renderSequence } from '../../../../src/cli/render/sequence.ts';
 import { formatMsat } from '../../../../src/common/amounts.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { ChannelReplay } from '../../../../src/lightning/channels/replay.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
-import { sequenceApi } from '../../../../src/api/answers/payments/sequence-api.ts';
 import { checkFiles } from '../../../../src/web/viewer/check-files.ts';
 import { FileApi } from '../../../../src/web/viewer/file-api.ts';
 import { FileJournal } from '../../../../src/web/viewer/file-journal.ts';

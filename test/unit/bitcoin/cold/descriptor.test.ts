@@ -2,8 +2,8 @@ import { networks } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { parseDescriptor } from '../../../../src/bitcoin/cold/descriptor.ts';
 import { segwitAddress } from '../../../../src/bitcoin/wallet/address.ts';
-import { coldOf } from '../../../../src/daemon/config/cold-settings.ts';
 import { loadConfig } from '../../../../src/daemon/config/config.ts';
+import { optionsOf } from '../../../../src/features/cold/settings.ts';
 import { account, descriptorOf } from '../../../harness/cold/cold-wallet.ts';
 
 /** These are the accounts of the test vectors of BIP 84 and BIP 86. */
@@ -82,9 +82,9 @@ describe('the table [cold]', () => {
   const descriptor = descriptorOf('tr');
 
   it('has a rule only with a limit', () => {
-    expect(coldOf(load({}).cold)).toBeUndefined();
-    expect(coldOf(load({ descriptor }).cold)).toEqual({ descriptor, gapLimit: 20, firstIndex: 0, rule: undefined });
-    expect(coldOf(load({ descriptor, keepHotSat: 500_000, maxFeerate: '2.5 sat/vB' }).cold)?.rule).toEqual({
+    expect(optionsOf(load({})).cold).toBeUndefined();
+    expect(optionsOf(load({ descriptor })).cold).toEqual({ descriptor, gapLimit: 20, firstIndex: 0, rule: undefined });
+    expect(optionsOf(load({ descriptor, keepHotSat: 500_000, maxFeerate: '2.5 sat/vB' })).cold?.rule).toEqual({
       keepHotSat: 500_000n,
       keepWalletSat: 100_000n,
       minMoveSat: 100_000n,

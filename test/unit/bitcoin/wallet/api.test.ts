@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
+import { walletApi, type WalletApiParts } from '../../../../src/api/answers/wallet-api.ts';
 import { EventHub } from '../../../../src/api/events.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { render } from '../../../../src/cli/render/render.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
-import { walletApi, type WalletApiParts } from '../../../../src/api/answers/wallet-api.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';

@@ -7,7 +7,7 @@ import { parseFlags } from '../../../../src/cli/runneld-flags.ts';
 import { CONFIG_FILE, ConfigError, loadConfig } from '../../../../src/daemon/config/config.ts';
 import { dataDirectory } from '../../../../src/daemon/config/data-directory.ts';
 import { configKeys } from '../../../../src/daemon/config/keys.ts';
-import { buyingOf } from '../../../../src/daemon/config/liquidity-settings.ts';
+import { optionsOf } from '../../../../src/features/buying/settings.ts';
 import { saved } from '../../../harness/input/saved.ts';
 
 const PEER = `02${'11'.repeat(32)}`;
@@ -122,7 +122,7 @@ describe('the configuration', () => {
         flags: { 'liquidity.providers': `${id}@lsp.example:9735` },
         environment: { RUNNEL_LIQUIDITY_PROVIDER_TOKENS: tokens },
       }).config.liquidity;
-    expect(buyingOf(liquidityOf(`${id}=s3cret==`))).toMatchObject({
+    expect(optionsOf({ liquidity: liquidityOf(`${id}=s3cret==`) })).toMatchObject({
       buying: { providers: [id], addresses: new Map([[id, 'lsp.example:9735']]) },
       providerTokens: new Map([[id, 's3cret==']]),
     });
@@ -131,8 +131,8 @@ describe('the configuration', () => {
 
   it("reads a provider's delay, within the limits of channel.to_self_delay", () => {
     const delaysOf = (blocks: string) =>
-      buyingOf(loadConfig({ dataDir, flags: { 'liquidity.provider_delays': `${PEER}=${blocks}` } }).config.liquidity)
-        .buying.delays;
+      optionsOf(loadConfig({ dataDir, flags: { 'liquidity.provider_delays': `${PEER}=${blocks}` } }).config).buying
+        .delays;
     expect(delaysOf('432')).toEqual(new Map([[PEER, 432]]));
     for (const wrong of ['', '5', '2017', '1e3', '3 days']) expect(() => delaysOf(wrong)).toThrow(/6 to 2016 blocks/);
   });
@@ -142,8 +142,8 @@ describe('the configuration', () => {
     expect(configKeys.filter((key) => key.flag === undefined).map((key) => key.name)).toEqual([
       'tor.password',
       'chain.rpc_password',
-      'cold.descriptor',
       'liquidity.provider_tokens',
+      'cold.descriptor',
       'postgres.url',
     ]);
     expect(configKeys.every((key) => key.help.length > 0)).toBe(true);

@@ -1,9 +1,9 @@
 import { request as httpRequest } from 'node:http';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { contract, methodNames } from '../../../../src/api/contract.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
+import { contract, methodNames } from '../../../../src/features/all/contract.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 import { exampleOutput, fakeNode, TOKEN } from '../../../harness/api/fake-node.ts';
 import { ask, exampleRequest, fake, post, server, start, stop } from '../../../harness/api/http.ts';

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { contract, methodNames } from '../../../../src/api/contract.ts';
 import type { ControlMessage } from '../../../../src/devnet/cluster/control/contract.ts';
 import type { Playground, PlaygroundMesh, Progress, Step } from '../../../../src/devnet/playground/contract.ts';
 import { MAX_HEIGHT, MAX_NODES, MAX_STEPS, MAX_TEXT, MAX_TIMERS } from '../../../../src/devnet/playground/limits.ts';
 import { startPlayground } from '../../../../src/devnet/playground/playground.ts';
 import { World } from '../../../../src/devnet/playground/world.ts';
+import { contract, methodNames } from '../../../../src/features/all/contract.ts';
 
 const PATIENT = { timeout: 60_000, interval: 20 };
 const started: Playground[] = [];

@@ -1,11 +1,11 @@
 /** A peer may name any outpoint as its funding. The books count only what a block has paid into a channel. */
 import { expect, it } from 'vitest';
-import { PaymentsReader } from '../../../../src/lightning/payments/payments-reader.ts';
-import { buyingMigrations } from '../../../../src/features/buying/schema.ts';
-import { saleMigrations } from '../../../../src/features/selling/sale-store.ts';
 import { Books } from '../../../../src/features/accounting/books.ts';
 import { JournalReceipts } from '../../../../src/features/accounting/journal-receipts.ts';
 import { statementOf } from '../../../../src/features/accounting/statement.ts';
+import { buyingMigrations } from '../../../../src/features/buying/schema.ts';
+import { saleMigrations } from '../../../../src/features/selling/sale-store.ts';
+import { PaymentsReader } from '../../../../src/lightning/payments/payments-reader.ts';
 import { StreamStore } from '../../../../src/lightning/streams/stream-store.ts';
 import { benchWith, type Bench } from '../../../harness/node/bench.ts';
 import { Remote } from '../../../harness/node/remote.ts';

@@ -1,9 +1,13 @@
 /** The books, the wallet's history, the feed and the total balance follow a splice through each of its states. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, toMsat } from '../../../../protocols/units.ts';
+import { channelBalances } from '../../../../src/api/answers/channels/channel-balances.ts';
+import { pendingApi } from '../../../../src/api/answers/closing/pending-api.ts';
+import { feedApi } from '../../../../src/api/answers/feed-api.ts';
+import { transactionsApi } from '../../../../src/api/answers/transactions-api.ts';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
@@ -15,10 +19,6 @@ import {
 } from '../../../../src/devnet/testing/simulated/splices.ts';
 import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
-import { channelBalances } from '../../../../src/api/answers/channels/channel-balances.ts';
-import { pendingApi } from '../../../../src/api/answers/closing/pending-api.ts';
-import { feedApi } from '../../../../src/api/answers/feed-api.ts';
-import { transactionsApi } from '../../../../src/api/answers/transactions-api.ts';
 import type { SpliceOrder } from '../../../../src/lightning/channels/splicing/splicer.ts';
 import { channelsOf, walletSat } from '../../../harness/backup/lossy-mesh.ts';
 import { bookFaults, netsOf, summaryOf } from '../../../harness/books/books.ts';

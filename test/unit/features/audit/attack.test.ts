@@ -13,10 +13,10 @@ import { openChannel, ChannelEnd } from '../../../../scripts/bench/audit/channel
 import { batch } from '../../../../scripts/bench/audit/traffic.ts';
 import { renderCompare } from '../../../../src/cli/render/audit.ts';
 import { auditLines, verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
-import { rowText, hashState, type Checkpoint, type JournalEntry } from '../../../../src/lightning/channels/journal.ts';
 import { compareAudits, type CompareReport } from '../../../../src/features/audit/compare.ts';
 import { headerHash, headerLine, type AuditHeader } from '../../../../src/features/audit/header.ts';
 import type { AuditReport } from '../../../../src/features/audit/report.ts';
+import { rowText, hashState, type Checkpoint, type JournalEntry } from '../../../../src/lightning/channels/journal.ts';
 import { auditedChannel, entriesOf, linesOf, type Ends } from '../../../harness/audit/audited-channel.ts';
 import { rechained } from '../../../harness/audit/journal-forger.ts';
 

@@ -5,11 +5,11 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { keyTree } from '../../../../src/bitcoin/keys/derivation.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { seedOf, signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
-import { mustLoad } from '../../../../src/lightning/channels/channel-store.ts';
-import { entryText } from '../../../../src/lightning/channels/journal.ts';
 import { entryLine } from '../../../../src/features/audit/entry-line.ts';
 import { headerLine } from '../../../../src/features/audit/header.ts';
 import { makeHeader, type SignedHeader } from '../../../../src/features/audit/make-header.ts';
+import { mustLoad } from '../../../../src/lightning/channels/channel-store.ts';
+import { entryText } from '../../../../src/lightning/channels/journal.ts';
 import { Bench } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
 

@@ -5,7 +5,8 @@ import type { StreamTerms } from '../../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
-import { formatStreamProof, verifyStreamProof } from '../../../../src/features/audit/stream-proof.ts';
+import { verifyStreamProof } from '../../../../src/features/audit/stream-proof.ts';
+import { formatStreamProof } from '../../../../src/lightning/streams/proof.ts';
 
 const { streams } = createSigner(new Uint8Array(64).fill(3), 'regtest');
 const terms: StreamTerms = {

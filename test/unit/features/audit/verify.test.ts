@@ -13,11 +13,11 @@ import { signChannelUpdate } from '../../../../protocols/gossip/channel-update.t
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import { verifyAudit } from '../../../../src/adapters/files/audit-file.ts';
 import { auditLines, verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
-import { entryText, hashEntry } from '../../../../src/lightning/channels/journal.ts';
 import { entryLine } from '../../../../src/features/audit/entry-line.ts';
 import { AuditError } from '../../../../src/features/audit/errors.ts';
 import { headerLine, type HeaderSignatures } from '../../../../src/features/audit/header.ts';
 import { MAX_LINE_BYTES } from '../../../../src/features/audit/lines.ts';
+import { entryText, hashEntry } from '../../../../src/lightning/channels/journal.ts';
 import { auditedChannel, entriesOf, linesOf, type Ends } from '../../../harness/audit/audited-channel.ts';
 import { rechained } from '../../../harness/audit/journal-forger.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { readHeader } from '../../../../src/features/audit/header.ts';
+import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { exportOf, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
 import { tell, usable } from '../../../harness/endings/endings.ts';

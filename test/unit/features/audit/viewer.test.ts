@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { checkFiles } from '../../../../src/web/viewer/check-files.ts';
 import { FileApi } from '../../../../src/web/viewer/file-api.ts';
 import { FileJournal } from '../../../../src/web/viewer/file-journal.ts';

@@ -28,7 +28,7 @@ async function survive(street: Street, mishap: Mishap, step: number, begin: () =
 const balanceMsat = ({ shop }: Street): bigint =>
   sumOf([...shop.node.channels.all()].map(({ data }) => data.toLocalMsat));
 const feesMsat = ({ shop }: Street): bigint =>
-  sumOf(shop.node.buyer.purchases.all().map(({ feePaidMsat }) => feePaidMsat));
+  sumOf(shop.node.features.buying.buyer.purchases.all().map(({ feePaidMsat }) => feePaidMsat));
 
 const MISHAPS = [
   ['a crash', crash],

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { sumOf } from '../../../../protocols/units.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { lie, skim, withholdFundings } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 import { mineOnly, spendElsewhere } from '../../../harness/mesh/adversity.ts';
@@ -45,7 +45,7 @@ describe('a provider that never funds', () => {
     ]);
     expect((await street.invoice(50_001n)).inboundWarning).toContain('allows only 50000 sat more');
     shop.clockSkewMs = 30 * 86_400_000;
-    expect(shop.node.buyer.trust.trustedMsat()).toBe(0n);
+    expect(shop.node.features.buying.buyer.trust.trustedMsat()).toBe(0n);
   });
 
   it('takes no more than the trusted amount from a light node, even together with another provider', async () => {
@@ -188,7 +188,7 @@ it('counts a lease from the confirmation, however long the funding has waited', 
   await street.mine(10);
   await mesh.outcome(nodeApi(provider.node).close({ channel: shop.nodeId, breakLease: true }));
   await mesh.runFor(2_000);
-  expect(shop.node.buyer.purchases.all()).toMatchObject([
+  expect(shop.node.features.buying.buyer.purchases.all()).toMatchObject([
     { state: 'cheated', problem: expect.stringContaining('91 blocks before') },
   ]);
 });
@@ -259,7 +259,7 @@ describe('a provider that lies or stalls', () => {
     lie(street.provider, /"CREATED"(.*)"HOLD"/, '"FAILED"$1"REFUNDED"');
     await street.mesh.runFor(10_000);
     expect(street.states).toEqual(['paying']);
-    expect(street.shop.node.buyer.purchases.spentMsat()).toBeGreaterThan(0n);
+    expect(street.shop.node.features.buying.buyer.purchases.spentMsat()).toBeGreaterThan(0n);
   });
 
   it('does not keep the node from buying elsewhere', async () => {

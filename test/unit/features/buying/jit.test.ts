@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 
 describe('an invoice that the node could not receive', () => {
@@ -130,7 +130,7 @@ it('blames a provider that promises no lease and closes before its funding confi
   expect(await street.pay(await street.invoice(50_000n))).toEqual(['succeeded']);
   await mesh.outcome(nodeApi(provider.node).close({ channel: shop.nodeId, force: true, breakLease: true }));
   await mesh.runFor(2_000);
-  expect(shop.node.buyer.purchases.all()).toMatchObject([
+  expect(shop.node.features.buying.buyer.purchases.all()).toMatchObject([
     { state: 'cheated', problem: 'it closed the channel before its funding confirmed' },
   ]);
 });

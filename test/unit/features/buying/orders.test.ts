@@ -95,13 +95,13 @@ describe('the rule that keeps inbound liquidity', () => {
     await street.mine(3);
     await street.mesh.runFor(60_000);
     expect(street.states).toEqual(['leased']);
-    const monthlyBudgetSat = street.shop.node.buyer.purchases.spentMsat() / 1_000n + 500n;
+    const monthlyBudgetSat = street.shop.node.features.buying.buyer.purchases.spentMsat() / 1_000n + 500n;
     await street.configure({ keepInboundSat: 200_000n, monthlyBudgetSat });
     expect(await street.pay(await street.invoice(240_000n))).toEqual(['succeeded']);
     await street.mesh.until('the alarm is raised', () => street.alarms.includes('inbound_low'));
     expect(street.states).toEqual(['leased']);
     street.shop.clockSkewMs = 30 * 86_400_000;
-    expect(street.shop.node.buyer.purchases.spentMsat()).toBe(0n);
+    expect(street.shop.node.features.buying.buyer.purchases.spentMsat()).toBe(0n);
   });
 
   it('pauses after a refund, also across a restart, and then tries another provider', async () => {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { lie, withholdFundings } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 import { mineOnly } from '../../../harness/mesh/adversity.ts';

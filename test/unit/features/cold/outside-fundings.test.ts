@@ -114,9 +114,9 @@ describe('an opening by PSBT', () => {
     await expect(open()).rejects.toMatchObject({ code: 'open_failed' });
     expect([await list(), states()]).toEqual([[], []]);
     void open().catch(() => {});
-    await mesh.until('the batch is written', () => alice.node.outsideStore.all().length > 0);
+    await mesh.until('the batch is written', () => alice.node.features.cold.outsideStore.all().length > 0);
     await restart(mesh, alice);
-    expect([alice.node.outsideStore.all(), states()]).toEqual([[], []]);
+    expect([alice.node.features.cold.outsideStore.all(), states()]).toEqual([[], []]);
     carol.loses = () => false;
     expect(await open()).toMatchObject({ state: 'awaitingOwner' });
   });

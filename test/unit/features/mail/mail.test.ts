@@ -2,12 +2,12 @@ import { fromString } from 'uint8arrays';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { readAddress, writeAddress } from '../../../../protocols/mail/address.ts';
 import { encodeLetter, LETTER_TYPE } from '../../../../protocols/mail/letter.ts';
-import { contract, type Input } from '../../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../../src/api/events.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { renderInbox, renderSent } from '../../../../src/cli/render/mail.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { contract, type Input } from '../../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 
 let mesh: Mesh;

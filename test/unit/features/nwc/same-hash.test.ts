@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
-import type { Input } from '../../../../src/api/contract.ts';
+import type { Input } from '../../../../src/features/all/contract.ts';
 import { connected, rawApp } from '../../../harness/nwc/apps.ts';
 
 const preimage = '17'.repeat(32);

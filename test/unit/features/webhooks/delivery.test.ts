@@ -5,10 +5,10 @@ import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import { Dispatcher } from '../../../../src/common/runtime/dispatcher.ts';
 import { MeshProcess } from '../../../../src/devnet/testing/simulated/process.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { EXPIRIES_KEPT, MoneyFeed, ORDER_EXPIRED } from '../../../../src/lightning/feed/money-feed.ts';
 import type { AttemptResult } from '../../../../src/features/webhooks/webhook-sender.ts';
 import { WebhookStore } from '../../../../src/features/webhooks/webhook-store.ts';
 import { Webhooks } from '../../../../src/features/webhooks/webhooks.ts';
+import { EXPIRIES_KEPT, MoneyFeed, ORDER_EXPIRED } from '../../../../src/lightning/feed/money-feed.ts';
 import { silentLog as logger } from '../../../harness/node/node-parts.ts';
 
 const nothing = (): void => {};
@@ -56,7 +56,11 @@ class Bench {
     const clock = { ...process.clock(this.clock), now: (): number => this.clock.now() + skewMs };
     const database = process.database(this.database);
     const base = { database, clock, logger, schedule: (run: () => void) => void clock.setTimer(0, run) };
-    const parts = { feed: new MoneyFeed(base), dispatcher: new Dispatcher(base), alarms: new Alarms(base) };
+    const parts = {
+      feed: new MoneyFeed(base),
+      dispatcher: new Dispatcher(base),
+      alarms: new Alarms<'webhook_failing'>(base),
+    };
     const webhooks = new Webhooks({
       ...base,
       ...parts,

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readWordsFile } from '../../../../src/adapters/files/seed-file.ts';
-import { contract } from '../../../../src/api/contract.ts';
 import { generateMnemonic } from '../../../../src/bitcoin/keys/mnemonic.ts';
+import { contract } from '../../../../src/features/all/contract.ts';
 import { BackupError } from '../../../../src/lightning/backup/errors.ts';
 import { fake, makeFolder, runnel, start, stop } from '../../../harness/cli/in-process.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
-import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { claimsOf } from '../../../../machines/onchain/claims.ts';

@@ -2,9 +2,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { recoveredChannelData } from '../../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
-import { recoveredChannelData } from '../../../../machines/channel/connection/recovering.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { backupFileIn, BACKUP_FILE, readBackupFile } from '../../../../src/adapters/files/backup-file.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';

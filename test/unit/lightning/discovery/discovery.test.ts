@@ -12,9 +12,9 @@ import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { Discovery } from '../../../../src/lightning/discovery/discovery.ts';
 import type { Candidate } from '../../../../src/lightning/discovery/peer-sources.ts';
 import { NetworkError } from '../../../../src/lightning/network/errors.ts';
+import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../../../src/lightning/peers/peer-store.ts';
-import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import { FakeNetwork, noteLog } from '../../../harness/node/node-parts.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { followFeed } from '../../../../src/cli/feed.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { createClient, type Client, type Input } from '../../../../src/sdk/client/client.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, paid } from '../../../harness/offers/offer-mesh.ts';

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, killedDuring, paid } from '../../../harness/offers/offer-mesh.ts';
 

@@ -6,7 +6,7 @@ import type { NodeEvent } from '../../../../src/api/events.ts';
 import { Hangup } from '../../../../src/common/hangup.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../../harness/offers/offer-mesh.ts';
 

@@ -4,7 +4,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { readInvoiceRequest } from '../../../../protocols/offer/invoice-request.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf } from '../../../harness/offers/offer-mesh.ts';
 

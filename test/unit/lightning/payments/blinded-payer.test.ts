@@ -14,6 +14,7 @@ import { signatureHash } from '../../../../protocols/offer/signature.ts';
 import type { PayablePath } from '../../../../protocols/onion/blinded-path.ts';
 import { sumOf } from '../../../../protocols/units.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
+import { paymentView } from '../../../../src/api/answers/payments/payment-views.ts';
 import { renderPayment, renderPayments } from '../../../../src/cli/render/payments.ts';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
@@ -21,7 +22,6 @@ import { MESH_FORWARDING, type MeshNode } from '../../../../src/devnet/testing/s
 import type { PayRequest } from '../../../../src/lightning/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../../src/lightning/payments/records.ts';
 import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
-import { paymentView } from '../../../../src/api/answers/payments/payment-views.ts';
 import { channelOf, linkedMesh } from '../../../harness/mesh/blinded.ts';
 
 const AMOUNT = 1_234_567n;

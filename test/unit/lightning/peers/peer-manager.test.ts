@@ -11,10 +11,10 @@ import {
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { PeerError } from '../../../../src/lightning/peers/errors.ts';
+import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../../../src/lightning/peers/peer-store.ts';
 import { defaultPeerTiming } from '../../../../src/lightning/peers/peer-timing.ts';
-import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import { FakeNetwork, noteLog, settled } from '../../../harness/node/node-parts.ts';
 import { anyMessage } from '../../../harness/wire/arbitraries.ts';

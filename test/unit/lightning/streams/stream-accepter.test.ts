@@ -6,10 +6,7 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import {
-  StreamAccepter,
-  type StreamAccepterOptions,
-} from '../../../../src/lightning/streams/stream-accepter.ts';
+import { StreamAccepter, type StreamAccepterOptions } from '../../../../src/lightning/streams/stream-accepter.ts';
 import type { PayeeStream } from '../../../../src/lightning/streams/stream.ts';
 
 const keyOf = (byte: number): Uint8Array => secp256k1.publicKey(new Uint8Array(32).fill(byte));

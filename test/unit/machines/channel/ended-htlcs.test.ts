@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { addHtlc, ChannelPair, crossSign, preimageOf, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 

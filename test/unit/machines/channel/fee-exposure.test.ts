@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import { exposureLimitMsat, isNearExposureLimit } from '../../../../machines/channel/commitments/fee-exposure.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { commitmentFee } from '../../../../machines/commitment/fees.ts';
 import {

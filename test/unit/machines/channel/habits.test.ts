@@ -1,7 +1,7 @@
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
-import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
 import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
+import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { buildClosing, closingFee } from '../../../../machines/commitment/closing-transaction.ts';
 import { decodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';

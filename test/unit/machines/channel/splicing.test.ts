@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
-import { negotiated } from '../../../../machines/channel/context.ts';
-import { staticChannelOf } from '../../../../machines/channel/connection/recovering.ts';
 import { answersTo } from '../../../../machines/channel/announcement/short-ids.ts';
+import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
+import { staticChannelOf } from '../../../../machines/channel/connection/recovering.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { addHtlc, preimageOf, type Party } from '../../../harness/channel/pair.ts';
 import {
   askToReplace,

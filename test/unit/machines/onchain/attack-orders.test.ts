@@ -1,9 +1,9 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { afterEach, describe, expect, it } from 'vitest';
+import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
-import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { revokedNumberOf } from '../../../../machines/channel/ending/spending.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';

@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
+import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
-import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { Bench, benches, benchWith } from '../../../harness/node/bench.ts';

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';

@@ -1,10 +1,10 @@
 /** What a person confirms is the most that leaves, and it leaves once. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { withSpendingKeys } from '../../../../src/api/answers/spend-once.ts';
 import { walletMigrations } from '../../../../src/bitcoin/wallet/schema.ts';
 import { SpendingKeys } from '../../../../src/bitcoin/wallet/spending-keys.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
-import { withSpendingKeys } from '../../../../src/api/answers/spend-once.ts';
 
 const address = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 const start = () =>
@@ -77,7 +77,6 @@ describe('an idempotency key', () => {
         open: hang,
         spliceIn: hang,
         spliceOut: hang,
-        liquidityBuy: hang,
       });
     const input = { address, amountSat: 1_000n, idempotencyKey: 'w' };
     void started().withdraw(input);

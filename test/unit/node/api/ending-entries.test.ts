@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { EndingSearch } from '../../../../src/api/answers/closing/ending-entries.ts';
 import type { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
 import type { ChainedEntry, JournalEntry } from '../../../../src/lightning/channels/journal.ts';
-import { EndingSearch } from '../../../../src/api/answers/closing/ending-entries.ts';
 
 /** A journal of which only the lifecycle's moves are of interest, `dropped` entries of it gone. */
 class Journal {

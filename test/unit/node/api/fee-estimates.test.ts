@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { channelOf } from '../../../harness/endings/endings.ts';
 
 const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';

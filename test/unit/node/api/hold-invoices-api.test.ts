@@ -2,9 +2,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { contract, type Output } from '../../../../src/api/contract.ts';
-import type { Token } from '../../../../src/api/tokens/token.ts';
 import { holdInvoicesApi } from '../../../../src/api/answers/payments/hold-invoices-api.ts';
+import type { Token } from '../../../../src/api/tokens/token.ts';
+import { contract, type Output } from '../../../../src/features/all/contract.ts';
 import { FakeNet, finish } from '../../../harness/payments/fixtures.ts';
 import { after } from '../../../harness/payments/nets.ts';
 

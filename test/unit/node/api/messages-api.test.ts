@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { contract } from '../../../../src/api/contract.ts';
-import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
 import { messagesApi } from '../../../../src/api/answers/messages-api.ts';
+import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
+import { contract } from '../../../../src/features/all/contract.ts';
 
 const signer = createSigner(new Uint8Array(64).fill(5), 'regtest');
 const nodeId = hexOf(signer.node.nodeId);

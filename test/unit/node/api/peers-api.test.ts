@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { peersApi, type PeersApiParts } from '../../../../src/api/answers/peers-api.ts';
 import { findPayee } from '../../../../src/api/answers/refs/find-node.ts';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
 import { idOf } from '../../../harness/node/bench.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { transactionsApi, type TransactionsApiParts } from '../../../../src/api/answers/transactions-api.ts';
 import { ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { transactionsApi, type TransactionsApiParts } from '../../../../src/api/answers/transactions-api.ts';
 import { foreignTransaction, newWallet, scriptOf, TestChain } from '../../../harness/wallet/fixtures.ts';
 
 const NOW = 1_800_000_000_000;

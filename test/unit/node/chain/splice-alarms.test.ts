@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { SIGNING_PATIENCE_MS } from '../../../../src/lightning/chain/splice-alarms.ts';
 import { PATIENCE_BLOCKS } from '../../../../src/lightning/chain/unconfirmed.ts';
 import { spliceWithNewKey } from '../../../harness/endings/new-key.ts';

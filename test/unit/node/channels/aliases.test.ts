@@ -4,10 +4,10 @@ import { formatScid, scidToParts } from '../../../../protocols/gossip/short-chan
 import { encodeMessage } from '../../../../protocols/wire/messages.ts';
 import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
-import type { ChannelDirectory } from '../../../../src/lightning/payments/directory.ts';
-import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { newAlias } from '../../../../src/lightning/channels/opening/aliases.ts';
 import { channelDirectory } from '../../../../src/lightning/payments/channel-directory.ts';
+import type { ChannelDirectory } from '../../../../src/lightning/payments/directory.ts';
+import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { apiOf, channelWith, gatherTrio, pays, type Trio } from '../../../harness/opening/trio.ts';
 
 /** Bob, who trusts nobody, has a private channel with Alice. */

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
 import type { Lifecycle } from '../../../../src/lightning/channels/lifecycle.ts';
-import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
-import { channelDirectory } from '../../../../src/lightning/payments/channel-directory.ts';
 import type { ChannelUpdates } from '../../../../src/lightning/gossip/own/channel-updates.ts';
+import { channelDirectory } from '../../../../src/lightning/payments/channel-directory.ts';
 import type { ForwardingPolicies } from '../../../../src/lightning/policies/forwarding-policies.ts';
+import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal } from '../../../harness/channel/pair.ts';
 
 /** What the node says of the HTLCs of a channel in that state, which holds 300 sat of dust and 50,000 sat more. */

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';

@@ -1,12 +1,14 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import type { NodeApi } from '../../../../src/api/contract.ts';
 import { EventHub } from '../../../../src/api/events.ts';
 import { Gate } from '../../../../src/common/runtime/gate.ts';
+import type { NodeApi } from '../../../../src/features/all/contract.ts';
+import type { NodeOptions } from '../../../../src/features/all/node.ts';
+import { gatedNostr } from '../../../../src/features/nwc/transport.ts';
+import { gatedSender } from '../../../../src/features/webhooks/webhook-sender.ts';
 import type { NetworkHandlers } from '../../../../src/lightning/network/network.ts';
 import type { TowerConnection } from '../../../../src/lightning/network/tower-transport.ts';
 import { gatedApi, gatedOptions } from '../../../../src/node/gate/gated-options.ts';
-import type { NodeOptions } from '../../../../src/node/node-options.ts';
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 const BYTES = [Uint8Array.of(1)];
@@ -66,7 +68,9 @@ async function ways() {
     network.startGossip('bob');
     network.tellGossip(undefined as never);
     tower.send(BYTES);
-    options.nostr!.open('', undefined as never).send('');
+    gatedNostr(given.nostr as never, gate)
+      .open('', undefined as never)
+      .send('');
     options.events.publish({ type: 'backup', timeMs: 0, numChannels: 0 });
     return Promise.allSettled([
       network.connect('bob'),
@@ -76,7 +80,7 @@ async function ways() {
       first(handlers.onSyncRequest('bob', BYTES[0]!)).then(() => left.push('gossip answer')),
       chain.broadcast(new Transaction()),
       chain.submitPackage([]),
-      options.sendWebhook!(undefined as never, undefined as never, undefined as never),
+      gatedSender(given.sendWebhook as never, gate)(undefined as never, undefined as never, undefined as never),
       api.balance({}).then(() => left.push('answer')),
       api.pay({ invoice: '' }).catch(({ message }: Error) => message === 'refused' && left.push('refusal')),
     ]);

@@ -1,7 +1,7 @@
 /** A light chain refuses no transaction, and its peers may lie about their mempools. */
 import { describe, expect, it } from 'vitest';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { makeLight, type Light } from '../../../harness/chain/as-light.ts';
 import { heldPair } from '../../../harness/crashes/flows.ts';
 import { channelOf, isClosed, quiet, tell } from '../../../harness/endings/endings.ts';

@@ -4,7 +4,7 @@ import { behaviourOf } from '../../../../src/daemon/behaviour.ts';
 import { configKeys } from '../../../../src/daemon/config/keys.ts';
 import { configSchema } from '../../../../src/daemon/config/schema.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { makeLight } from '../../../harness/chain/as-light.ts';
 import { channelOf, openBetween, quiet, usable } from '../../../harness/endings/endings.ts';
 import { mineAbove, mineOnly, statuses } from '../../../harness/mesh/adversity.ts';

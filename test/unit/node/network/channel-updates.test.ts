@@ -4,9 +4,9 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
+import { ChannelUpdates } from '../../../../src/lightning/gossip/own/channel-updates.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
-import { ChannelUpdates } from '../../../../src/lightning/gossip/own/channel-updates.ts';
 import { CHAIN_HASH, keysOf, scid } from '../../../harness/graph/gossip.ts';
 
 const [alice, bob] = [keysOf(1), keysOf(2)];

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import { contract, type Output } from '../../../../src/api/contract.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_FEE_UPDATE_RATE, MESH_FORWARDING, type MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { contract, type Output } from '../../../../src/features/all/contract.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { directionOf, type EdgePolicy } from '../../../../src/lightning/routing/graph/channel.ts';
-import { nodeApi } from '../../../../src/node/node-api.ts';
 
 const { intervalMs } = MESH_FEE_UPDATE_RATE;
 

@@ -4,9 +4,9 @@ import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../../machines/forwarding/circuit.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
+import type { NodeOptions } from '../../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import type { AcceptedHtlc } from '../../../../src/lightning/payments/accepted-htlcs.ts';
-import type { NodeOptions } from '../../../../src/node/node-options.ts';
 import { RiskAccount } from '../../../../src/lightning/risk/risk-account.ts';
 
 const CONFIRMED = { confirmation: { blockHeight: 1 } };

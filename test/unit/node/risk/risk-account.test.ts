@@ -214,7 +214,7 @@ describe('the limits on the money at risk', { timeout: 120_000 }, () => {
     await configure(street.mesh, street.provider, { maxPeerRiskSat: 100_000n });
     expect(await street.pay(await street.invoice(150_000n))).toEqual(['failed']);
     // The provider has paid for no channel that it could not use.
-    expect(street.provider.node.provider.sales.store.list()).toEqual([]);
+    expect(street.provider.node.features.selling.provider.sales.store.list()).toEqual([]);
     expect(await street.pay(await street.invoice(90_000n))).toEqual(['succeeded']);
   });
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { nodeApi } from '../../../../src/node/node-api.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
 import { CAPACITY_SAT, signatureOf, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';
 
 const TOTAL_MSAT = 20_000_000n;

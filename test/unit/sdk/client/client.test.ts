@@ -2,10 +2,10 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { contract, methodNames, type Api } from '../../../../src/api/contract.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
 import { eventTypes, type NodeEvent } from '../../../../src/api/events.ts';
 import type { ApiServer } from '../../../../src/daemon/http/server.ts';
+import { contract, methodNames, type Api } from '../../../../src/features/all/contract.ts';
 import { createClient, type Client } from '../../../../src/sdk/client/client.ts';
 import { exampleOutput, fakeNode, serve, TOKEN, type FakeNode } from '../../../harness/api/fake-node.ts';
 

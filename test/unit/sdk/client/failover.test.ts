@@ -1,8 +1,8 @@
 /** A client with several addresses, in front of daemons that hand over, die and freeze. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { contract, type Api } from '../../../../src/api/contract.ts';
 import { ALICE, BOB } from '../../../../src/api/contract/examples.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
+import { contract, type Api } from '../../../../src/features/all/contract.ts';
 import type { Methods } from '../../../../src/sdk/client/client-methods.ts';
 import { createClient, type Client, type NodeEvent } from '../../../../src/sdk/client/client.ts';
 import { fakeDaemon, LEADER, STANDBY, type FakeDaemon } from '../../../harness/api/fake-daemons.ts';

@@ -1,6 +1,6 @@
 /** What the overview lists, and how pages write amounts. */
 import { expect, it } from 'vitest';
-import { contract } from '../../../../src/api/contract.ts';
+import { contract } from '../../../../src/features/all/contract.ts';
 import { roughSatText } from '../../../../src/web/dashboard/lib/text.ts';
 import { activityOf, type Recent } from '../../../../src/web/dashboard/views/overview/activity.ts';
 

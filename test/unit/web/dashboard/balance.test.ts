@@ -1,10 +1,10 @@
 /** The overview's balance counts each satoshi once, after every step of a node. */
 import { expect, it, onTestFinished } from 'vitest';
 import { sumOf } from '../../../../protocols/units.ts';
+import { overviewOf } from '../../../../src/api/answers/overview-api.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { spliceOrder } from '../../../../src/devnet/testing/simulated/splices.ts';
-import { overviewOf } from '../../../../src/api/answers/overview-api.ts';
 import { balanceParts } from '../../../../src/web/dashboard/views/overview/balance-parts.ts';
 import { channelsOf } from '../../../harness/backup/lossy-mesh.ts';
 

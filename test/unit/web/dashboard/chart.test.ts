@@ -1,7 +1,7 @@
 /** Which states of a chart the dashboard lights, for real charts and real values of their machines. */
 import { describe, expect, it } from 'vitest';
-import { contract } from '../../../../src/api/contract.ts';
 import type { StateValue } from '../../../../src/api/fields.ts';
+import { contract } from '../../../../src/features/all/contract.ts';
 import { activeStates, activeWords } from '../../../../src/web/dashboard/ui/chart/active.ts';
 import { gapWords } from '../../../../src/web/dashboard/ui/chart/lit.ts';
 import { litAsNext, nextTransitions } from '../../../../src/web/dashboard/ui/chart/next.ts';

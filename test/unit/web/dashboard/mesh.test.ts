@@ -1,8 +1,8 @@
 /** The mesh of the dashboard as data: what it is made of, how it follows events, and what runs along it. */
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import type { z } from 'zod';
-import { contract } from '../../../../src/api/contract.ts';
 import type { Mesh as ToldMesh } from '../../../../src/devnet/cluster/control/contract.ts';
+import { contract } from '../../../../src/features/all/contract.ts';
 import type { ClusterMesh, EventOf, Output } from '../../../../src/web/dashboard/api/types.ts';
 import { Gate } from '../../../../src/web/dashboard/lib/gate.ts';
 import { hitAt } from '../../../../src/web/dashboard/views/mesh/hit.ts';

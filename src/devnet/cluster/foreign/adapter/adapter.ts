@@ -1,6 +1,6 @@
-/** Holds what the adapter's methods share. */
-import type { Api, Input, MethodName } from '../../../../api/contract.ts';
 import type { NodeEvent } from '../../../../api/events.ts';
+/** Holds what the adapter's methods share. */
+import type { Api, Input, MethodName } from '../../../../features/all/contract.ts';
 import type { Driver } from '../driver.ts';
 import type { Names } from './names.ts';
 import type { Watcher } from './watcher.ts';

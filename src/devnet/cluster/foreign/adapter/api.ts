@@ -1,6 +1,6 @@
-/** Answers the core of Runnel's API for a node of another implementation, and refuses the rest by name. */
-import { methodNames, type Api, type MethodName } from '../../../../api/contract.ts';
 import { ApiError } from '../../../../api/errors.ts';
+/** Answers the core of Runnel's API for a node of another implementation, and refuses the rest by name. */
+import { methodNames, type Api, type MethodName } from '../../../../features/all/contract.ts';
 import type { Adapter, Methods } from './adapter.ts';
 import { channelMethods } from './channel-methods.ts';
 import { nodeMethods } from './node-methods.ts';

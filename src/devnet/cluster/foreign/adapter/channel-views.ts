@@ -1,6 +1,6 @@
 /** Shows the channels of another implementation as Runnel's API does. */
 import { sumOf } from '../../../../../protocols/units.ts';
-import type { Output } from '../../../../api/contract.ts';
+import type { Output } from '../../../../features/all/contract.ts';
 import type { Channel } from '../driver.ts';
 
 type Summary = Output<'channels'>['channels'][number];

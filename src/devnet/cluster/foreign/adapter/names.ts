@@ -1,7 +1,7 @@
+import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 /** Finds the nodes and channels that a person means by an alias or by first digits. */
 import { ApiError } from '../../../../api/errors.ts';
 import { parseChannelRef } from '../../../../api/fields.ts';
-import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 import type { Channel, Driver } from '../driver.ts';
 
 const NODE_ID = /^0[23][0-9a-f]{64}$/;

@@ -2,7 +2,7 @@
 import { bytesOf } from '../../../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../../../protocols/ids.ts';
 import { sumOf, toSatFloor } from '../../../../../protocols/units.ts';
-import type { Output } from '../../../../api/contract.ts';
+import type { Output } from '../../../../features/all/contract.ts';
 import type { Driver } from '../driver.ts';
 import type { Adapter, Methods } from './adapter.ts';
 import { balancesOf, isClosing, summaryOf } from './channel-views.ts';

@@ -4,12 +4,12 @@ import { hexOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import { DEFAULT_EXPIRY_SECONDS } from '../../../../../protocols/invoice/invoice.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
-import type { Input, Output } from '../../../../api/contract.ts';
-import { ApiError } from '../../../../api/errors.ts';
-import { kindOf } from '../../../../common/input/payment-code.ts';
-import { defaultMaxFeeMsat } from '../../../../lightning/payments/fee-limit.ts';
 import { decodeApi } from '../../../../api/answers/payments/decode-api.ts';
 import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
+import { ApiError } from '../../../../api/errors.ts';
+import { kindOf } from '../../../../common/input/payment-code.ts';
+import type { Input, Output } from '../../../../features/all/contract.ts';
+import { defaultMaxFeeMsat } from '../../../../lightning/payments/fee-limit.ts';
 import { ForeignRefusal, type Payment, type PaymentLimits } from '../driver.ts';
 import { pageOf, type Adapter, type Methods } from './adapter.ts';
 

@@ -128,9 +128,9 @@ export class Owners {
   noteAutomatic(): void {
     const { owners, blocks, note } = this.#stage;
     for (const { node, member } of owners) {
-      for (const { kind, paidAtMs } of node.provider.sales.store.list())
+      for (const { kind, paidAtMs } of node.features.selling.provider.sales.store.list())
         if (paidAtMs !== undefined) note(kind === 'jit' ? 'jitSale' : 'orderedSale');
-      for (const { kind, isAutomatic, feePaidMsat } of node.buyer.purchases.all())
+      for (const { kind, isAutomatic, feePaidMsat } of node.features.buying.buyer.purchases.all())
         if (kind === 'order' && isAutomatic && feePaidMsat > 0n) note('inboundRule');
       if (member.cold !== undefined && node.wallet.cold.receivedSat() > 0n) note('coldMove');
     }

@@ -2,7 +2,7 @@
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import { maxOf, minOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
-import type { NodeApi } from '../../../../api/contract.ts';
+import type { NodeApi } from '../../../../features/all/contract.ts';
 import type { Party, TradeDeed } from './deeds.ts';
 import type { Owner } from './owner.ts';
 import { meansMsat } from './payers.ts';

@@ -1,7 +1,7 @@
 /** Makes a whole node fail as machines do, or cheat. A cheater runs the node's own code, and is steered from outside. */
 import type { Transaction } from 'bitcoinjs-lib';
-import { negotiated } from '../../../../../machines/channel/context.ts';
 import { localCommitment } from '../../../../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../../../../machines/channel/context.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../../../bitcoin/wallet/transaction-builder.ts';

@@ -74,7 +74,7 @@ export class Witness {
     const hash = hexOf(paymentHash);
     if (this.#isPaid(hash)) return;
     this.#stage.mesh.trace(() => `${payee.name} asks for ${formatMsat(amountMsat)} sat without a warning`);
-    const buys = payee.node.buyer.purchases.get(hash) !== undefined;
+    const buys = payee.node.features.buying.buyer.purchases.get(hash) !== undefined;
     const peersMsat = buys ? undefined : this.#peersMsat(routeHints.flat());
     this.#requests.set(hash, { amountMsat, peersMsat, payerMsat: directMsat(this.#stage, this.#payer, payee) });
   }

@@ -49,7 +49,7 @@ export function budgetFaults(
 function saleLimits({ owner, statement }: Evidence): [string, Sat, Sat][] {
   const { selling } = owner.member;
   if (selling === undefined) return [];
-  const { sales } = owner.node.provider;
+  const { sales } = owner.node.features.selling.provider;
   const sold = sales.store.list().flatMap(({ channelIndex, paidAtMs, feeMsat }) => {
     const data = statement.channels.find((each) => each.data.channelIndex === channelIndex)?.data;
     if (data?.funding === undefined) return [];

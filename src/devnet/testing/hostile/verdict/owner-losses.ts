@@ -94,14 +94,16 @@ export class OwnerLosses {
   /** These losses do not show as missing money, since the node has paid or earned them outside its channels. */
   get unbooked(): Loss[] {
     const { owner, statement, weather, holdings } = this.#evidence;
-    const orders = owner.node.buyer.purchases.all().flatMap(({ kind, feePaidMsat, provider, channelIndex }): Loss[] => {
-      const data = this.#channels.find((each) => each.data.channelIndex === channelIndex)?.data;
-      const isLost =
-        kind === 'order' && feePaidMsat > 0n && this.#cheats(provider) && !(data && holdings.fundingOf(data));
-      return isLost
-        ? [{ what: 'for a channel that never came', amountSat: toSatFloor(feePaidMsat), excuse: 'purchase on trust' }]
-        : [];
-    });
+    const orders = owner.node.features.buying.buyer.purchases
+      .all()
+      .flatMap(({ kind, feePaidMsat, provider, channelIndex }): Loss[] => {
+        const data = this.#channels.find((each) => each.data.channelIndex === channelIndex)?.data;
+        const isLost =
+          kind === 'order' && feePaidMsat > 0n && this.#cheats(provider) && !(data && holdings.fundingOf(data));
+        return isLost
+          ? [{ what: 'for a channel that never came', amountSat: toSatFloor(feePaidMsat), excuse: 'purchase on trust' }]
+          : [];
+      });
     const streams = statement.streams.flatMap((stream): Loss[] => {
       const amountSat =
         stream.role === 'payee' && stream.state === 'lost'

@@ -1,7 +1,7 @@
 /** These steps harm a node: its process, its disk, its clock, its view of the chain. */
 import { z } from 'zod';
-import { contract } from '../../../../api/contract.ts';
 import { integer } from '../../../../api/fields.ts';
+import { contract } from '../../../../features/all/contract.ts';
 import { fields, nodeName } from '../../../topology/fields.ts';
 import type { MeshNode } from '../../simulated/node.ts';
 import { InjectedFault } from '../../simulated/program.ts';

@@ -1,9 +1,9 @@
 /** These steps splice channels. */
 import { z } from 'zod';
 import { feeratePerKw, integer } from '../../../../api/fields.ts';
+import type { Node } from '../../../../features/all/node.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { SpliceOrder } from '../../../../lightning/channels/splicing/splicer.ts';
-import type { Node } from '../../../../node/node.ts';
 import { amount, fields, nodeName } from '../../../topology/fields.ts';
 import { replacementOrder, spliceOrder, spliceWays } from '../../simulated/splices.ts';
 import { anyEarlier, anyPeers, stepKind, type Stage } from '../step.ts';

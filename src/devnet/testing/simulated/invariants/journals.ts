@@ -1,8 +1,8 @@
 /** Audits the journals of a mesh. */
 import { hexOf } from '../../../../../protocols/hex.ts';
+import { compareAudits } from '../../../../features/audit/compare.ts';
 import { rowText } from '../../../../lightning/channels/journal.ts';
 import { replayChannel } from '../../../../lightning/channels/replay.ts';
-import { compareAudits } from '../../../../features/audit/compare.ts';
 import { auditLines, verifyTexts } from '../audit-lines.ts';
 import type { Mesh } from '../mesh.ts';
 import { ALL, endName, endsOf, type ChannelEnd } from './ends.ts';

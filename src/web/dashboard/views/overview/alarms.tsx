@@ -1,5 +1,5 @@
-import type { AlarmCode } from '../../../../common/alarms/alarms.ts';
 import { formatRoute, type View } from '../../../../devnet/cluster/dashboard-route.ts';
+import type { AlarmCode } from '../../../../features/all/contract.ts';
 import { Deposit } from '../../actions/wallet-actions.tsx';
 import { route, routeNode } from '../../api/location.ts';
 import { isTowerOnly, nodeClient } from '../../api/server.ts';

@@ -4,7 +4,6 @@
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { contract, type Api } from '../../../../../src/api/contract.ts';
 import type { NodeEvent } from '../../../../../src/api/events.ts';
 import { outputJson } from '../../../../../src/api/output-json.ts';
 import {
@@ -19,6 +18,7 @@ import { ClnDriver } from '../../../../../src/devnet/cluster/foreign/cln/driver.
 import { ForeignRefusal, type Driver } from '../../../../../src/devnet/cluster/foreign/driver.ts';
 import { EclairDriver } from '../../../../../src/devnet/cluster/foreign/eclair/driver.ts';
 import { LndDriver } from '../../../../../src/devnet/cluster/foreign/lnd/driver.ts';
+import { contract, type Api } from '../../../../../src/features/all/contract.ts';
 
 const ALIASES = { lnd: 'carol', cln: 'dave', eclair: 'erin' } as const;
 const [CAROL_DAVE, DAVE_ERIN] = ['410x4x0', '410x3x0'];

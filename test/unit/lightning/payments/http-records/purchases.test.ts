@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Input } from '../../../../../src/api/contract.ts';
+import { purchasesApi } from '../../../../../src/api/answers/trade/purchases-api.ts';
 import { EventHub, type NodeEvent } from '../../../../../src/api/events.ts';
 import type { Token } from '../../../../../src/api/tokens/token.ts';
+import type { Input } from '../../../../../src/features/all/contract.ts';
 import { periodsMs } from '../../../../../src/lightning/payments/budget.ts';
 import type { PurchaseTerms } from '../../../../../src/lightning/payments/http-records/purchases.ts';
-import { purchasesApi } from '../../../../../src/api/answers/trade/purchases-api.ts';
 import { FakeNet, finish, quietly, run, type FakeNode } from '../../../../harness/payments/fixtures.ts';
 
 const CHALLENGE = 'L402 macaroon="AgEE", invoice="lnbcrt1…"';

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
-import type { Input } from '../../../../../src/api/contract.ts';
+import { salesApi } from '../../../../../src/api/answers/trade/sales-api.ts';
 import { EventHub, type NodeEvent } from '../../../../../src/api/events.ts';
 import { systemClock } from '../../../../../src/common/runtime/clock.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';
+import type { Input } from '../../../../../src/features/all/contract.ts';
 import { Sales } from '../../../../../src/lightning/payments/http-records/sales.ts';
-import { salesApi } from '../../../../../src/api/answers/trade/sales-api.ts';
 
 const QUARTER = 15;
 /** A whole quarter of an hour, in minutes. */

@@ -1,8 +1,8 @@
 /** A payer shows one channel both to a node, as its peer, and to the paywall of that node. */
 import { expect, it, vi } from 'vitest';
+import { StreamAccepter } from '../../../../../src/lightning/streams/stream-accepter.ts';
 import { createClient } from '../../../../../src/sdk/client/client.ts';
 import type { StreamOffer } from '../../../../../src/sdk/pay/stream/stream-offer.ts';
-import { StreamAccepter } from '../../../../../src/lightning/streams/stream-accepter.ts';
 import {
   alice,
   bob,

@@ -8,10 +8,10 @@ import { writeInvoiceRequest } from '../../../../../protocols/offer/invoice-requ
 import { writeBolt12Invoice } from '../../../../../protocols/offer/invoice.ts';
 import { offerId, writeOffer } from '../../../../../protocols/offer/offer.ts';
 import { writePayerProof } from '../../../../../protocols/offer/payer-proof.ts';
-import { contract } from '../../../../../src/api/contract.ts';
+import { decodeApi } from '../../../../../src/api/answers/payments/decode-api.ts';
 import { addIsoTimes } from '../../../../../src/api/iso-times.ts';
 import { renderCode } from '../../../../../src/cli/render/codes.ts';
-import { decodeApi } from '../../../../../src/api/answers/payments/decode-api.ts';
+import { contract } from '../../../../../src/features/all/contract.ts';
 import type { Output } from '../../../../../src/sdk/client/client.ts';
 import vectors from '../../../../vectors/data/bolt11.json' with { type: 'json' };
 import * as samples from '../../../protocols/offer/samples.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { PaymentFailure } from '../../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../../machines/payment/route.ts';
-import type { AttemptRecord, PaymentRecord } from '../../../../../src/lightning/payments/records.ts';
 import { failureText } from '../../../../../src/api/answers/payments/failure-text.ts';
+import type { AttemptRecord, PaymentRecord } from '../../../../../src/lightning/payments/records.ts';
 
 const hops = ['bob', 'carol'].map((nodeId) => ({ nodeId }));
 const route = { hops } as unknown as Route;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { pageOf } from '../../../../../src/api/answers/payments/list-query.ts';
 import type { Right } from '../../../../../src/api/rights.ts';
 import type { Token } from '../../../../../src/api/tokens/token.ts';
-import { pageOf } from '../../../../../src/api/answers/payments/list-query.ts';
 import { world } from '../../../../harness/api/channels-node.ts';
 import { idOf } from '../../../../harness/node/bench.ts';
 

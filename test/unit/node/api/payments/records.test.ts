@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { contract, type Output } from '../../../../../src/api/contract.ts';
-import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
-import { MAX_CUSTOM_BYTES } from '../../../../../src/lightning/payments/custom-records.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../../src/api/answers/payments/payments-api.ts';
 import { paymentsEvent } from '../../../../../src/api/answers/events/payment-events.ts';
+import { paymentsApi, type PaymentsApiParts } from '../../../../../src/api/answers/payments/payments-api.ts';
+import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
+import { contract, type Output } from '../../../../../src/features/all/contract.ts';
+import { MAX_CUSTOM_BYTES } from '../../../../../src/lightning/payments/custom-records.ts';
 import { FakeNet, finish, quietly, type FakeNode } from '../../../../harness/payments/fixtures.ts';
 
 const PODCAST = 7629169;

@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
-import type { Output } from '../../../../../src/api/contract.ts';
-import { renderTips } from '../../../../../src/cli/render/tips.ts';
 import { tipsApi, type TipsApiParts } from '../../../../../src/api/answers/payments/tips-api.ts';
+import { renderTips } from '../../../../../src/cli/render/tips.ts';
+import type { Output } from '../../../../../src/features/all/contract.ts';
 import { FakeNet, finish, quietly } from '../../../../harness/payments/fixtures.ts';
 
 const net = new FakeNet();

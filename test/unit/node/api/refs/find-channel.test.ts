@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
-import { contract } from '../../../../../src/api/contract.ts';
-import type { HistoryEntry } from '../../../../../src/bitcoin/wallet/records.ts';
 import { findChannel } from '../../../../../src/api/answers/refs/find-channel.ts';
 import { findWaitingTransaction, findWalletTransaction } from '../../../../../src/api/answers/refs/find-transaction.ts';
+import type { HistoryEntry } from '../../../../../src/bitcoin/wallet/records.ts';
+import { contract } from '../../../../../src/features/all/contract.ts';
 import { world } from '../../../../harness/api/channels-node.ts';
 import { knownNodes } from '../../../../harness/api/known-nodes.ts';
 import { idOf } from '../../../../harness/node/bench.ts';

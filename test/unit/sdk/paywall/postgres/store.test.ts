@@ -1,8 +1,8 @@
 /** What only a store in PostgreSQL has to do. `compliance.test.ts` has the rest. */
 import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Output } from '../../../../../src/api/contract.ts';
 import { systemClock } from '../../../../../src/common/runtime/clock.ts';
+import type { Output } from '../../../../../src/features/all/contract.ts';
 import { MAX_KEPT_BYTES } from '../../../../../src/sdk/paywall/credit/kept-answers.ts';
 import { Connection } from '../../../../../src/sdk/paywall/postgres/connection.ts';
 import { openPostgresStore } from '../../../../../src/sdk/paywall/postgres/postgres-store.ts';

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
-import type { Input } from '../../../../../src/api/contract.ts';
+import type { Input } from '../../../../../src/features/all/contract.ts';
 import { receiptOf, sell, Shop } from '../../../../harness/paywall/shop.ts';
 import { openStream, problemOf, StreamPayer } from '../../../../harness/paywall/stream-payer.ts';
 

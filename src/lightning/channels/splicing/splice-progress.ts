@@ -5,12 +5,21 @@ import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/chan
 import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/negotiation-rules.ts';
 import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { NodeEvent } from '../../events.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
-import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
-import { mayLackReplacements } from '../../../lightning/channels/splicing/splice-plans.ts';
+import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
+import type { PeerManager } from '../../peers/peer-manager.ts';
+import { lifecycleOf } from '../lifecycle.ts';
+import { mayLackReplacements } from './splice-plans.ts';
 
-export type SpliceProgress = NonNullable<Extract<NodeEvent, { type: 'channel' }>['splice']>;
+export interface SpliceProgress {
+  readonly state: 'signing' | 'unconfirmed' | 'confirming' | 'locking';
+  readonly txid: DisplayTxid;
+  readonly initiator: 'local' | 'remote';
+  readonly capacitySat: Sat;
+  readonly localChangeSat: Sat;
+  readonly remoteChangeSat: Sat;
+  readonly ownFeeSat: Sat;
+  readonly confirmations: number;
+}
 
 type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 

@@ -1,0 +1,117 @@
+import { sumOf } from '../../../protocols/units.ts';
+import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
+import { rateView } from '../../api/answers/payments/rates-api.ts';
+import type { NodeNames } from '../../api/answers/reads.ts';
+import { readBlockTimes, type BlockTimeParts } from '../../api/answers/transactions-api.ts';
+import { invalidRequest } from '../../api/errors.ts';
+import type { Answers } from '../../api/method.ts';
+import type { NodeOptions } from '../../node/node-options.ts';
+import type { Input, Output } from '../all/contract.ts';
+import { Books, type BooksSources, type Cutoff, type Period } from './books.ts';
+import type { methods } from './contract.ts';
+import { sumsByDay } from './days.ts';
+import { JournalReceipts } from './journal-receipts.ts';
+import { statementOf } from './statement.ts';
+import { Sums } from './sums.ts';
+
+export type BooksApiParts = Pick<BooksSources, 'nodeId' | 'channelStore' | 'streamStore' | 'wallet'> &
+  BlockTimeParts &
+  NodeNames & { readonly height: number; readonly options: Pick<NodeOptions, 'database'> };
+
+/** A payee behind blinded paths may have a new key for each invoice, so there is no end to their number. */
+const MOST_COUNTERPARTIES = 1_000;
+
+/** The API's methods for the books. */
+export function booksApi(node: BooksApiParts): Answers<typeof methods> {
+  const journalReceipts = new JournalReceipts(node.channelStore);
+  /** The pages of a report share the books that were read for it. */
+  let last: Books | undefined;
+  const read = async (cutoff: Cutoff = { timeMs: node.options.clock.now() + 1, height: node.height }) => {
+    const { nodeId, channelStore, streamStore, wallet, options } = node;
+    const sources = { nodeId, channelStore, streamStore, wallet, journalReceipts, database: options.database };
+    last = await Books.read({ ...sources, readBlockTimes: (heights) => readBlockTimes(node, true, heights) }, cutoff);
+    return last;
+  };
+  return {
+    books: async (input) => {
+      const period = periodOf(input);
+      return summaryOf(node, await read(), period);
+    },
+    bookdays: async ({ zone, ...input }) => {
+      const [period, zoneName] = [periodOf(input), zoneOf(zone)];
+      const days = await sumsByDay(await read(), period, zoneName);
+      return { days: [...days].map(([day, sums]) => ({ day, sums: sums.list() })) };
+    },
+    bookentries: async ({ cursor, ...input }) => {
+      const period = periodOf(input);
+      const [timeMs, height = 0, fromMs = 0] = cursor?.split('.').map(Number) ?? [];
+      const known = last?.cutoff.timeMs === timeMs && last?.cutoff.height === height ? last : undefined;
+      const books = known ?? (await read(timeMs === undefined ? undefined : { timeMs, height }));
+      const { entries, nextMs } = await books.page({ ...period, fromMs: Math.max(fromMs, period.fromMs) });
+      const parties = new Set(entries.map(({ counterparty }) => counterparty));
+      const aliases = new Map([...parties].map((counterparty) => [counterparty, nameOf(node, counterparty)]));
+      return {
+        entries: entries.map(({ exchangeRate, ...entry }) => ({
+          alias: aliases.get(entry.counterparty),
+          exchangeRate: exchangeRate && rateView(exchangeRate),
+          ...entry,
+        })),
+        ...(nextMs !== undefined && { next: cursorOf(books, nextMs) }),
+      };
+    },
+  };
+}
+
+function periodOf({ since = 0, until = Number.MAX_SAFE_INTEGER - 1 }: Input<'books'>): Period {
+  if (until < since) throw invalidRequest([{ field: 'until', message: 'expected a time that is not before `since`' }]);
+  return { fromMs: since, endMs: until + 1 };
+}
+
+/** Returns the zone's own spelling, since a format is kept in memory for each name. */
+function zoneOf(timeZone: string | undefined): string {
+  try {
+    return new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    throw invalidRequest([{ field: 'zone', message: 'expected a time zone such as Europe/Berlin or UTC' }]);
+  }
+}
+
+const cursorOf = ({ cutoff }: Books, fromMs: number): string => `${cutoff.timeMs}.${cutoff.height}.${fromMs}`;
+
+/** The counterparty of a stream channel may be a shop or a server, which has no alias. */
+const nameOf = (node: NodeNames, counterparty: string | undefined): string | undefined =>
+  counterparty !== undefined && /^0[23][0-9a-f]{64}$/.test(counterparty) ? aliasOf(node, counterparty) : undefined;
+
+async function summaryOf(node: BooksApiParts, books: Books, period: Period): Promise<Output<'books'>> {
+  const { accounts, byCounterparty } = await statementOf(books, period);
+  const total = (field: 'openingMsat' | 'remainderMsat' | 'closingMsat') => sumOf(accounts.map((each) => each[field]));
+  const ranked = [...byCounterparty]
+    .map(([counterparty, sums]) => ({ counterparty, sums, size: Number(sums.turnoverMsat) }))
+    .sort((a, b) => b.size - a.size);
+  const others = ranked.splice(MOST_COUNTERPARTIES);
+  if (others.length > 0) ranked.push({ counterparty: 'others', sums: together(others), size: 0 });
+  return {
+    nodeId: node.nodeId,
+    alias: aliasOf(node, node.nodeId),
+    madeAtMs: books.cutoff.timeMs - 1,
+    blockHeight: books.cutoff.height,
+    isBalanced: accounts.every(({ remainderMsat }) => remainderMsat === 0n),
+    openingMsat: total('openingMsat'),
+    sums: together(accounts).list(),
+    remainderMsat: total('remainderMsat'),
+    closingMsat: total('closingMsat'),
+    accounts: accounts.map((each) => ({ ...each, alias: nameOf(node, each.counterparty), sums: each.sums.list() })),
+    counterparties: ranked.map(({ counterparty, sums }) => ({
+      counterparty,
+      alias: nameOf(node, counterparty),
+      sums: sums.list(),
+    })),
+    cursor: cursorOf(books, period.fromMs),
+  };
+}
+
+function together(parts: readonly { readonly sums: Sums }[]): Sums {
+  const all = new Sums();
+  for (const { sums } of parts) all.addAll(sums);
+  return all;
+}

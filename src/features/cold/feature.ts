@@ -1,0 +1,41 @@
+import { feature } from '../../node/feature.ts';
+import { coldApi } from './api.ts';
+import { ColdMover } from './cold-mover.ts';
+import * as contract from './contract.ts';
+import { OutsideFundings } from './outside-fundings.ts';
+import { outsideMigrations, OutsideStore } from './outside-store.ts';
+
+/** Opens channels with the coins of an outside wallet, and moves surplus money to cold storage. */
+export const cold = feature({
+  contract,
+  migrations: { 'outside fundings': outsideMigrations },
+  create(node, { options, alarms }) {
+    const rule = options.cold?.rule;
+    const outsideStore = new OutsideStore(node.options.database);
+    const fundings = new OutsideFundings({ ...node, outsideStore });
+    const mover = new ColdMover(
+      {
+        ...node,
+        alarms,
+        chain: node.options.chain,
+        leaseOf: (channel) => node.slots.soldChannels.reasonToKeep(channel),
+      },
+      rule,
+    );
+    return {
+      outsideStore,
+      api: coldApi(node, { outsideFundings: fundings, coldMover: mover, rule }),
+      slots: { outsideCoins: outsideStore },
+      loaded: () => fundings.load(),
+      channelChanged: (channel) => fundings.changed(channel),
+      chainCurrent() {
+        void fundings.look();
+        mover.look();
+      },
+      stop() {
+        mover.stop();
+        fundings.stop();
+      },
+    };
+  },
+});
