@@ -8,19 +8,19 @@ import { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { SleepWatch } from '../common/runtime/sleep-watch.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
-import { methodNames, type NodeApi } from '../features/all/contract.ts';
+import { alarmAdvice, methodNames, type NodeApi } from '../features/all/contract.ts';
+import type { Tower } from '../features/tower/tower.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError } from './config/config.ts';
 import { DATABASE_FILE } from './data-files.ts';
 import type { StartNode } from './facade.ts';
 import { noLimitedTokens } from './http/guard.ts';
 import { connectLightChain } from './light-connection.ts';
-import { Metrics } from './metrics.ts';
+import { countEach, Metrics, type Metric } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
 import { openTower, type DaemonTower } from './open-tower.ts';
 import { towerStep } from './start-progress.ts';
 import { dialerOf, watchTor } from './tor.ts';
-import { towerMetrics } from './tower-metrics.ts';
 
 const refuse = (): Promise<never> =>
   Promise.reject(
@@ -94,3 +94,24 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
     stop: () => life.stop(),
   };
 };
+
+/** Prometheus reads these numbers of a daemon that is only a tower. */
+const towerMetrics: readonly Metric<{ readonly tower: Tower; readonly alarms: Pick<Alarms, 'list'> }>[] = [
+  {
+    name: 'runnel_tower_block_height',
+    help: 'Height of the last block that the tower has looked at',
+    type: 'gauge',
+    read: ({ tower }) => tower.tip?.height ?? 0,
+  },
+  {
+    name: 'runnel_alarms',
+    help: 'Present alarms: problems that the tower cannot solve by itself',
+    type: 'gauge',
+    label: 'code',
+    read: ({ alarms }) =>
+      countEach(
+        Object.keys(alarmAdvice),
+        alarms.list().map(({ code }) => code),
+      ),
+  },
+];

@@ -1,7 +1,7 @@
 /** Tests payments and the owner's views while a node loads the graph. */
 import { expect, it, onTestFinished } from 'vitest';
 import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
-import { checkPeers } from '../../src/daemon/doctor/peers-check.ts';
+import { checkPeers } from '../../src/daemon/doctor/examine.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { channelCover } from '../../src/api/answers/channels/channel-cover.ts';
+import { channelCover } from '../../src/api/answers/channels/channel-views.ts';
 import { coverOf } from '../../src/api/answers/cover-view.ts';
 import { renderAdded, renderTowers } from '../../src/cli/render/towers.ts';
 import { nodeApi } from '../../src/features/all/node.ts';

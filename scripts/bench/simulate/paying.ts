@@ -2,7 +2,7 @@
 import type { Route } from '../../../machines/payment/route.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
-import { requestBeside } from '../../../src/lightning/payments/next-request.ts';
+import { requestBeside } from '../../../src/lightning/payments/search-routes.ts';
 import { htlcsOf } from '../../../src/lightning/routing/hop-payloads.ts';
 import { withAdvice } from '../../../src/lightning/routing/liquidity/interpret-outcome.ts';
 import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';

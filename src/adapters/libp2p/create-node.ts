@@ -2,7 +2,7 @@ import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { GossipSub } from '@libp2p/gossipsub';
 import { identify, identifyPush, type Identify, type IdentifyPush } from '@libp2p/identify';
-import type { Connection, Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
+import type { Connection, Libp2p, MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
 import { ping, type Ping } from '@libp2p/ping';
 import { CODE_UNIX, multiaddr, type Multiaddr } from '@multiformats/multiaddr';
@@ -17,10 +17,9 @@ import { Budget } from '../tcp/budget.ts';
 import { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { makeRoom, type Guest } from '../tcp/places.ts';
-import { MAX_STRANGERS, Strangers } from '../tcp/strangers.ts';
+import { MAX_STRANGERS, Strangers, type Stranger } from '../tcp/strangers.ts';
 import { dhtService } from './dht.ts';
 import { gossipService } from './gossip-topic.ts';
-import { Handshakes } from './handshakes.ts';
 import { abortConnection } from './hang-up.ts';
 import { isRelayed, sourceOf, withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf } from './node-ids.ts';
@@ -247,5 +246,32 @@ export function configuredAddress(address: string): Multiaddr {
         cause: error,
       },
     );
+  }
+}
+
+/**
+ * Applies the limits for strangers to inbound connections until their handshake has ended. libp2p has one number for all
+ * hosts, so that silent peers of a relay or an onion service could keep everybody else out.
+ */
+class Handshakes {
+  readonly #strangers: Strangers;
+  readonly #running = new WeakMap<MultiaddrConnection, Stranger>();
+
+  constructor(strangers: Strangers) {
+    this.#strangers = strangers;
+  }
+
+  /** Returns whether the connection may stay. */
+  begin(connection: MultiaddrConnection): boolean {
+    if (connection.status !== 'open') return false;
+    const stranger = { destroy: (): void => connection.abort(new Error('its place was needed')) };
+    this.#running.set(connection, stranger);
+    connection.addEventListener('close', () => this.end(connection));
+    return this.#strangers.comes(stranger, sourceOf(connection.remoteAddr));
+  }
+
+  end(connection: MultiaddrConnection): void {
+    const stranger = this.#running.get(connection);
+    if (stranger !== undefined) this.#strangers.leaves(stranger);
   }
 }

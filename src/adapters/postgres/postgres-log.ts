@@ -14,7 +14,6 @@ import {
 } from '../../features/failover/log-store.ts';
 import { HASH_BYTES } from '../../features/failover/record.ts';
 import { codeOf, PostgresConnection } from './connection.ts';
-import { LOG_FORMAT, LOG_SCHEMA, ROLLED_BACK_FORMAT } from './log-schema.ts';
 import { unsafeReason } from './server-safety.ts';
 
 /** Statements that move megabytes may take this long. Others may take as long as the lease. */
@@ -290,3 +289,32 @@ function unlessEmpty(error: unknown): undefined {
   if (error instanceof LogError && codeOf(error.cause) === UNDEFINED_TABLE) return undefined;
   throw error;
 }
+
+/** A later version of Runnel that changes the tables or the records raises this number. */
+const LOG_FORMAT = 1;
+/**
+ * A head has this format while the key `rollback` of its column `snapshot` is set. Versions that do not know the key
+ * refuse the format, so they do not lead from such a log either.
+ */
+const ROLLED_BACK_FORMAT = 2;
+
+/** The lock keeps two first starts apart. Records and chunks are encrypted, so compressing them would only cost time. */
+const LOG_SCHEMA = `
+  SELECT pg_advisory_xact_lock(hashtext('runnel_heads'));
+  CREATE TABLE IF NOT EXISTS runnel_heads (
+    node text PRIMARY KEY, format integer NOT NULL, epoch bigint NOT NULL, beat bigint NOT NULL, lease text NOT NULL,
+    writer text NOT NULL, leader text NOT NULL, position bigint NOT NULL, hash text NOT NULL,
+    acknowledged_position bigint NOT NULL, acknowledged_hash text NOT NULL, is_doubted boolean NOT NULL,
+    snapshot jsonb NOT NULL, bytes_since_snapshot bigint NOT NULL
+  );
+  CREATE TABLE IF NOT EXISTS runnel_records (
+    node text, position bigint, record bytea NOT NULL, PRIMARY KEY (node, position)
+  );
+  CREATE TABLE IF NOT EXISTS runnel_chunks (
+    node text, snapshot text, index integer, chunk bytea NOT NULL, PRIMARY KEY (node, snapshot, index)
+  );
+  CREATE TABLE IF NOT EXISTS runnel_standbys (
+    node text, id text, name text NOT NULL, position bigint NOT NULL, seen timestamptz NOT NULL, PRIMARY KEY (node, id)
+  );
+  ALTER TABLE runnel_records ALTER record SET STORAGE EXTERNAL;
+  ALTER TABLE runnel_chunks ALTER chunk SET STORAGE EXTERNAL;`;

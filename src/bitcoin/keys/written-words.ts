@@ -2,7 +2,6 @@
 import { validateMnemonic } from '@scure/bip39';
 import { wordlist } from '@scure/bip39/wordlists/english.js';
 import { KeysError } from './errors.ts';
-import { similarWords } from './similar-words.ts';
 
 const COUNT = 24;
 /** Both words of this note are in the list of BIP 39. No word's number has as many digits as a height. */
@@ -93,4 +92,43 @@ function faultIn(words: readonly string[]): string {
   const advice = similar.length === 0 ? '' : ` (is it ${similar.join(' or ')}?)`;
   const more = others.length === 0 ? '' : `, nor are those at ${others.map(({ number }) => number).join(', ')}`;
   return `word ${first.number} is not in the BIP 39 list${advice}${more}`;
+}
+
+/** A typing mistake seldom changes more letters. */
+const MAX_DISTANCE = 2;
+const MAX_LETTERS = 16;
+const MAX_SUGGESTIONS = 3;
+
+/** Returns the words of a list that are closest to a misspelt one, or none if all are too different. */
+function similarWords(misspelt: string, list: readonly string[]): readonly string[] {
+  if (misspelt.length > MAX_LETTERS) return [];
+  const distances = list.map((word) => ({ word, distance: distanceBetween(misspelt, word) }));
+  const least = Math.min(...distances.map(({ distance }) => distance));
+  if (least > MAX_DISTANCE) return [];
+  const closest = distances.filter(({ distance }) => distance === least);
+  return closest.slice(0, MAX_SUGGESTIONS).map(({ word }) => word);
+}
+
+/** Counts the letters to add, remove, replace or swap with their neighbour (optimal string alignment). */
+function distanceBetween(a: string, b: string): number {
+  let beforeLast: number[] = [];
+  let last = Array.from({ length: b.length + 1 }, (_, index) => index);
+  for (let i = 1; i <= a.length; i++) {
+    const row = [i];
+    for (let j = 1; j <= b.length; j++) {
+      const isSame = a[i - 1] === b[j - 1];
+      const isSwapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      row.push(
+        Math.min(
+          (last[j] ?? 0) + 1,
+          (row[j - 1] ?? 0) + 1,
+          (last[j - 1] ?? 0) + (isSame ? 0 : 1),
+          isSwapped ? (beforeLast[j - 2] ?? 0) + 1 : Infinity,
+        ),
+      );
+    }
+    beforeLast = last;
+    last = row;
+  }
+  return last[b.length] ?? Infinity;
 }

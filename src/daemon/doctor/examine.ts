@@ -2,6 +2,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { bytesOf } from '../../../protocols/hex.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
 import { BACKUP_FILE, readBackupFile } from '../../adapters/files/backup-file.ts';
 import type { Check } from '../../api/contract/doctor.ts';
 import type { FailoverInfo } from '../../api/contract/failover.ts';
@@ -9,6 +11,9 @@ import type { Sync } from '../../api/contract/sync.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 /** Makes the checks of `runnel doctor` in a daemon that runs. */
 import { counted } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
+import type { Config } from '../config/config.ts';
+import { discoveryOf } from '../discovery.ts';
 import type { RunningNode } from '../facade.ts';
 import { askBitcoind, clockByBitcoind, clockByPeers } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
@@ -34,7 +39,6 @@ import {
   checkTowers,
   LIGHT_ADVICE,
 } from './node-checks.ts';
-import { checkPeers, knowsProvider } from './peers-check.ts';
 
 export type Examined = Pick<RunningNode, 'api' | 'startup' | 'sync' | 'failover' | 'premises'>;
 
@@ -170,3 +174,42 @@ async function examineTower({ api, premises }: Examined, isUp: boolean): Promise
   };
   return { findings, alarms };
 }
+
+/** Judges the node's Lightning peers, and the graph that it loads from them. */
+
+type Peers = Output<'peers'>['peers'];
+
+type Graph = Partial<Pick<Output<'getinfo'>, 'graphSync' | 'numGraphChannels'>>;
+
+const CONNECT = '`runnel connect <node id>@<host>:<port>`';
+
+const offering = (peers: Peers, feature: Parameters<typeof hasFeature>[1]): Peers =>
+  peers.filter(({ connected, features = '' }) => connected && hasFeature(bytesOf(features), feature));
+
+/** A simulated node has no `config`. */
+export function checkPeers(
+  peers: Peers,
+  config: Config | undefined,
+  { graphSync, numGraphChannels }: Graph = {},
+): Finding {
+  const numConnected = peers.filter(({ connected }) => connected).length;
+  const numGossiping = offering(peers, 'gossip_queries').length;
+  if (numConnected === 0) return warning('the node has no Lightning peer', adviceFor(config));
+  const message = `the node has ${counted(numConnected, 'Lightning peer')}`;
+  if (numGossiping === 0) return warning(`${message}, but none that shares gossip`, adviceFor(config));
+  if (graphSync !== undefined)
+    return warning(`${message}, and ${graphSync.text}`, 'keep it running; until then a payment may find no route');
+  if (numGraphChannels === 0 && config !== undefined && config.network !== 'regtest')
+    return warning(`${message}, but knows no channel of the network`, adviceFor(config));
+  return ok(numGossiping === numConnected ? message : `${message}, and gets gossip from ${numGossiping}`);
+}
+
+function adviceFor(config: Config | undefined): string {
+  if (config === undefined || discoveryOf(config) === undefined) return `connect to a node with ${CONNECT}`;
+  const suspect = config.tor.mode === 'strict' ? 'Tor' : "this machine's connection and DNS";
+  return `it looks for peers by itself; if that takes minutes, check ${suspect}, or name one with ${CONNECT}`;
+}
+
+/** Whether `runnel liquidity buy` is sure to have somebody to ask. The graph may name more providers. */
+export const knowsProvider = (peers: Peers, config: Config | undefined): boolean =>
+  (config?.liquidity.providers.length ?? 0) > 0 || offering(peers, 'option_supports_lsps').length > 0;

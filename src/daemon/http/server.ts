@@ -1,22 +1,38 @@
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { FastifyInstance } from 'fastify';
+import { WebSocketServer } from 'ws';
 import { Answerer } from '../../api/answerer.ts';
+import { ApiError } from '../../api/errors.ts';
 import type { NodeEvents } from '../../api/events.ts';
+import { gatherInput } from '../../api/http-input.ts';
+import type { MethodSpec } from '../../api/method.ts';
 import { describeApi } from '../../api/openapi.ts';
-import { CALLS_PATH, READY_PATH } from '../../api/request-limits.ts';
+import { CALLS_PATH, MAX_FRAME_BYTES, READY_PATH } from '../../api/request-limits.ts';
 import { rights } from '../../api/rights.ts';
+import type { Token } from '../../api/tokens/token.ts';
+import { Hangup } from '../../common/hangup.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
-import { contract, methodNames, type Api, type Contract, type Output } from '../../features/all/contract.ts';
+import {
+  contract,
+  methodNames,
+  type Api,
+  type Contract,
+  type MethodName,
+  type Output,
+} from '../../features/all/contract.ts';
 import type { RunningNode } from '../facade.ts';
 import { READY_METHODS, readinessOf, startupByApi } from '../readiness.ts';
-import { CallStream } from './call-stream.ts';
+import { CallConnection, type CallParts } from './call-connection.ts';
 /**
  * Serves the daemon's HTTP API on 127.0.0.1: the contract's methods as routes, the streams, and the dashboard.
  */
 import { addDashboard } from './dashboard-files.ts';
 import { EventStream } from './event-stream.ts';
 import { noLimitedTokens, type LimitedTokens } from './guard.ts';
-import { createHttpServer, type HttpServer } from './http-server.ts';
-import { addRoute } from './method-route.ts';
+import { createHttpServer, type HttpServer, type Stream } from './http-server.ts';
+import { MAX_CLIENTS_PER_TOKEN, SUBPROTOCOL } from './socket-clients.ts';
 import type { RemoteAccess } from './tls-listeners.ts';
 
 export const EVENTS_PATH = '/v1/events';
@@ -127,5 +143,63 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   } catch (error) {
     await close();
     throw error;
+  }
+}
+
+/** Offers a method of the contract as an HTTP route. */
+function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answerer<Contract>, 'answer'>): void {
+  const spec: MethodSpec = contract[name];
+  app.route({
+    method: spec.http.method,
+    url: spec.http.path.replace(/\{(\w+)\}/g, ':$1'),
+    config: { needs: spec.needs, operation: name },
+    ...(spec.http.bodyLimitBytes !== undefined && { bodyLimit: spec.http.bodyLimitBytes }),
+    handler(request, reply) {
+      const hangup = new Hangup();
+      reply.raw.on('close', () => hangup.announce());
+      const { json, problems } = gatherInput(spec, request);
+      return answerer.answer({ name, json, problems, caller: request.caller, hangup });
+    },
+  });
+}
+
+/** Accepts the WebSockets on which clients call methods. The server has already checked who they are. */
+class CallStream implements Stream {
+  readonly #connections = new Set<CallConnection>();
+  readonly #server = new WebSocketServer({
+    noServer: true,
+    perMessageDeflate: false,
+    maxPayload: MAX_FRAME_BYTES,
+    handleProtocols: (protocols) => (protocols.has(SUBPROTOCOL) ? SUBPROTOCOL : false),
+  });
+  readonly #parts: CallParts;
+
+  constructor(parts: CallParts) {
+    this.#parts = parts;
+  }
+
+  accept(
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    query: URLSearchParams,
+    caller: Token | undefined,
+  ): void {
+    if (query.size > 0) throw new ApiError('invalid', 'invalid_request', `expected ${CALLS_PATH} without a query`);
+    const others = [...this.#connections].filter((other) => other.caller?.id === caller?.id);
+    if (others.length >= MAX_CLIENTS_PER_TOKEN) {
+      const message = `this token has ${MAX_CLIENTS_PER_TOKEN} streams of calls already, which is the maximum`;
+      throw new ApiError('unavailable', 'too_many_clients', message);
+    }
+    this.#server.handleUpgrade(request, socket, head, (webSocket) => {
+      const connection = new CallConnection(webSocket, caller, this.#parts);
+      this.#connections.add(connection);
+      webSocket.on('close', () => this.#connections.delete(connection));
+    });
+  }
+
+  close(): void {
+    for (const connection of this.#connections) connection.stop();
+    this.#server.close();
   }
 }

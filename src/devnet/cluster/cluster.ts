@@ -1,11 +1,11 @@
 /** Starts the chain, nodes and tower of a cluster. Only a few nodes start at a time, so that two cores are enough. */
-import { mkdirSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { LoopbackRelay } from '../nostr/loopback-relay.ts';
 import { flagsOf } from '../topology/node-settings.ts';
 import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
-import type { ChainBackend } from './choices.ts';
-import { labelOf } from './choices.ts';
+import { labelOf, type ChainBackend } from './choices.ts';
 import type { DaemonProcess } from './daemon-process.ts';
 import { MIXED_FLAGS, chainFor, implementationsOf, inStartOrder, notMixed } from './foreign/mixed.ts';
 import { ownCommandPath } from './foreign/own-command.ts';
@@ -13,12 +13,11 @@ import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
 import { Links } from './links/links.ts';
 import { NodeProcess } from './node-process.ts';
-import { startNostrRelay } from './nostr-relay.ts';
 import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
 import { writeScript } from './script.ts';
-import { type Settings, type StateFolder } from './state.ts';
+import type { Settings, StateFolder } from './state.ts';
 import { TOWER_NAME, TowerProcess } from './tower-process.ts';
 import { forEachLimited } from './wait.ts';
 
@@ -161,4 +160,16 @@ export async function choosePorts(numNodes: number, earlier: readonly number[], 
       return port !== undefined && (await isPortFree(port)) ? port : other;
     }),
   );
+}
+
+/** Starts a cluster's Nostr relay, and returns its URL. A kept cluster has the same port again, since apps hold it. */
+async function startNostrRelay(group: ProcessGroup, state: StateFolder): Promise<string> {
+  const path = join(state.path, 'nostr-relay.port');
+  const earlier = existsSync(path) ? Number(readFileSync(path, 'utf8')) : 0;
+  const ports = earlier > 0 && (await isPortFree(earlier)) ? [earlier] : await freePorts(1);
+  await reservePorts(ports);
+  const relay = await LoopbackRelay.start(ports[0]);
+  group.afterStop(() => relay.close());
+  if (state.isKept) writeFileSync(path, `${ports[0]}\n`);
+  return relay.url;
 }

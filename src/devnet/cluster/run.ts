@@ -25,7 +25,6 @@ import { planPayments } from './payment-plan.ts';
 import { makePayments } from './payments.ts';
 import { assertPortFree } from './ports.ts';
 import { ProcessGroup, type ManagedProcess } from './process.ts';
-import { Progress } from './progress.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
 import { channelEnds, takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
@@ -293,4 +292,22 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   const payments = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
   const done = `${outcomes.length === 0 ? '' : `${payments} arrived,`}${punished}${tookOver}`.trimStart();
   progress.say(`${done === '' ? '' : `${done} and `}every balance is right to the msat${rounded}`);
+}
+
+/** Prints what the cluster is doing, line by line, with the seconds since the start. */
+class Progress {
+  readonly #write: (text: string) => void;
+  readonly #started = performance.now();
+
+  constructor(write: (text: string) => void) {
+    this.#write = write;
+  }
+
+  get seconds(): string {
+    return ((performance.now() - this.#started) / 1_000).toFixed(1);
+  }
+
+  say(text: string): void {
+    this.#write(`${this.seconds.padStart(6)} s  ${text}\n`);
+  }
 }

@@ -5,14 +5,14 @@ import type { NodeNames } from '../../api/answers/reads.ts';
 import { readBlockTimes, type BlockTimeParts } from '../../api/answers/transactions-api.ts';
 import { invalidRequest } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
+import { timeInZone } from '../../common/local-time.ts';
 import type { NodeOptions } from '../../node/node-options.ts';
 import type { Input, Output } from '../all/contract.ts';
 import { Books, type BooksSources, type Cutoff, type Period } from './books.ts';
 import type { methods } from './contract.ts';
-import { sumsByDay } from './days.ts';
 import { JournalReceipts } from './journal-receipts.ts';
 import { statementOf } from './statement.ts';
-import { Sums } from './sums.ts';
+import { Sums, sumsOf } from './sums.ts';
 
 export type BooksApiParts = Pick<BooksSources, 'nodeId' | 'channelStore' | 'streamStore' | 'wallet'> &
   BlockTimeParts &
@@ -114,4 +114,19 @@ function together(parts: readonly { readonly sums: Sums }[]): Sums {
   const all = new Sums();
   for (const { sums } of parts) all.addAll(sums);
   return all;
+}
+
+/** Every zone's day begins at a quarter of an hour of UTC. Asking for the date of each entry would be slow. */
+const QUARTER_HOUR_MS = 900_000;
+
+/** Adds up the entries of a period by the days of a time zone, oldest first. */
+async function sumsByDay(books: Books, period: Period, zone: string | undefined): Promise<Map<string, Sums>> {
+  const byDay = new Map<string, Sums>();
+  let last = { quarter: -1, day: '' };
+  await books.forEach(period, (entry) => {
+    const quarter = Math.floor(entry.timeMs / QUARTER_HOUR_MS);
+    if (quarter !== last.quarter) last = { quarter, day: timeInZone(entry.timeMs, zone).slice(0, 'YYYY-MM-DD'.length) };
+    sumsOf(byDay, last.day).add(entry);
+  });
+  return byDay;
 }

@@ -1,5 +1,16 @@
+import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
 /** Reads a node's books as they stand at one time and one block. Nothing is stored for them. */
-import type { DisplayTxid, Msat, NodeId, Sat } from '../../../protocols/units.ts';
+import {
+  minOf,
+  sumOf,
+  toMsat,
+  toSatFloor,
+  type DisplayTxid,
+  type Msat,
+  type NodeId,
+  type Sat,
+} from '../../../protocols/units.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database } from '../../common/storage/database.ts';
@@ -7,14 +18,11 @@ import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { StreamStore } from '../../lightning/streams/stream-store.ts';
 import type { Stream } from '../../lightning/streams/stream.ts';
 import { bookedChannel, fundingEntries, type BookedChannel } from './booked-channel.ts';
-import { withColdEntries } from './cold-entries.ts';
-import { earlyFunding, withWalletSide } from './early-fundings.ts';
 import { Ending } from './ending.ts';
-import { isBy, type BookEntry, type ChainEntry } from './entry.ts';
+import { isBy, WALLET, type BookEntry, type ChainEntry } from './entry.ts';
 import { HtlcBookings } from './htlc-bookings.ts';
 import type { JournalReceipts } from './journal-receipts.ts';
 import { LightningEntries } from './lightning-entries.ts';
-import { lostFundings } from './lost-fundings.ts';
 import { sharesAt, type Share } from './shares.ts';
 import { splicedByMsat } from './splice-entries.ts';
 import { streamEntries } from './stream-entries.ts';
@@ -222,4 +230,99 @@ export class Books {
     }
     return low;
   }
+}
+
+/** Names the money that went to cold storage. It has left the node's accounts, but its owner still has it. */
+
+/**
+ * Takes what each transaction paid to cold storage out of its withdrawals. A sweep has none: all that it did not pay to
+ * the wallet stands as its fee. Channels that share a sweep share the rest by their amounts.
+ */
+function withColdEntries(entries: readonly ChainEntry[], paid: ReadonlyMap<DisplayTxid, Sat>): ChainEntry[] {
+  const leaving = new Map<DisplayTxid, ChainEntry[]>();
+  for (const entry of entries) {
+    const { reference, kind, amountMsat } = entry;
+    if (paid.has(reference) && amountMsat < 0n && (kind === 'withdrawal' || kind === 'sweepFee'))
+      leaving.set(reference, [...(leaving.get(reference) ?? []), entry]);
+  }
+  const coldSats = new Map<ChainEntry, Sat>();
+  for (const [txid, all] of leaving) {
+    const withdrawals = all.filter(({ kind }) => kind === 'withdrawal');
+    const sources = withdrawals.length > 0 ? withdrawals : all;
+    let sourcesSat = sumOf(sources.map(({ amountMsat }) => toSatFloor(-amountMsat)));
+    let leftSat = minOf(paid.get(txid) ?? 0n, sourcesSat);
+    for (const source of sources) {
+      const sourceSat = toSatFloor(-source.amountMsat);
+      const coldSat = leftSat === 0n ? 0n : (leftSat * sourceSat) / sourcesSat;
+      coldSats.set(source, coldSat);
+      leftSat -= coldSat;
+      sourcesSat -= sourceSat;
+    }
+  }
+  return entries.flatMap((entry): ChainEntry[] => {
+    const coldMsat = toMsat(coldSats.get(entry) ?? 0n);
+    if (coldMsat === 0n) return [entry];
+    return [
+      { ...entry, kind: 'coldStorage', amountMsat: -coldMsat, counterparty: undefined },
+      { ...entry, amountMsat: entry.amountMsat + coldMsat },
+    ];
+  });
+}
+
+/**
+ * Books the funding of a zero-conf channel from its opening, if the wallet has paid it. Such a channel may pay at once,
+ * and would be below zero until a block holds the funding.
+ */
+
+/** Returns the entry that gives such a channel our first share. The fee and a push count with the block, as ever. */
+function earlyFunding(
+  store: ChannelStore,
+  { data, value, account, peer, firstMsat }: BookedChannel,
+  wallet: WalletTransactions,
+): BookEntry | undefined {
+  if (!data.isOpener || data.isZeroConf !== true || value.lifecycle === 'abandoned') return undefined;
+  const { funding } = onFirstFunding(data);
+  const movement = funding && wallet.get(displayTxid(funding.txid));
+  const [opening] = store.journal(data.channelIndex, 0, 1);
+  if (movement === undefined || movement.spentSat === 0n || opening?.entry.sequence !== 0) return undefined;
+  const { txid: reference, label } = movement;
+  const timeMs = opening.entry.time;
+  return { timeMs, account, kind: 'channelOpen', amountMsat: firstMsat, counterparty: peer, reference, label };
+}
+
+const withWalletSide = (entry: BookEntry): BookEntry[] => [
+  { ...entry, account: WALLET, amountMsat: -entry.amountMsat },
+  entry,
+];
+
+/** Books the end of a zero-conf channel that carried payments, and that the node gave up since no block took its funding. */
+
+/**
+ * Returns an entry for each such channel before `endMs`, by its index. The entry takes back all that payments have moved
+ * in the channel. No block marks that end, so it has the time of the journal's last entry.
+ */
+async function lostFundings(
+  store: ChannelStore,
+  bookings: HtlcBookings,
+  channels: ReadonlyMap<number, BookedChannel>,
+  endMs: number,
+): Promise<Map<number, BookEntry>> {
+  const entries = new Map<number, BookEntry>();
+  const lost = [...channels].filter(([, { value, funded }]) => value.lifecycle === 'abandoned' && funded === undefined);
+  if (lost.length === 0) return entries;
+  const shares = await sharesAt(store, bookings, channels, endMs);
+  for (const [index, { data, account, peer, firstMsat }] of lost) {
+    const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
+    const share = shares.get(index);
+    if (last === undefined || last.entry.time >= endMs || share === undefined || data.funding === undefined) continue;
+    entries.set(index, {
+      timeMs: last.entry.time,
+      account,
+      kind: 'fundingLost',
+      amountMsat: firstMsat - share.shareMsat,
+      counterparty: peer,
+      reference: displayTxid(data.funding.txid),
+    });
+  }
+  return entries;
 }

@@ -1,12 +1,18 @@
 import { negotiated } from '../../../machines/channel/context.ts';
-import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
-import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import {
+  capacityAfter,
+  feeOf,
+  shortChannelIdOf,
+  spliceNamed,
+  splicesOf,
+} from '../../../machines/channel/splice/fundings.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import type { DisplayTxid } from '../../../protocols/units.ts';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { ReplayStep } from '../../lightning/channels/replay.ts';
-import { fundingLineOf, type FundingStatus } from './funding-line.ts';
 import { isPeerProven } from './gossip.ts';
 import { NO_GOSSIP, type AuditHeader } from './header.ts';
 
@@ -104,4 +110,55 @@ export class SpliceRecord {
       this.#wasUndone && 'the balances after a reorg removed a locked splice: the peer has not signed them',
     ].filter((fact) => fact !== false);
   }
+}
+
+/** Lists the fundings of a channel from its opening on. */
+
+/** The last three are those of splices that are not locked. A `signing` one lacks the peer's tx_signatures. */
+export type FundingStatus = 'former' | 'current' | 'signing' | 'pending' | 'confirmed';
+
+interface ListedFunding {
+  readonly funding: Funding;
+  readonly shortChannelId: bigint | undefined;
+  readonly status: FundingStatus;
+  readonly capacitySat: Sat;
+  /** Each side added this to the channel, or took it out if it is negative. The opener brought the first capacity. */
+  readonly localContributionSat: Sat;
+  readonly remoteContributionSat: Sat;
+  /** This node paid this part of a splice's fee. */
+  readonly localFeeSat: Sat | undefined;
+}
+
+/** Returns the former fundings, the current one, and the splices that compete to replace it. */
+function fundingLineOf(data: ChannelData): ListedFunding[] {
+  const { funding, formerFundings = [], isOpener } = data;
+  if (funding === undefined) return [];
+  const locked = [...formerFundings, { ...data, funding }].map((each, place): ListedFunding => {
+    const spent = formerFundings[place - 1];
+    return {
+      funding: each.funding,
+      shortChannelId: each.shortChannelId,
+      status: place < formerFundings.length ? 'former' : 'current',
+      capacitySat: each.fundingSatoshis,
+      localContributionSat: spent?.localContributionSat ?? (isOpener ? each.fundingSatoshis : 0n),
+      remoteContributionSat: spent?.remoteContributionSat ?? (isOpener ? 0n : each.fundingSatoshis),
+      localFeeSat: spent?.localFeeSat,
+    };
+  });
+  // The row keeps its splices after another transaction has spent the funding, for the case of a reorg.
+  const pending = (data.fundingSpend === undefined ? splicesOf(data) : []).map((splice): ListedFunding => ({
+    funding: splice.funding,
+    shortChannelId: shortChannelIdOf(splice),
+    status: statusOf(splice),
+    capacitySat: capacityAfter(data, splice),
+    localContributionSat: splice.contribution.amountSat,
+    remoteContributionSat: splice.remoteContributionSat,
+    localFeeSat: feeOf(splice.contribution),
+  }));
+  return [...locked, ...pending];
+}
+
+function statusOf({ confirmation, remoteSignatures }: Splice): FundingStatus {
+  if (confirmation !== undefined) return 'confirmed';
+  return remoteSignatures === undefined ? 'signing' : 'pending';
 }

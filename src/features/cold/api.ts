@@ -1,4 +1,5 @@
 import { base64 } from '@scure/base';
+import { equals } from 'uint8arrays/equals';
 import { SIGNING_BLOCKS } from '../../../machines/batch/batch.ts';
 import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
@@ -7,14 +8,15 @@ import { sumOf } from '../../../protocols/units.ts';
 import { openRequests } from '../../api/answers/channels/open-api.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
-import { placesIn, readUnsigned } from '../../bitcoin/cold/funding-psbt.ts';
+import { leastWeight, placesIn, psbtError, readUnsigned, type UnsignedPsbt } from '../../bitcoin/cold/funding-psbt.ts';
 import { bitcoinNetwork, segwitAddress } from '../../bitcoin/wallet/address.ts';
+import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import { psbtBytes } from '../../common/input/psbt-text.ts';
 import type { Node } from '../../node/node.ts';
 import type { Output } from '../all/contract.ts';
-import { checkDraft } from './check-draft.ts';
 import type { ColdMover } from './cold-mover.ts';
 import type { methods } from './contract.ts';
 import { hotMoney, waitingMoves } from './hot-money.ts';
@@ -138,4 +140,32 @@ function reserveWarningOf({ wallet }: Node, { psbt }: OutsideFunding): { reserve
   return shortage === undefined
     ? {}
     : { reserveWarning: `${shortage}: send coins to an address of \`runnel newaddress\`` };
+}
+
+/**
+ * Throws if the funding transaction of this draft could not be relayed, before any peer hears of it. A light node cannot
+ * look up the coins.
+ */
+async function checkDraft(
+  chain: Pick<Chain, 'light' | 'unspentOutput' | 'floorFeeratePerKw'>,
+  draft: UnsignedPsbt,
+  places: readonly number[],
+): Promise<void> {
+  const leastSat = feeFor(leastWeight(draft, places), await chain.floorFeeratePerKw());
+  if (draft.feeSat < leastSat) {
+    const why = 'each funding output is 12 vB larger than the output in its place';
+    throw psbtError(
+      `expected a fee of at least ${leastSat} sat, got ${draft.feeSat}: choose a higher feerate (${why})`,
+    );
+  }
+  if (chain.light !== undefined) return;
+  for (const { txid, outputIndex, script, amountSat } of draft.coins) {
+    const name = `input ${txid}:${outputIndex}`;
+    const coin = await chain.unspentOutput(txid, outputIndex);
+    if (coin === undefined) throw psbtError(`${name} is spent, or on another network: make a new PSBT`);
+    if (coin.amountSat !== amountSat || !equals(coin.script, script))
+      throw psbtError(`the PSBT describes ${name} otherwise than the chain does`);
+    if (coin.confirmations === 0)
+      throw psbtError(`no block holds ${name} yet, so it could still be replaced: wait, or choose other coins`);
+  }
 }

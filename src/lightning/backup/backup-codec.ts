@@ -4,8 +4,8 @@ import { concat } from 'uint8arrays/concat';
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { BackupCipher } from '../../bitcoin/keys/signer-api.ts';
+import { pastedWord } from '../../common/input/clean.ts';
 import { backupContent, type BackupContent } from './backup-content.ts';
-import { backupLine } from './backup-text.ts';
 import { BackupError } from './errors.ts';
 
 /**
@@ -110,3 +110,27 @@ const bytes = (text: string): Uint8Array => fromString(text);
 
 const damaged = (why: string): BackupError =>
   new BackupError('backup_damaged', `the channel backup is damaged: ${why}`);
+
+const HEADER_WORDS = 4;
+
+/**
+ * Returns a backup as the one line that it was made as. Nobody has another copy after a loss, so a text still counts
+ * that an editor, a mail or `backup export --json` has wrapped: base64 has no white space, no quotes and no `>` in it.
+ */
+function backupLine(text: string): string {
+  const words = pastedWord(textInJson(text) ?? text)
+    .split(/[\s>]+/)
+    .filter((word) => word !== '');
+  return [...words.slice(0, HEADER_WORDS), words.slice(HEADER_WORDS).join('')].join(' ');
+}
+
+/** Returns the backup in an answer of the API. Returns undefined for any other text. */
+function textInJson(text: string): string | undefined {
+  if (!/^[\s\ufeff]*\{/.test(text)) return undefined;
+  try {
+    const { backup } = JSON.parse(text.replace(/^\ufeff/, '')) as { readonly backup?: unknown };
+    return typeof backup === 'string' ? backup : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -7,6 +7,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import type { KnownTexts } from '../../../protocols/json.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -16,10 +17,9 @@ import { ChannelFaultError } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelWorld } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
-import type { JournalLimits } from './journal.ts';
+import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { LiveChannel } from './live-channel.ts';
-import { writeChannel } from './write-channel.ts';
 
 /** The state of a channel before this turn, and the HTLCs that the turn has changed. */
 interface Touched {
@@ -278,4 +278,40 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
       throw this.#freeze(channel.index, error);
     }
   }
+}
+
+interface ChannelWriting {
+  readonly store: ChannelStore;
+  readonly clock: Clock;
+  readonly journalLimits?: JournalLimits;
+}
+
+/** A turn replaces a few parts of a channel's data, and changes none in place. A replay checks that without these. */
+const partsOfRows: KnownTexts = new WeakMap();
+
+/**
+ * Writes the channel's row, the HTLCs that changed, and the turn's journal entries. Returns those HTLCs.
+ */
+function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly HtlcChange[] {
+  const { store } = options;
+  const { data, value } = channel;
+  const row = rowText({ value, data }, partsOfRows);
+  const stateHash = hashState(row);
+  const changes = channel.htlcs.takeChanges();
+  store.save(data, row, stateHash, channel.isEnded);
+  store.htlcs.save(data, changes);
+  store.append(channel.index, channel.takeEntries(stateHash, htlcChanges(changes)));
+  writeCheckpoint(options, channel, stateHash);
+  return changes;
+}
+
+/** Writes a checkpoint when enough entries have come since the last one, and drops old entries. */
+function writeCheckpoint(
+  { store, clock, journalLimits: { checkpointEntries, keepEntries } = defaultJournalLimits }: ChannelWriting,
+  channel: LiveChannel,
+  stateHash: Uint8Array,
+): void {
+  if (channel.entriesSinceCheckpoint < checkpointEntries) return;
+  store.append(channel.index, [channel.takeCheckpoint(stateHash, clock.now())]);
+  if (keepEntries > 0) store.pruneJournal(channel.index, keepEntries);
 }

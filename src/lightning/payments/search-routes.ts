@@ -1,15 +1,19 @@
-import { outstanding, type PaymentEvent } from '../../../machines/payment/payment.ts';
+import { outstanding, type PaymentData, type PaymentEvent } from '../../../machines/payment/payment.ts';
+import type { Route } from '../../../machines/payment/route.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { edgeOfPath } from '../routing/blinded/blinded-tail.ts';
+import { directionOf } from '../routing/graph/channel.ts';
+import { htlcsOf } from '../routing/hop-payloads.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
 import type { NoRoute } from '../routing/no-route.ts';
 import type { FoundParts } from '../routing/parts/find-parts.ts';
-import type { Exclusions, RouteRequest } from '../routing/route-request.ts';
+import { MAX_HTLC_CLTV, type Exclusions, type ReservedLiquidity, type RouteRequest } from '../routing/route-request.ts';
 import type { Router } from '../routing/router.ts';
 import type { BusyHops } from './busy-hops.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { LivePayment } from './live-payment.ts';
-import { requestAt, requestForRest } from './next-request.ts';
 
 /** A search looks past so many parallel channels of busy hops. An invoice's hints may name hundreds. */
 const MAX_DETOURS = 10;
@@ -112,3 +116,46 @@ const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   type: 'routesFound',
   routes: parts.map(({ route }) => route),
 });
+
+/** Returns the router's request for the part of a payment's amount that is not in flight. */
+function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest {
+  return requestBeside(
+    { ...request, amountMsat: data.amountMsat },
+    outstanding(data).map(({ route }) => route),
+  );
+}
+
+/**
+ * Makes expiries count from the height of this attempt, or from the payee's height if the payee's chain is ahead of
+ * ours (`RetryAdvice.blockHeight`). Either way our own chain limits how long funds are locked.
+ */
+function requestAt(request: RouteRequest, height: number): RouteRequest {
+  const blockHeight = Math.max(height, request.blockHeight);
+  const maxTotalCltvDelta = (request.maxTotalCltvDelta ?? MAX_HTLC_CLTV) - (blockHeight - height);
+  return { ...request, blockHeight, maxTotalCltvDelta: Math.max(maxTotalCltvDelta, 0) };
+}
+
+/** Reduces a request by the routes in use: by their amounts and fees, and by the liquidity that they hold. */
+export function requestBeside(request: RouteRequest, routes: readonly Route[]): RouteRequest {
+  if (routes.length === 0) return request;
+  const sum = (of: (route: Route) => Msat): Msat => routes.reduce((total, route) => total + of(route), 0n);
+  const feeMsat = request.maxFeeMsat - sum(({ totalFeeMsat }) => totalFeeMsat);
+  return {
+    ...request,
+    amountMsat: request.amountMsat - sum(({ amountMsat }) => amountMsat),
+    maxFeeMsat: feeMsat > 0n ? feeMsat : 0n,
+    reserved: routes.flatMap(reservedBy),
+  };
+}
+
+/** Returns what a route holds in other nodes' channels and in a blinded path. That of our own channels is known. */
+function reservedBy(route: Route): ReservedLiquidity[] {
+  const htlcs = htlcsOf(route);
+  const inChannels = route.hops.slice(1).map(({ nodeId, shortChannelId }, index) => ({
+    shortChannelId,
+    direction: directionOf(route.hops[index]?.nodeId ?? '', nodeId),
+    amountMsat: htlcs[index + 1]?.amountMsat ?? 0n,
+  }));
+  const { blindedPath, amountMsat } = route;
+  return blindedPath === undefined ? inChannels : [...inChannels, { amountMsat, ...edgeOfPath(blindedPath.index) }];
+}

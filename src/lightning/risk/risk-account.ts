@@ -33,9 +33,15 @@ import {
   type RiskLimit,
   type RiskLimits,
 } from './limits.ts';
-import { riskSum, stakesByPeer, type RiskSum } from './risk-sum.ts';
 import { channelStakes, htlcStake, type Channels, type Stake, type Threat } from './stakes.ts';
-import { isChosenFunding, limitedBoundMsat, partOfHtlc, type Conditions } from './threats.ts';
+import {
+  isChosenFunding,
+  limitedBoundMsat,
+  partOfHtlc,
+  RISK_PARTS,
+  type Conditions,
+  type RiskPart,
+} from './threats.ts';
 
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 
@@ -249,4 +255,39 @@ export class RiskAccount {
     this.#refusedAtHeight = height;
     return false;
   }
+}
+
+export interface RiskSum {
+  readonly totalSat: Sat;
+  /** The parts are rounded up, and add up to the total. */
+  readonly partsSat: Readonly<Record<RiskPart, Sat>>;
+}
+
+/** Adds up the stakes that one peer threatens, or all. */
+function riskSum(stakes: readonly Stake[], peer?: NodeId): RiskSum {
+  const sums = new Map<RiskPart | undefined, Msat>();
+  for (const { amountMsat, threats } of stakes) {
+    const own = peer === undefined ? threats : threats.filter((threat) => threat.peer === peer);
+    const part = RISK_PARTS.find((each) => own.some((threat) => threat.part === each));
+    sums.set(part, (sums.get(part) ?? 0n) + amountMsat);
+  }
+  const parts = RISK_PARTS.map((part) => [part, toSatCeil(sums.get(part) ?? 0n)] as const);
+  return {
+    totalSat: parts.reduce((totalSat, [, amountSat]) => totalSat + amountSat, 0n),
+    partsSat: Object.fromEntries(parts) as Record<RiskPart, Sat>,
+  };
+}
+
+/** Returns the stakes that each peer threatens. A forward is listed for both of its peers. */
+function stakesByPeer(stakes: readonly Stake[]): Map<NodeId, Stake[]> {
+  const byPeer = new Map<NodeId, Stake[]>();
+  for (const stake of stakes) {
+    if (stake.amountMsat === 0n) continue;
+    for (const { peer } of stake.threats) {
+      const own = byPeer.get(peer);
+      if (own === undefined) byPeer.set(peer, [stake]);
+      else if (own.at(-1) !== stake) own.push(stake);
+    }
+  }
+  return byPeer;
 }

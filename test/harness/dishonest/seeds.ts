@@ -1,6 +1,6 @@
 /** Plays moves that are drawn from seeds, and shrinks those of a seed that fails. */
 import { inspect } from 'node:util';
-import { faultKind, shrink } from '../../../src/devnet/testing/scenarios/shrink.ts';
+import { faultKind, shrink } from '../../../src/devnet/testing/scenarios/search.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { effort } from '../effort.ts';
 

@@ -3,8 +3,7 @@ import { expect, it } from 'vitest';
 import type { Sync } from '../../../src/api/contract/sync.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { clockByPeers } from '../../../src/daemon/doctor/clock-check.ts';
-import { examine } from '../../../src/daemon/doctor/examine.ts';
-import { checkPeers, knowsProvider } from '../../../src/daemon/doctor/peers-check.ts';
+import { checkPeers, examine, knowsProvider } from '../../../src/daemon/doctor/examine.ts';
 import type { Output } from '../../../src/features/all/contract.ts';
 import { exampleOutput, fakeNode } from '../../harness/api/fake-node.ts';
 

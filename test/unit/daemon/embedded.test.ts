@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Sync } from '../../../src/api/contract/sync.ts';
-import { withOptionNames } from '../../../src/daemon/embedded/thread/option-names.ts';
+import { withOptionNames } from '../../../src/daemon/embedded/thread/endings.ts';
 import { untilUp } from '../../../src/daemon/embedded/until-up.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 

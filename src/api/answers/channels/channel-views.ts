@@ -1,4 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
+import { channelTypeOf } from '../../../../machines/channel/channel-type.ts';
 import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
@@ -9,25 +10,29 @@ import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { minOf, toMsat } from '../../../../protocols/units.ts';
+import { FEATURES, hasFeature, type FeatureName } from '../../../../protocols/wire/features.ts';
+import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
+import { listed } from '../../../common/listed.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import { isFunded, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
 import type { ChannelUpdates } from '../../../lightning/gossip/own/channel-updates.ts';
 import type { LightningOptions } from '../../../lightning/options.ts';
 import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
 import type { ForwardingPolicies } from '../../../lightning/policies/forwarding-policies.ts';
-import type { Towers } from '../../../lightning/towers/towers.ts';
+import { hasLostState } from '../../../lightning/towers/tower-link.ts';
+import type { Towers, TowerStanding } from '../../../lightning/towers/towers.ts';
 import type { Output } from '../../contract.ts';
 import { closingTree } from '../closing/closing-tree.ts';
 import type { EndingEntries } from '../closing/ending-entries.ts';
 import { hereOf, pendingOf, subjectOf } from '../closing/pending-api.ts';
 import { whyOf } from '../closing/why.ts';
+import { isWorking } from '../cover-view.ts';
 import type { EndingParts, OwnChannels } from '../reads.ts';
-import { channelCover } from './channel-cover.ts';
 import { commitmentsOf } from './commitment-views.ts';
-import { aliasesView, termsView } from './opening-views.ts';
 import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
 import { formerFundingsView, spliceView } from './splice-views.ts';
@@ -211,3 +216,56 @@ function followingOf(
 }
 
 const txidOf = (transaction: Uint8Array): string => Transaction.fromBuffer(transaction).getId();
+
+type ChannelCover = NonNullable<Output<'channel'>['cover']>;
+
+/** Says which of the node's towers would punish the peer of a channel whose funding is not spent. */
+export function channelCover(all: readonly TowerStanding[], channel: LiveChannel): ChannelCover {
+  const towers = all
+    .filter((tower) => isWorking(tower) && tower.covers(channel))
+    .map(({ name, isOwn }) => ({ name, own: isOwn }));
+  const covered = towers.length > 0;
+  return { covered, towers, text: covered ? coveredText(towers) : exposedText(all, channel) };
+}
+
+function coveredText(towers: ChannelCover['towers']): string {
+  const names = listed(towers.map(({ name, own }) => (own ? `${name} (own)` : name)));
+  return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', but for HTLCs'}`;
+}
+
+function exposedText(all: readonly TowerStanding[], channel: LiveChannel): string {
+  const who = all.length === 0 ? 'No tower watches this channel' : 'No tower is known to watch this channel';
+  if (hasLostState(channel))
+    return `${who}, whose latest states this node has lost: keep this node online until the peer has closed it`;
+  if (channel.data.remoteRevocations === 0) return `${who}; the peer has not revoked a commitment yet`;
+  return `${who}: keep this node online${all.length === 0 ? '' : ', and see `runnel towers`'}`;
+}
+
+/** Shows what was agreed when a channel was opened: its aliases, its type and the promised addresses. */
+
+type Channel = Output<'channel'>;
+
+function aliasesView({
+  data,
+  value,
+}: Pick<ChannelSnapshot, 'data' | 'value'>): Pick<Channel, 'localScidAlias' | 'remoteScidAlias' | 'zeroConf'> {
+  const { localAlias, remoteAlias, isZeroConf, confirmation } = data;
+  const unconfirmed = value.announcement === 'missing' ? 'missing' : 'unconfirmed';
+  return {
+    ...(localAlias !== undefined && { localScidAlias: formatScid(localAlias) }),
+    ...(remoteAlias !== undefined && { remoteScidAlias: formatScid(remoteAlias) }),
+    ...(isZeroConf && { zeroConf: confirmation === undefined ? unconfirmed : 'confirmed' }),
+  };
+}
+
+function termsView(data: ChannelData, chainName: string): Pick<Channel, 'channelType' | 'closeTo'> {
+  const addressOf = (side: SideParameters | undefined): string | undefined =>
+    side?.upfrontShutdownScript.length
+      ? segwitAddress(side.upfrontShutdownScript, bitcoinNetwork(chainName))
+      : undefined;
+  const [local, remote] = [addressOf(data.local), addressOf(data.remote)];
+  const closeTo = { ...(local !== undefined && { local }), ...(remote !== undefined && { remote }) };
+  const channelType = (Object.keys(FEATURES) as FeatureName[]).filter((name) => hasFeature(channelTypeOf(data), name));
+  // A backup does not hold the type.
+  return { ...(!data.isRecovered && { channelType }), ...(Object.keys(closeTo).length > 0 && { closeTo }) };
+}

@@ -1,7 +1,15 @@
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import {
+  encodePayload,
+  type BlindedFinalPayload,
+  type FinalPayload,
+  type ForwardPayload,
+} from '../../../../protocols/onion/payload.ts';
 import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import { framed, type HopPayload } from '../../../lightning/routing/hop-payloads.ts';
 import type { Slots } from '../../../lightning/slots.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import { ApiError } from '../../errors.ts';
@@ -13,7 +21,6 @@ import { findHash } from '../refs/find-hash.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
-import { layerView } from './onion-view.ts';
 import { keyOf } from './pay-api.ts';
 import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
@@ -108,4 +115,27 @@ export function paymentsApi(node: PaymentsApiParts): Methods {
       return { layers: payments.onionPayloads(paymentHash, attempt).map(layerView) };
     },
   };
+}
+
+/** Shows a layer of an onion without its secrets: a node that learned a keysend's preimage could take the payment. */
+function layerView({ nodeId, payload }: HopPayload): Output<'onion'>['layers'][number] {
+  const records: Partial<ForwardPayload & FinalPayload & BlindedFinalPayload> = payload;
+  const { shortChannelId, paymentData, customRecords = [] } = records;
+  const others: (readonly [string, Uint8Array | undefined])[] = [
+    ['payment_secret', paymentData?.paymentSecret],
+    ['encrypted_recipient_data', records.encryptedRecipientData],
+    ['current_path_key', records.currentPathKey],
+    ['payment_metadata', records.paymentMetadata],
+    ['keysend_preimage', records.keysendPreimage],
+    ...customRecords.map(({ type, value }) => [String(type), value] as const),
+  ];
+  return defined({
+    nodeId,
+    sizeBytes: framed(encodePayload(payload).length),
+    amountMsat: records.amtToForwardMsat,
+    cltvExpiry: records.outgoingCltvValue,
+    shortChannelId: shortChannelId === undefined ? undefined : formatScid(shortChannelId),
+    totalMsat: paymentData?.totalMsat ?? records.totalAmountMsat,
+    otherRecords: others.flatMap(([name, value]) => (value === undefined ? [] : [{ name, sizeBytes: value.length }])),
+  });
 }

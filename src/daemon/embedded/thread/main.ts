@@ -7,13 +7,30 @@ import { readSeed } from '../../../adapters/files/open-seed.ts';
 import { userPath } from '../../../adapters/files/paths.ts';
 import { createLogger } from '../../../adapters/process/pino-logger.ts';
 import { packageVersion } from '../../../adapters/process/version.ts';
+import type { RateSource } from '../../../lightning/rates/rate.ts';
 import { ConfigError, loadConfig } from '../../config/config.ts';
+import { functionSources } from '../../config/rate-functions.ts';
 import { runDaemon } from '../../run-daemon.ts';
 import { startNode } from '../../start-node.ts';
-import type { ThreadData, ToApp, ToThread } from '../messages.ts';
-import { appRateSources } from './app-rates.ts';
+import type { RateReply, ThreadData, ToApp, ToThread } from '../messages.ts';
 import { endingOf } from './endings.ts';
 import { ThreadServer } from './thread-server.ts';
+
+/** Makes the sources that ask the app's functions for exchange rates. Those run in the app's thread. */
+function appRateSources(port: MessagePort, count: number): RateSource[] {
+  const waiting = new Map<number, (reply: RateReply) => void>();
+  let nextId = 0;
+  if (count > 0)
+    port.on('message', (message: ToThread) => message.type === 'rate' && waiting.get(message.id)?.(message));
+  return functionSources(count, async (index, currency, signal) => {
+    const id = nextId++;
+    signal.addEventListener('abort', () => waiting.delete(id));
+    port.postMessage({ type: 'askRate', id, index, currency } satisfies ToApp, []);
+    const { answer } = await new Promise<RateReply>((resolve) => waiting.set(id, resolve));
+    if (typeof answer === 'string') throw new Error(answer);
+    return answer;
+  });
+}
 
 async function run(port: MessagePort, { options, hasLog, rateFunctions }: ThreadData): Promise<void> {
   const { dataDir, passphrase, restoreSeedFile, restoreBackupFile, rescanFrom, rescanGap, ...settings } = options;

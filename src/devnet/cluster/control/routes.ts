@@ -1,15 +1,30 @@
 /** Lists the routes that control a mesh. The cluster serves them over HTTP, and the playground answers them in a browser. */
-import type { z } from 'zod';
+import { z } from 'zod';
+import { keepTerms } from '../../../api/contract/keep-htlcs.ts';
 import { invalidRequest, problemsOf } from '../../../api/errors.ts';
 import type { HttpInput } from '../../../api/http-input.ts';
-import { addChainRoutes } from './chain-routes.ts';
+import type { Input } from '../../../features/all/contract.ts';
+import { cutInput, linkInput, mendInput, partitionInput, shapeInput } from '../../link-shaping/inputs.ts';
+import { fields, nodeName } from '../../topology/fields.ts';
+import { topologyText } from '../../topology/text.ts';
+import {
+  MAX_NODES,
+  asJson,
+  channelSchema,
+  channelFields,
+  checked,
+  nodeFields,
+  nodeShape,
+} from '../../topology/topology.ts';
+import * as inputs from '../chain/inputs.ts';
+import { catalog, lessonNamed } from '../lessons/catalog.ts';
+import type { Classroom } from '../lessons/classroom.ts';
+import { lessonCommands, playInput, type LessonInfo } from '../lessons/contract.ts';
+import type { Lessons } from '../lessons/lessons.ts';
 import { cheatInput, nodeInput, trafficInput } from './contract.ts';
 import type { ClusterControl } from './control.ts';
-import { addHoldRoutes } from './hold-routes.ts';
+import { assertUp } from './controlled-node.ts';
 import type { LayoutControl } from './layout-control.ts';
-import { addLessonRoutes, type Teaching } from './lesson-routes.ts';
-import { addLinkRoutes } from './link-routes.ts';
-import { addTopologyRoutes } from './topology-routes.ts';
 
 export interface Controls {
   readonly control: ClusterControl;
@@ -89,4 +104,91 @@ function inputOf<Schema extends z.ZodType>(schema: Schema, request: HttpInput): 
   const result = schema.safeParse({ ...body, ...inPath });
   if (result.success && problems.length === 0) return result.data;
   throw invalidRequest([...problems, ...(result.error === undefined ? [] : problemsOf(result.error))]);
+}
+
+/** Adds the control server's routes for chain and time. */
+
+function addChainRoutes({ get, post, answer }: Routes, control: ClusterControl): void {
+  get('/cluster/chain', () => control.chain.status());
+  post('/cluster/mine', inputs.mineInput, ({ blocks }) => control.mine(blocks));
+  post('/cluster/automine', inputs.autoMineInput, (how) => control.onChain(async (chain) => chain.autoMine(how)));
+  post('/cluster/reorg', inputs.reorgInput, ({ depth }) => control.onChain((chain) => chain.reorg(depth)));
+  post('/cluster/fees', inputs.feesInput, (fees) => control.onChain((chain) => chain.fees(fees)));
+  post('/cluster/warp', inputs.warpInput, ({ by }) => control.onChain((chain) => chain.warp(by)));
+  post('/cluster/withhold', inputs.withholdInput, ({ txid, blocks }) =>
+    control.onChain((chain) => chain.withhold(txid, blocks)),
+  );
+  answer('/cluster/faucet', inputs.faucetInput, async (payment) => ({
+    txid: await control.onChain((chain) => chain.faucet(payment)),
+  }));
+}
+
+/** Adds the control server's routes by which a node keeps HTLCs and gives them back. */
+
+function addHoldRoutes({ answer }: Routes, control: ClusterControl): void {
+  const keep = async (name: string, terms: Input<'keephtlcs'>) => {
+    const node = control.node(name);
+    control.assertReady();
+    assertUp(node);
+    const { numHtlcs, amountMsat } = await node.client.keephtlcs(terms);
+    return { numHtlcs, amountMsat: String(amountMsat) };
+  };
+  answer('/cluster/nodes/:name/hold', nodeInput.extend(keepTerms), ({ name, ...terms }) => keep(name, terms));
+  answer('/cluster/nodes/:name/release', nodeInput, ({ name }) => keep(name, { share: 0 }));
+}
+
+/** Adds the control server's routes that list, play and steer lessons. */
+
+export interface Teaching {
+  readonly lessons: Lessons;
+  /** Returns the cluster as it is now. */
+  readonly room: () => Classroom;
+}
+
+function addLessonRoutes({ get, post }: Routes, control: ClusterControl, { lessons, room }: Teaching): void {
+  const listed = catalog.map(({ name, title, summary, numSteps }): LessonInfo => ({ name, title, summary, numSteps }));
+  get('/cluster/lessons', () => ({ lessons: listed }));
+  post('/cluster/lessons/:name/play', playInput, ({ name, stepSeconds }) => {
+    const lesson = lessonNamed(name);
+    control.assertNoStandby('lesson');
+    control.assertIdle();
+    return lessons.play(room(), lesson, 1_000 * stepSeconds);
+  });
+  for (const command of lessonCommands)
+    post(`/cluster/lesson/${command}`, z.strictObject({}), () => lessons.command(command));
+}
+
+/** Adds the control server's routes that shape, cut and mend links. */
+
+function addLinkRoutes({ post }: Routes, control: ClusterControl): void {
+  post('/cluster/links/shape', linkInput, ({ a, b, ...shape }) =>
+    control.onLinks([a, b], (plan) => plan.shape(a, b, shape)),
+  );
+  post('/cluster/links/shape-all', shapeInput, (shape) => control.onLinks([], (plan) => plan.shapeAll(shape)));
+  post('/cluster/links/cut', cutInput, ({ a, b, oneWay }) => control.onLinks([a, b], (plan) => plan.cut(a, b, oneWay)));
+  post('/cluster/links/mend', mendInput, ({ a, b }) => control.onLinks([a, b], (plan) => plan.mend(a, b)));
+  post('/cluster/links/partition', partitionInput, ({ groups }) =>
+    control.onLinks(groups.flat(), (plan) => plan.partition(groups)),
+  );
+  post('/cluster/links/heal', z.strictObject({}), () => control.onLinks([], (plan) => plan.heal()));
+}
+
+/** Adds the routes that show and change which nodes and channels a cluster has. */
+
+const newNodeInput = fields('a node', {
+  ...nodeShape,
+  channels: z.array(channelSchema, { error: 'expected a list of channels' }).max(MAX_NODES).default([]),
+});
+
+function addTopologyRoutes({ get, post, remove }: Routes, topology: LayoutControl): void {
+  get('/cluster/topology', async () => asJson(await topology.survey()));
+  get('/cluster/topology/yaml', async () => ({ text: await topologyText(await topology.survey(), 'yaml') }));
+  post('/cluster/nodes', newNodeInput, ({ channels, ...node }) =>
+    topology.addNode(checked(nodeFields, node), channels),
+  );
+  remove('/cluster/nodes/:name', nodeInput, ({ name }) => topology.removeNode(name));
+  post('/cluster/channels', channelFields, (channel) => topology.addChannel(channel));
+  remove('/cluster/channels/:a/:b', z.strictObject({ a: nodeName, b: nodeName }), ({ a, b }) =>
+    topology.removeChannel(a, b),
+  );
 }

@@ -1,13 +1,20 @@
 /** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { randomBytes } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { isAbsolute } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { z } from 'zod';
+import { ApiError } from '../../../api/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { addDashboard } from '../../../daemon/http/dashboard-files.ts';
-import { createHttpServer } from '../../../daemon/http/http-server.ts';
+import { createHttpServer, type Stream } from '../../../daemon/http/http-server.ts';
+import { SocketClients } from '../../../daemon/http/socket-clients.ts';
+import { writeMeshFile } from '../../testing/mesh-file.ts';
 import type { ClusterSnapshots } from '../snapshots/snapshots.ts';
-import { MessageStream } from './message-stream.ts';
+import type { ControlMessage } from './contract.ts';
+import type { ClusterControl } from './control.ts';
 import { addProxy } from './proxy.ts';
-import { controlRoutes, type Controls } from './routes.ts';
-import { addSnapshotRoutes } from './snapshot-routes.ts';
+import { controlRoutes, type Controls, type Routes } from './routes.ts';
 
 export interface ControlServerOptions extends Controls {
   readonly snapshots?: ClusterSnapshots | undefined;
@@ -65,4 +72,50 @@ export async function startControlServer({
     await close();
     throw error;
   }
+}
+
+/** Sends WebSocket clients the current mesh first, and then everything that happens in it. */
+class MessageStream implements Stream {
+  readonly #control: ClusterControl;
+  readonly #clients: SocketClients<'all'>;
+  readonly #unsubscribe: () => void;
+
+  constructor(control: ClusterControl, logger: Logger) {
+    this.#control = control;
+    this.#clients = new SocketClients(logger);
+    this.#unsubscribe = control.subscribe((message) => this.#clients.send(() => JSON.stringify(message)));
+  }
+
+  accept(request: IncomingMessage, socket: Duplex, head: Buffer, query: URLSearchParams): void {
+    if (query.size > 0)
+      throw new ApiError('invalid', 'invalid_request', 'expected no query: this stream always sends all events');
+    this.#clients.accept(request, socket, head, 'all', () =>
+      JSON.stringify({ mesh: this.#control.lastMesh } satisfies ControlMessage),
+    );
+  }
+
+  close(): void {
+    this.#unsubscribe();
+    this.#clients.close('the cluster is stopping');
+  }
+}
+
+/** Adds the control server's routes for snapshots and saved files. */
+
+const snapshotInput = z.strictObject({
+  id: z.string().regex(/^[0-9]{1,9}$/, { error: "expected a snapshot's id, such as 1" }),
+});
+/** The ending keeps a slip from replacing another kind of file. */
+const saveInput = z.strictObject({
+  path: z.string().refine((path) => isAbsolute(path) && path.endsWith('.mesh'), {
+    error: 'expected an absolute path that ends in .mesh',
+  }),
+});
+
+function addSnapshotRoutes({ get, post, answer }: Routes, snapshots: ClusterSnapshots): void {
+  get('/cluster/snapshots', async () => ({ snapshots: snapshots.list() }));
+  answer('/cluster/snapshots', z.strictObject({}), () => snapshots.take());
+  post('/cluster/snapshots/:id/revert', snapshotInput, ({ id }) => snapshots.revert(id));
+  post('/cluster/snapshots/:id/delete', snapshotInput, ({ id }) => snapshots.delete(id));
+  post('/cluster/snapshots/save', saveInput, async ({ path }) => writeMeshFile(path, await snapshots.image()));
 }

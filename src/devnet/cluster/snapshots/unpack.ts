@@ -4,12 +4,16 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { RunnelError } from '../../../../protocols/errors.ts';
+import { decodeGossip, isGossip } from '../../../../protocols/gossip/gossip-message.ts';
+import { decodeAlias, signNodeAnnouncement } from '../../../../protocols/gossip/node-announcement.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { backupFileIn } from '../../../adapters/files/backup-file.ts';
 import { writeSeedFile } from '../../../adapters/files/seed-file.ts';
-import { restoreImage } from '../../../adapters/sqlite/database-image.ts';
+import { restoreImage, type TableImage } from '../../../adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
+import { seedFromMnemonic } from '../../../bitcoin/keys/mnemonic.ts';
+import { createSigner } from '../../../bitcoin/keys/signer.ts';
 import { forgetLastCommit } from '../../../common/storage/last-commit.ts';
 import { DATABASE_FILE } from '../../../daemon/data-files.ts';
 import { loadingError } from '../../testing/mesh-file.ts';
@@ -20,7 +24,6 @@ import { faucetAddress } from '../chain/faucet.ts';
 import type { ChainKind } from '../choices.ts';
 import type { ProcessGroup } from '../process.ts';
 import type { StateFolder } from '../state.ts';
-import { withoutAddresses } from './forget-addresses.ts';
 
 /** A chain whose last block is older gets a new one. A bitcoind would take itself for one that still syncs. */
 const MAX_TIP_AGE_SECONDS = 3_600;
@@ -90,4 +93,38 @@ async function replay(rpc: ChainRpc, { records, mempool }: MeshImage['chain']): 
   }
   // What the mempool refuses alone, its node broadcasts again together with the child that pays for it.
   for (const raw of mempool) await rpc.call('sendrawtransaction', [hexOf(raw), 0]).catch(() => {});
+}
+
+/**
+ * Takes out of a saved mesh where its nodes listened. The mesh that was saved, or another from the same file, may still
+ * run there with the same keys. Its nodes would take ours for their peers with an old state, and close the channels.
+ */
+
+/** A node makes the image of its graph again from the other tables. */
+const DROPPED = /^(peers|peers_said|gossip_image|gossip_changed_\w+)$/;
+
+function withoutAddresses(nodes: readonly NodeImage[]): NodeImage[] {
+  const signers = nodes.map(({ words }) => createSigner(seedFromMnemonic(words), 'regtest').node);
+  /** A node announces itself only once in days, so its alias is kept, under a new signature. */
+  const signedAgain = (raw: unknown): Uint8Array | undefined => {
+    const gossip = raw instanceof Uint8Array ? decodeGossip(raw) : undefined;
+    if (gossip === undefined || !isGossip(gossip, 'node_announcement')) return undefined;
+    const { message } = gossip;
+    const signer = signers.find(({ nodeId }) => hexOf(nodeId) === hexOf(message.nodeId));
+    const description = { ...message, alias: decodeAlias(message.alias), addresses: [] };
+    return signer && signNodeAnnouncement(description, (hash) => signer.signGossip(hash)).raw;
+  };
+  const cleaned = (table: TableImage): TableImage[] => {
+    if (table.name !== 'gossip_nodes') return DROPPED.test(table.name) ? [] : [table];
+    const column = table.columns.indexOf('message');
+    const rows = table.rows.flatMap((row) => {
+      const message = signedAgain(row[column]);
+      return message === undefined ? [] : [row.map((value, index) => (index === column ? message : value))];
+    });
+    return [{ ...table, rows }];
+  };
+  return nodes.map((node) => ({
+    ...node,
+    database: { ...node.database, tables: node.database.tables.flatMap(cleaned) },
+  }));
 }

@@ -12,7 +12,6 @@ import { sendPaid } from '../sending.ts';
 import type { Limits } from '../terms.ts';
 import { until } from '../until.ts';
 import type { Channel } from './channel.ts';
-import { readBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
 import { streamOfferOf } from './stream-offer.ts';
 import { VoucherFlow } from './voucher-flow.ts';
@@ -222,4 +221,34 @@ export class ChannelFetch {
     const { meter, name } = this.#channel;
     return { msat, paidMsat: msat, leftMsat: meter.restMsat, paymentHash: '', channel: name };
   }
+}
+
+/** Returns the same body, and calls back once when it was read, has failed, or its reader has left. */
+function readBody(body: ReadableStream<Uint8Array>, onEnd: () => void): ReadableStream<Uint8Array> {
+  const reader = body.getReader();
+  let hasEnded = false;
+  // A reader may leave while a part is being read.
+  const end = (): void => {
+    if (!hasEnded) onEnd();
+    hasEnded = true;
+  };
+  return new ReadableStream<Uint8Array>(
+    {
+      async pull(controller) {
+        try {
+          const { done, value } = await reader.read();
+          if (!done) return controller.enqueue(value);
+          controller.close();
+        } catch (error) {
+          controller.error(error);
+        }
+        end();
+      },
+      cancel(reason) {
+        end();
+        return reader.cancel(reason);
+      },
+    },
+    { highWaterMark: 0 },
+  );
 }

@@ -1,12 +1,15 @@
-import type { Msat } from '../../../../protocols/units.ts';
-import { toSatCeil } from '../../../../protocols/units.ts';
+import { problemOf } from '../../../../protocols/http402/problems.ts';
+import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
 import type { CreditAccount } from '../credit/credit-account.ts';
-import type { Answer } from './answer.ts';
+import type { LedgerStore } from '../store.ts';
+import { problemAnswer, type Answer } from './answer.ts';
 import { verifyCredential, type Proof } from './credentials.ts';
 import type { Holder, PauseNotice } from './holder.ts';
+import { receiptOf } from './receipts.ts';
+import type { RefundOutcome, Refunds } from './refunds.ts';
 import { Refusal } from './refusal.ts';
-import { answerAction, type SessionActionsOptions } from './session-actions.ts';
 
 /** Verified credentials are remembered by their text, since clients send the same one with each request. */
 const MAX_REMEMBERED = 5_000;
@@ -124,3 +127,41 @@ class CreditHolder implements Holder {
     };
   }
 }
+
+export interface SessionActionsOptions {
+  readonly ledger: LedgerStore;
+  readonly refunds: Refunds;
+  readonly clock: Pick<Clock, 'now'>;
+}
+
+/** Answers a request that is about the credit itself. It costs nothing, and no handler sees it. */
+async function answerAction(
+  holder: Pick<Holder, 'receipt'> & { readonly account: CreditAccount },
+  proof: Proof,
+  { ledger, refunds, clock }: SessionActionsOptions,
+): Promise<Answer> {
+  const { account } = holder;
+  // A payer that hears of its top-up must find it again after a crash.
+  if (proof.action === 'topUp') await ledger.synced();
+  let outcome: RefundOutcome = {};
+  if (proof.action === 'close') {
+    // Forwarding nodes know the preimage too, and could name an invoice of their own.
+    const returnInvoice = account.terms.returnInvoice ?? proof.returnInvoice;
+    if (returnInvoice === undefined) return noReturnInvoice;
+    outcome = await refunds.close(account, returnInvoice);
+  }
+  return {
+    status: 200,
+    headers: {
+      'content-type': 'application/json',
+      'cache-control': 'no-store',
+      'payment-receipt': receiptOf(holder, clock, 0n, outcome),
+    },
+    body: JSON.stringify({ leftMsat: String(account.leftMsat), ...outcome }),
+  };
+}
+
+const noReturnInvoice = problemAnswer(400, {
+  ...problemOf('lightning/invalid-return-invoice'),
+  detail: 'To get back what is left, send an invoice of yours as returnInvoice.',
+});

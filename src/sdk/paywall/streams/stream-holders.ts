@@ -1,10 +1,10 @@
 import type { Voucher } from '../../../../machines/stream/terms.ts';
-import type { StreamPayload } from '../../../../protocols/http402/stream-method.ts';
+import { parsePaymentCredential, type PaymentCredential } from '../../../../protocols/http402/payment-scheme.ts';
+import { readStreamPayload, STREAM_METHOD, type StreamPayload } from '../../../../protocols/http402/stream-method.ts';
 import type { HolderSearch } from '../admission/holder.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
 import type { Awaitable } from '../store.ts';
 import type { NodeTerms } from './node-terms.ts';
-import { readStreamCredential, type StreamCredential } from './stream-credential.ts';
 import { StreamHolder, type StreamHolderOptions } from './stream-holder.ts';
 import type { StreamOpener } from './stream-opener.ts';
 import { closes, notThePayer, unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
@@ -89,5 +89,36 @@ export class StreamHolders {
     if (isOver || account.state === 'closing' || account.state === 'asked') throw closes(account);
     if (account.state === 'unconfirmed' || account.heardMs < clock.now() - LAST_WORD_MS)
       throw unconfirmed(terms.latest);
+  }
+}
+
+/** What a payer sends with a request. Its challenge proves nothing: the signature over the total does. */
+export interface StreamCredential {
+  readonly payload: StreamPayload;
+  readonly challengeId: string;
+}
+
+/** Returns undefined if the `Authorization` header has no credential for a stream channel. Throws `Http402Error`. */
+function readStreamCredential(authorization: string): StreamCredential | undefined {
+  const { challenge, payload } = decoded(authorization) ?? parsePaymentCredential(authorization) ?? {};
+  if (challenge?.method !== STREAM_METHOD) return undefined;
+  return { payload: readStreamPayload(payload), challengeId: challenge.id };
+}
+
+const SCHEME = 'Payment ';
+
+/**
+ * Decodes a credential in the form in which most clients write it, in a fraction of the time: each payment is a new one.
+ * Returns undefined if it has another form.
+ */
+function decoded(authorization: string): PaymentCredential | undefined {
+  if (!authorization.startsWith(SCHEME)) return undefined;
+  try {
+    const credential = JSON.parse(
+      Buffer.from(authorization.slice(SCHEME.length), 'base64url').toString(),
+    ) as PaymentCredential;
+    return typeof credential.challenge.id === 'string' ? credential : undefined;
+  } catch {
+    return undefined;
   }
 }

@@ -7,8 +7,8 @@ import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-line
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
+import { Thinned } from '../../../../src/features/audit/story/record.ts';
 import { JournalStories } from '../../../../src/features/audit/story/stories.ts';
-import { Thinned } from '../../../../src/features/audit/story/thinned.ts';
 import { asJson } from '../../../../src/features/audit/story/types.ts';
 import { exportOf, IN, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { missingMsat, shareMsat, type Story } from '../../../harness/audit/story-faults.ts';

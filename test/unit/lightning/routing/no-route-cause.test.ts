@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { causeOf } from '../../../../src/lightning/routing/no-route-cause.ts';
-import { ConstraintTally, type Constraint } from '../../../../src/lightning/routing/no-route.ts';
+import { causeOf, ConstraintTally, type Constraint } from '../../../../src/lightning/routing/no-route.ts';
 import type { RouteRequest } from '../../../../src/lightning/routing/route-request.ts';
 
 const request = { payee: 'p', amountMsat: 1n, blockHeight: 1, maxFeeMsat: 5_000n } as unknown as RouteRequest;

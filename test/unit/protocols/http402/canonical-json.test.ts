@@ -1,9 +1,8 @@
 import fc from 'fast-check';
 import { PaymentRequest } from 'mppx';
 import { expect, test } from 'vitest';
-import { canonicalJson } from '../../../../protocols/http402/canonical-json.ts';
 import { Http402Error } from '../../../../protocols/http402/errors.ts';
-import { decodeJson, encodeJson } from '../../../../protocols/http402/payment-scheme.ts';
+import { canonicalJson, decodeJson, encodeJson } from '../../../../protocols/http402/payment-scheme.ts';
 
 test('keys are in the order of the example in RFC 8785, section 3.2.3', () => {
   const keys = ['\u20ac', '\r', '\ufb33', '1', '\ud83d\ude00', '\u0080', '\u00f6'];

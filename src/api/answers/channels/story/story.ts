@@ -1,10 +1,10 @@
 /** Tells an entry of a channel's journal in one sentence: what happened, what can come next, and until when. */
 import { listed } from '../../../../common/listed.ts';
+import { lifecycleOf } from '../../../../lightning/channels/lifecycle.ts';
 import type { Moment } from '../../../../lightning/channels/moment.ts';
 import type { PendingOutput } from '../../closing/pending-view.ts';
 import { causeOf } from './cause.ts';
 import { deedsOf } from './deeds.ts';
-import { fateOf } from './fate.ts';
 import { nextOf } from './next.ts';
 import { outputNews } from './on-chain.ts';
 import type { Scene } from './scene.ts';
@@ -25,4 +25,30 @@ export function storyOf(moment: Moment, outputs: readonly PendingOutput[], alias
   return sentence.startsWith(`${alias} `) && alias === peer
     ? sentence
     : sentence.charAt(0).toUpperCase() + sentence.slice(1);
+}
+
+/** The event's own words already give the reason for these failures. */
+const TOLD_FAILURES: ReadonlySet<string> = new Set(['peer_error', 'force_close', 'funding_double_spent']);
+
+/** Says how the entry changed the channel's fate, if it did. */
+function fateOf({ before, after }: Scene): string | undefined {
+  const lifecycle = lifecycleOf(after.value);
+  if (lifecycle === lifecycleOf(before.value)) return undefined;
+  const { failure } = after.data;
+  const isNews = failure !== undefined && failure.code !== before.data.failure?.code;
+  const why = isNews && !TOLD_FAILURES.has(failure.code) ? ` (${failure.reason})` : '';
+  switch (lifecycle) {
+    case 'normal':
+      return 'the channel is open';
+    case 'failed':
+      return failure?.code === 'force_close' ? 'the force close began' : `the channel failed${why}`;
+    case 'fallenBehind':
+      return 'this node has lost state';
+    case 'closed':
+      return 'the channel is closed';
+    case 'abandoned':
+      return `the channel is given up${why}`;
+    default:
+      return undefined;
+  }
 }

@@ -2,6 +2,8 @@
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { formatMsat } from '../../../../common/amounts.ts';
+import type { Trial } from '../owners/witness.ts';
 import type { Closing } from '../tactics.ts';
 import { budgetFaults } from './budgets.ts';
 import type { Evidence, Excuse, Loss } from './evidence.ts';
@@ -10,7 +12,6 @@ import { feeFaults } from './fees.ts';
 import { NeighbourLosses } from './neighbour-losses.ts';
 import { OwnerLosses } from './owner-losses.ts';
 import { recordFaults } from './records.ts';
-import { requestFaults } from './requests.ts';
 
 export interface Verdict {
   readonly faults: readonly string[];
@@ -104,3 +105,21 @@ function closingCostSat({ commitment }: Closing): Sat {
   const output = built.outputs.find(({ kind }) => kind === (isVictims ? 'to_local' : 'to_remote'));
   return balanceSat - (output?.amountSat ?? 0n);
 }
+
+/** Checks that each payment request which went out without a warning was paid, if an honest payer had a route. */
+
+/** A payment that never reached the payee had no route, unless the payer had a channel for it, or no peer could have sent it. */
+function causeOf({ amountMsat, peersMsat, payerMsat, offeredMsat, isRefused }: Trial): string | undefined {
+  if (isRefused) return 'refused its payment';
+  if (offeredMsat >= amountMsat) return 'left its payment waiting';
+  if (payerMsat >= amountMsat) return 'a peer with enough in its channel did not pay';
+  if (peersMsat === undefined || peersMsat >= amountMsat) return undefined;
+  return `its peers could send only ${formatMsat(peersMsat)} sat`;
+}
+
+const requestFaults = ({ owner, deeds }: Evidence): string[] =>
+  deeds.trade.trials.flatMap((trial) => {
+    const cause = trial.payee === owner && !trial.isPaid ? causeOf(trial) : undefined;
+    const asked = `${owner.name} asked for ${formatMsat(trial.amountMsat)} sat without a warning (${trial.way})`;
+    return cause === undefined ? [] : `${asked}, and ${cause}`;
+  });

@@ -4,7 +4,7 @@ import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
 import type { FailureMessage } from '../../../../../protocols/onion/failures.ts';
 import { encodePayload } from '../../../../../protocols/onion/payload.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
-import { requestBeside } from '../../../../../src/lightning/payments/next-request.ts';
+import { requestBeside } from '../../../../../src/lightning/payments/search-routes.ts';
 import {
   blindedHopPayloads,
   onionBytesOf,
