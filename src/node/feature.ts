@@ -41,6 +41,7 @@ export interface Running<Table extends Methods = Methods> {
   chainCurrent?(): void;
   /** Tells whether the node must stay connected to a peer with which it has no channel. */
   needsPeer?(nodeId: NodeId): boolean;
+  /** Timers of `node.tasks` have stopped by now, and need no such hook. */
   stop?(): void;
 }
 

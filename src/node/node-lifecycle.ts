@@ -7,11 +7,9 @@ import type { NodeParts } from './node-parts.ts';
 /** Starts and stops the parts of a node in the order in which they depend on each other. */
 export class NodeLifecycle {
   readonly #parts: NodeParts;
-  readonly #stopping: AbortController;
 
-  constructor(parts: NodeParts, stopping: AbortController) {
+  constructor(parts: NodeParts) {
     this.#parts = parts;
-    this.#stopping = stopping;
   }
 
   /** The height of the best block that the node has processed. */
@@ -42,7 +40,7 @@ export class NodeLifecycle {
   async join(): Promise<void> {
     const { options, backups, waking, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
     const { network, recovery } = options;
-    const { signal } = this.#stopping;
+    const { signal } = this.#parts.tasks;
     await this.#parts.doubts.start();
     await backups.start(recovery ?? {});
     signal.throwIfAborted();
@@ -75,7 +73,7 @@ export class NodeLifecycle {
   async stop(): Promise<void> {
     const parts = this.#parts;
     const reason = new RunnelError('node_stopping', 'the node is stopping');
-    this.#stopping.abort(reason);
+    parts.tasks.stop(reason);
     parts.follower.stop();
     parts.waking.stop();
     parts.endings.stop();

@@ -2,6 +2,7 @@ import type { NodeId } from '../../protocols/units.ts';
 import type { TokenStore } from '../api/tokens/token-store.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
 import type { Gate } from '../common/runtime/gate.ts';
+import type { Tasks } from '../common/runtime/tasks.ts';
 import type { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import type { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import type { Doubts } from '../lightning/channels/doubts.ts';
@@ -32,6 +33,8 @@ export interface NodeParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly nodeId: NodeId;
   readonly dispatcher: Dispatcher;
   readonly gate: Gate;
+  /** These stop first when the node stops. A part that names its timers takes a `child()`. */
+  readonly tasks: Tasks;
   /** These two are filled when all parts of the core are made. */
   readonly features: Readonly<Record<string, ReturnType<AnyFeature['create']>>>;
   readonly slots: Slots;

@@ -3,6 +3,7 @@ import { TokenStore } from '../api/tokens/token-store.ts';
 import { joined } from '../common/joined.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
+import { Tasks } from '../common/runtime/tasks.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import { Doubts } from '../lightning/channels/doubts.ts';
@@ -49,13 +50,13 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   );
   const slots = {} as Slots;
   const options = gatedOptions({ ...given, ...terms }, gate, (transaction) => parts.doubts.withholds(transaction));
-  const stopping = new AbortController();
+  const tasks = new Tasks(options.clock);
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
   const moneyFeed = new MoneyFeed(options);
   const channels = createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
-  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots }, stopping.signal);
+  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots }, tasks.signal);
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,
@@ -85,7 +86,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   const sales = new Sales(options.database);
   const streams = createStreams(options, { dispatcher, payments, ...rows, ...channels, ...chain, ...network });
   const peerStreams = createPeerStreams(options, { dispatcher, ...streams, ...channels, ...chain, ...network });
-  const rates = new Rates(options, chain.alarms, stopping.signal);
+  const rates = new Rates(options, chain.alarms, tasks.signal);
   const splicer = new Splicer({
     risk,
     ...channels,
@@ -102,6 +103,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     nodeId,
     dispatcher,
     gate,
+    tasks,
     features: {},
     slots,
     risk,
@@ -144,7 +146,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     ...streams,
     ...peerStreams,
   };
-  const node: Node = Object.assign(new NodeLifecycle(parts, stopping), parts);
+  const node: Node = Object.assign(new NodeLifecycle(parts), parts);
   addFeatures(node, features);
   payments.desk.held.holder = slots.forwardHolder;
   parts.channels.start(channelWorld(parts));

@@ -1,9 +1,9 @@
 import { FORCEABLE } from '../../../machines/channel/commitments/deadlines.ts';
 import type { SaleEffect } from '../../../machines/liquidity/sale.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { ForwardHolder } from '../../lightning/payments/held-forwards.ts';
-import { Timers } from '../../lightning/payments/timers.ts';
 import { Capital } from './capital.ts';
 import type { ProviderParts, Selling } from './context.ts';
 import { CostWatch } from './cost-watch.ts';
@@ -39,7 +39,7 @@ export class Provider {
   readonly #selling: Selling;
   readonly #reservations: Reservations;
   readonly #openings: SaleOpenings;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   /** Undefined before `start` and after `stop`. */
   #running: { readonly sinceMs: number; readonly unsubscribe: () => void } | undefined;
   #isWoken = false;
@@ -59,7 +59,7 @@ export class Provider {
     this.#costs = new CostWatch(this.#selling);
     this.#reservations = new Reservations(database);
     this.#openings = new SaleOpenings(this.#selling);
-    this.#timers = new Timers(clock, (work) => work());
+    this.#timers = new Tasks(clock);
     this.holder = {
       isReserved: (shortChannelId) => this.#reservations.get(shortChannelId, clock.now()) !== undefined,
       isUnpaid(channelIndex) {
@@ -148,7 +148,7 @@ export class Provider {
         this.#isWoken = false;
         if (this.#running === undefined) return;
         options.logger.warn({ err: error }, 'the sales of channels could not be reviewed');
-        this.#timers.set('review', options.clock.now() + RETRY_MS, () => this.#wake());
+        this.#timers.at('review', options.clock.now() + RETRY_MS, () => this.#wake());
       });
   }
 
@@ -168,7 +168,7 @@ export class Provider {
     if (!this.#isPaymentWaiting()) return this.#timers.cancel('review');
     const batches = this.sales.inState('queued').map((sale) => batchDueMs(selling, sale));
     const nextMs = Math.min(nowMs + RETRY_MS, ...batches.filter((dueMs) => dueMs > nowMs));
-    this.#timers.set('review', nextMs, () => this.#wake());
+    this.#timers.at('review', nextMs, () => this.#wake());
   }
 
   /** Tells a sale that its channel, its lease or its time has ended. */

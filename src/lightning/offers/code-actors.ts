@@ -1,7 +1,7 @@
 import type { Stepped } from '../../../machines/payment/stepping.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { PaymentsDesk } from '../payments/desk.ts';
-import { Timers } from '../payments/timers.ts';
 import type { Code, CodeStore } from './code-store.ts';
 
 /** One turn lets no more codes expire than this. The next turn takes the others. */
@@ -24,12 +24,12 @@ export interface CodeActorsOptions<Kind extends Code, Event, Effect> {
 export class CodeActors<Kind extends Code, Event, Effect> {
   readonly #options: CodeActorsOptions<Kind, Event, Effect>;
   readonly #changed = new Map<string, Kind>();
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
 
   constructor(options: CodeActorsOptions<Kind, Event, Effect>) {
     this.#options = options;
     // If the timer's turn is discarded, `reset` sets the timer again. If the node stops, the next start does.
-    this.#timers = new Timers(options.clock, (work) => void options.desk.command(work).catch(() => {}));
+    this.#timers = new Tasks(options.clock, (work) => void options.desk.command(work).catch(() => {}));
     this.#watch();
   }
 
@@ -87,7 +87,7 @@ export class CodeActors<Kind extends Code, Event, Effect> {
     const { store, clock, desk } = this.#options;
     const nextMs = store.nextExpiryMs();
     if (nextMs === undefined) return this.#timers.cancel('expiry');
-    this.#timers.set('expiry', nextMs, () => {
+    this.#timers.at('expiry', nextMs, () => {
       for (const { id } of store.overdue(clock.now(), EXPIRIES_PER_TURN)) this.#step(id, { type: 'expire' });
       desk.afterCommit(() => this.#watch());
     });

@@ -8,6 +8,7 @@ import type { PaymentPart } from '../../../machines/payment/payment.ts';
 import type { Route } from '../../../machines/payment/route.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import { edgeOfPath } from '../routing/blinded/blinded-tail.ts';
 import { isInBlindedPath } from '../routing/blinded/path-failure.ts';
 import { directionOf, type ChannelDirection } from '../routing/graph/channel.ts';
@@ -16,7 +17,6 @@ import type { Exclusions } from '../routing/route-request.ts';
 import { isBolt12 } from './desk.ts';
 import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
-import type { Timers } from './timers.ts';
 
 /** A payment takes so many refusals for a busy hop's. Later ones count as a lack of balance, so a liar gains no more. */
 export const MAX_BUSY_REFUSALS = 32;
@@ -96,13 +96,13 @@ function progressOf(route: Route, outcome?: AttemptOutcome): { readonly passed: 
  */
 export class BusyHops {
   readonly #clock: Clock;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   readonly #hops = new Map<string, Hop>();
   readonly #waiting = new Set<LivePayment>();
   readonly #refused = new WeakMap<LivePayment, Refused>();
   #sequence = 0;
 
-  constructor(clock: Clock, timers: Timers) {
+  constructor(clock: Clock, timers: Tasks) {
     this.#clock = clock;
     this.#timers = timers;
   }
@@ -286,7 +286,7 @@ export class BusyHops {
 
   /** Each turn ends with a look at the waiting payments, so the timer only has to begin one. */
   #tick(): void {
-    this.#timers.set('tick', this.#clock.now() + TICK_MS, () => {
+    this.#timers.at('tick', this.#clock.now() + TICK_MS, () => {
       if (this.hasWaiting) this.#tick();
     });
   }

@@ -1,9 +1,9 @@
 import type { CircuitState } from '../../../machines/forwarding/forwarding.machine.ts';
 import { MAX_WAIT_MS, type Admission } from '../../../machines/forwarding/peer-share.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
 import type { LiveCircuit } from './live-circuit.ts';
-import { Timers } from './timers.ts';
 
 const PLACES: Partial<Record<CircuitState, Place>> = {
   waiting: 'waiting',
@@ -29,7 +29,7 @@ export class ForwardQueue {
   readonly awaitsPeer: (channelIndex: number) => boolean;
   readonly #directory: ChannelDirectory;
   readonly #clock: ForwardQueueOptions['clock'];
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   /** Circuits wait in these lanes because a splice has paused the channel, or its peer is expected back. */
   readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
@@ -40,7 +40,7 @@ export class ForwardQueue {
     this.awaitsPeer = options.awaitsPeer ?? (() => false);
     this.#directory = options.directory;
     this.#clock = options.clock;
-    this.#timers = new Timers(options.clock, options.later);
+    this.#timers = new Tasks(options.clock, options.later);
     this.#resume = resume;
   }
 
@@ -80,7 +80,7 @@ export class ForwardQueue {
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
     const { lane, key, actor, createdAtMs } = circuit;
     const [from, to] = [before && PLACES[before], PLACES[actor.state]];
-    if (to === 'waiting') this.#timers.set(key, createdAtMs + MAX_WAIT_MS, () => this.#resume(key));
+    if (to === 'waiting') this.#timers.at(key, createdAtMs + MAX_WAIT_MS, () => this.#resume(key));
     if (lane === undefined) return;
     const { channelIndex = lane.channelIndex } = actor.data.outgoing;
     if (from === to && channelIndex === lane.channelIndex) return;

@@ -3,11 +3,11 @@ import type { CircuitState } from '../../../machines/forwarding/forwarding.machi
 import { channelFailure } from '../../../machines/forwarding/rules.ts';
 import type { FailureMessage } from '../../../protocols/onion/failures.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { isPassing, type ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 import type { NextHop } from './onion-reader.ts';
-import { Timers } from './timers.ts';
 
 /** A part is held for this long (bLIP 52, "4. Payment"). */
 const HOLD_MS = 90_000;
@@ -41,7 +41,7 @@ export class HeldForwards {
   readonly #circuits = new Map<string, LiveCircuit>();
   readonly #directory: ChannelDirectory;
   readonly #queue: ForwardQueue;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   readonly #send: (circuit: LiveCircuit, event: CircuitEvent) => void;
   readonly #mayForward: (circuit: LiveCircuit, channelIndex: number) => boolean;
 
@@ -53,7 +53,7 @@ export class HeldForwards {
   ) {
     this.#directory = options.directory;
     this.#queue = queue;
-    this.#timers = new Timers(options.clock, options.later);
+    this.#timers = new Tasks(options.clock, options.later);
     this.#send = send;
     this.#mayForward = mayForward;
   }
@@ -108,7 +108,7 @@ export class HeldForwards {
     const { key, actor, createdAtMs } = circuit;
     if (actor.state === 'held') {
       this.#circuits.set(key, circuit);
-      this.#timers.set(key, createdAtMs + HOLD_MS, () => this.fail(key));
+      this.#timers.at(key, createdAtMs + HOLD_MS, () => this.fail(key));
       this.holder?.partHeld();
     } else if (before === 'held') {
       this.#circuits.delete(key);

@@ -2,10 +2,10 @@ import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
-import { Timers } from './timers.ts';
 
 export interface KeepTerms {
   /** The node keeps this part of the HTLCs that come, from 0 to 1. */
@@ -46,7 +46,7 @@ const MARGIN_BLOCKS = 6;
  */
 export class HtlcKeeper {
   readonly #options: HtlcKeeperOptions;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   /** An HTLC is here from the turn that received it until its failure is on disk. */
   readonly #kept = new Map<string, Kept>();
   /** The present turn fails these. */
@@ -56,7 +56,7 @@ export class HtlcKeeper {
 
   constructor(options: HtlcKeeperOptions) {
     this.#options = options;
-    this.#timers = new Timers(options.clock, options.later);
+    this.#timers = new Tasks(options.clock, options.later);
   }
 
   /** Sets the terms, also for the HTLCs that are kept already. Returns those, as they were before. */
@@ -115,7 +115,7 @@ export class HtlcKeeper {
 
   #setTimer(key: string, { htlc, sinceMs }: Kept): void {
     const seconds = this.wants(htlc) ? this.#terms.seconds : 0;
-    if (seconds !== undefined) this.#timers.set(key, sinceMs + 1_000 * seconds, () => this.#fail(key));
+    if (seconds !== undefined) this.#timers.at(key, sinceMs + 1_000 * seconds, () => this.#fail(key));
   }
 
   #fail(key: string): void {

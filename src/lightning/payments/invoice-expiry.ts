@@ -1,7 +1,7 @@
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { InvoiceStore } from './invoice-store.ts';
 import type { PresentTurn } from './present-turn.ts';
-import type { Timers } from './timers.ts';
 
 /** Invoices that one turn lets expire, or deletes. */
 const INVOICES_PER_TURN = 100;
@@ -10,7 +10,7 @@ export interface InvoiceExpiryOptions {
   readonly store: Pick<InvoiceStore, 'nextExpiryMs' | 'expired' | 'nextDeletionMs' | 'outdated'>;
   readonly clock: Clock;
   readonly presentTurn: PresentTurn;
-  readonly timers: Timers;
+  readonly timers: Tasks;
   readonly expire: (paymentHash: Uint8Array) => void;
   /** Deletes a temporary invoice that was not paid. */
   readonly remove: (paymentHash: Uint8Array) => void;
@@ -49,7 +49,7 @@ export class InvoiceExpiry {
       timers.cancel(timer);
       return;
     }
-    timers.set(timer, nextMs, () => {
+    timers.at(timer, nextMs, () => {
       work(clock.now());
       presentTurn.afterCommit(() => this.watch());
     });

@@ -6,6 +6,7 @@ import type { FinalPayload } from '../../../protocols/onion/payload.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { isBolt12, type PaymentsListener } from './desk.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
@@ -33,7 +34,6 @@ import { invoiceChange, type MoneyListener } from './money-changes.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { chainOld, isLost, lossNotice, notAccepted, preimageFor } from './settling.ts';
-import { Timers } from './timers.ts';
 import type { Upstream } from './upstream.ts';
 
 /** A received HTLC whose onion ends at this node. */
@@ -76,12 +76,12 @@ export class Invoices {
   readonly #rewritten = new Set<LiveInvoice>();
   /** The turn deletes these when it is written. */
   readonly #outdated: Uint8Array[] = [];
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   readonly #expiry: InvoiceExpiry;
 
   constructor(options: InvoicesOptions) {
     this.#options = options;
-    this.#timers = new Timers(options.clock, options.later);
+    this.#timers = new Tasks(options.clock, options.later);
     this.#expiry = new InvoiceExpiry({
       ...options,
       timers: this.#timers,
@@ -376,7 +376,7 @@ export class Invoices {
   }
 
   #awaitRest(invoice: LiveInvoice, atMs: number): void {
-    this.#timers.set(invoice.key, atMs, () => {
+    this.#timers.at(invoice.key, atMs, () => {
       // By now that set of parts may have ended, and another one begun that has its own deadline.
       const live = this.#live.get(invoice.key);
       const deadlineMs = live?.actor.data.deadlineMs;

@@ -1,8 +1,8 @@
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
-import { Timers } from './timers.ts';
 import type { Upstream } from './upstream.ts';
 
 export interface MaskedFailuresOptions {
@@ -24,13 +24,13 @@ const MAX_DELAY_MS = 1_000;
  */
 export class MaskedFailures {
   readonly #options: MaskedFailuresOptions;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   /** An HTLC stays here until its failure is on disk. */
   readonly #waiting = new Map<string, { readonly atMs: number; readonly send: () => void }>();
 
   constructor(options: MaskedFailuresOptions) {
     this.#options = options;
-    this.#timers = new Timers(options.clock, options.later);
+    this.#timers = new Tasks(options.clock, options.later);
   }
 
   /** Fails the HTLC later. The delay begins when the turn is on disk, since a discarded turn has decided nothing. */
@@ -46,7 +46,7 @@ export class MaskedFailures {
       const [high = 0, low = 0] = randomBytes(2);
       const atMs = clock.now() + Math.floor(((high * 256 + low) / 65_536) * MAX_DELAY_MS);
       this.#waiting.set(key, { atMs, send });
-      this.#timers.set(key, atMs, send);
+      this.#timers.at(key, atMs, send);
     });
   }
 
@@ -57,7 +57,7 @@ export class MaskedFailures {
 
   /** Sets the timers again, since the turn that was discarded may have been that of a timer. */
   reset(): void {
-    for (const [key, { atMs, send }] of this.#waiting) this.#timers.set(key, atMs, send);
+    for (const [key, { atMs, send }] of this.#waiting) this.#timers.at(key, atMs, send);
   }
 
   stop(): void {

@@ -1,5 +1,5 @@
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { LivePayment } from './live-payment.ts';
-import type { Timers } from './timers.ts';
 
 /** Each waiting payment is an actor in memory. One stream of calls cannot have this many under way. */
 export const MAX_QUEUED = 5_000;
@@ -9,13 +9,13 @@ const GRAPH_WAIT = { leastMs: 1_000, perPaymentMs: 200 };
 
 /** Holds the payments that wait for a full channel, in the order of their arrival, and those that wait for the graph. */
 export class PaymentQueue {
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   readonly #onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void;
   /** The keys are short channel ids. A channel for which no payment waits has no entry. */
   readonly #byChannel = new Map<bigint, Set<LivePayment>>();
   readonly #forGraph = new Set<LivePayment>();
 
-  constructor(timers: Timers, onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void) {
+  constructor(timers: Tasks, onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void) {
     this.#timers = timers;
     this.#onTimeUp = onTimeUp;
   }
@@ -31,7 +31,7 @@ export class PaymentQueue {
 
   add(shortChannelId: bigint, payment: LivePayment): void {
     this.#byChannel.set(shortChannelId, (this.#byChannel.get(shortChannelId) ?? new Set()).add(payment));
-    this.#timers.set(payment.key, payment.actor.data.deadlineMs, () => {
+    this.#timers.at(payment.key, payment.actor.data.deadlineMs, () => {
       if (this.#remove(shortChannelId, payment)) this.#onTimeUp(payment, shortChannelId);
     });
   }
@@ -39,7 +39,7 @@ export class PaymentQueue {
   /** Calls `search` after a while, and at the payment's deadline at the latest. */
   addForGraph(payment: LivePayment, nowMs: number, search: () => void): void {
     const waitMs = Math.max(GRAPH_WAIT.leastMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
-    this.#timers.set(payment.key, Math.min(nowMs + waitMs, payment.actor.data.deadlineMs), () => {
+    this.#timers.at(payment.key, Math.min(nowMs + waitMs, payment.actor.data.deadlineMs), () => {
       if (this.#forGraph.delete(payment)) search();
     });
   }

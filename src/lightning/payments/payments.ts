@@ -6,6 +6,7 @@ import { outstanding, type PaymentEvent } from '../../../machines/payment/paymen
 import type { PaymentEffect, PaymentFailure, PaymentPart } from '../../../machines/payment/payment.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
 import { Budgets } from './budgets.ts';
 import { BusyHops } from './busy-hops.ts';
@@ -39,7 +40,6 @@ import type { PaymentPlan } from './payment-request.ts';
 import type { PartSecrets, StoredPayment } from './payment-store.ts';
 import type { PaymentsOptions } from './payments-options.ts';
 import { giveUp, searchRoutes } from './search-routes.ts';
-import { Timers } from './timers.ts';
 
 /** The payments of this node that are in flight. */
 export class Payments {
@@ -53,11 +53,11 @@ export class Payments {
 
   constructor(options: PaymentsOptions) {
     this.#options = options;
-    const timers = new Timers(options.clock, options.later);
+    const timers = new Tasks(options.clock, options.later);
     this.#queue = new PaymentQueue(timers, (payment, channel) =>
       this.#send(payment, giveUp(options.directory, channel)),
     );
-    this.#busy = new BusyHops(options.clock, new Timers(options.clock, options.later));
+    this.#busy = new BusyHops(options.clock, new Tasks(options.clock, options.later));
     this.budgets = new Budgets({ ...options, live: () => this.live() });
     this.#load();
   }

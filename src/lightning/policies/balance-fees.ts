@@ -9,10 +9,10 @@ import {
 import { toMsat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { Timers } from '../payments/timers.ts';
 import type { ChosenPolicy, ForwardingPolicies } from './forwarding-policies.ts';
 
 export interface BalanceFeesOptions {
@@ -30,12 +30,12 @@ export interface BalanceFeesOptions {
 export class BalanceFees {
   readonly #options: BalanceFeesOptions;
   readonly #rate: UpdateRate;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
 
   constructor(options: BalanceFeesOptions) {
     this.#options = options;
     this.#rate = options.rate ?? DEFAULT_UPDATE_RATE;
-    this.#timers = new Timers(options.clock, (work) => work());
+    this.#timers = new Tasks(options.clock);
   }
 
   stop(): void {
@@ -55,7 +55,7 @@ export class BalanceFees {
   consider(channel: LiveChannel): void {
     const { index } = channel;
     const decision = this.#decide(channel);
-    if (decision.type === 'wait') this.#timers.set(String(index), decision.untilMs, () => this.#reconsider(index));
+    if (decision.type === 'wait') this.#timers.at(String(index), decision.untilMs, () => this.#reconsider(index));
     else this.#timers.cancel(String(index));
     if (decision.type === 'change') this.#options.dispatcher.run((turn) => this.#apply(index, turn));
   }

@@ -3,6 +3,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { NoRoute } from '../../routing/no-route.ts';
 import { checkCustomRecords } from '../custom-records.ts';
 import { PaymentError } from '../errors.ts';
@@ -13,7 +14,6 @@ import type { PaymentStore } from '../payment-store.ts';
 import type { PresentTurn } from '../present-turn.ts';
 import type { UnexpectedEvent } from '../records.ts';
 import type { PaymentRouter } from '../search-routes.ts';
-import { Timers } from '../timers.ts';
 import { podcastRecord, type TipSubject } from './podcast-record.ts';
 import { sharesProblem, splitAmount, type Share } from './split.ts';
 import type { Tip, TipStore } from './tip-store.ts';
@@ -61,7 +61,7 @@ const MAX_TIP_MSAT = 1_000_000_000_000n;
  */
 export class Tips {
   readonly #options: TipsOptions;
-  readonly #timers: Timers;
+  readonly #timers: Tasks;
   /** The changes of this turn, in their order. */
   readonly #changes: (() => void)[] = [];
   /** The tips that this turn has changed already. On disk they are as before. */
@@ -69,7 +69,7 @@ export class Tips {
 
   constructor(options: TipsOptions) {
     this.#options = options;
-    this.#timers = new Timers(options.clock, options.later);
+    this.#timers = new Tasks(options.clock, options.later);
     this.#watch();
   }
 
@@ -132,7 +132,7 @@ export class Tips {
   #watch(): void {
     const nextMs = this.#options.store.nextDueMs(this.#options.clock.now());
     if (nextMs === undefined) this.#timers.cancel('due');
-    else this.#timers.set('due', nextMs, () => this.#handleDue());
+    else this.#timers.at('due', nextMs, () => this.#handleDue());
   }
 
   #handleDue(): void {

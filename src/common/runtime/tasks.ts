@@ -1,0 +1,123 @@
+import type { Clock } from './clock.ts';
+
+type Work = () => void;
+
+/** A timer of the system fires at once if its delay exceeds 2^31 ms, so `at` waits in steps of at most this length. */
+const LONGEST_WAIT_MS = 24 * 60 * 60_000;
+
+/** Owns the timers of one part. After `stop` none of them runs, and new ones are ignored. */
+export class Tasks {
+  readonly #clock: Clock;
+  readonly #run: (work: Work) => void;
+  readonly #timers = new Map<string | symbol, { readonly atMs: number; readonly cancel: () => void }>();
+  readonly #stopping = new AbortController();
+  readonly #onStop = new Set<() => void>();
+
+  /** `run` gets each work that is due, and may give it a turn of its own. */
+  constructor(clock: Clock, run: (work: Work) => void = (work) => work()) {
+    this.#clock = clock;
+    this.#run = run;
+  }
+
+  /** Aborts at `stop`, with its reason. */
+  get signal(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  get isStopped(): boolean {
+    return this.signal.aborted;
+  }
+
+  /** Returns tasks that have names of their own, and stop with these. */
+  child(): Tasks {
+    const child = new Tasks(this.#clock, this.#run);
+    if (this.isStopped) child.stop(this.signal.reason);
+    else this.#onStop.add(() => child.stop(this.signal.reason));
+    return child;
+  }
+
+  /** Runs `work` once after a delay, in place of what waits under that name. The result cancels by that name. */
+  after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
+    this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
+    return () => this.cancel(name);
+  }
+
+  /** Runs `work` once when the clock shows `atMs`, or soon if that has passed. A timer of this name and time stays. */
+  at(name: string, atMs: number, work: Work): void {
+    if (this.timeOf(name) === atMs) return;
+    const delayMs = Math.min(Math.max(0, atMs - this.#clock.now()), LONGEST_WAIT_MS);
+    this.#set(name, atMs, delayMs, () => (this.#clock.now() < atMs ? this.at(name, atMs, work) : this.#run(work)));
+  }
+
+  /** Runs `work` after each interval, which begins when the last run has ended. `work` must catch its own errors. */
+  repeat(intervalMs: number, work: () => void | Promise<void>): void {
+    const again = (): void => this.repeat(intervalMs, work);
+    this.after(intervalMs, () => {
+      const running = work();
+      if (running instanceof Promise) void running.then(again);
+      else again();
+    });
+  }
+
+  /** Resolves after the delay, or at `stop`. */
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.isStopped) return resolve();
+      this.#onStop.add(resolve);
+      this.after(delayMs, () => {
+        this.#onStop.delete(resolve);
+        resolve();
+      });
+    });
+  }
+
+  /** Returns when the timer of this name is due, or undefined if none waits. */
+  timeOf(name: string): number | undefined {
+    return this.#timers.get(name)?.atMs;
+  }
+
+  cancel(name: string | symbol): void {
+    this.#timers.get(name)?.cancel();
+    this.#timers.delete(name);
+  }
+
+  /** Cancels all timers. Unlike `stop`, it allows new ones. */
+  clear(): void {
+    for (const name of this.#timers.keys()) this.cancel(name);
+  }
+
+  stop(reason?: unknown): void {
+    this.clear();
+    this.#stopping.abort(reason);
+    for (const end of this.#onStop) end();
+    this.#onStop.clear();
+  }
+
+  #set(name: string | symbol, atMs: number, delayMs: number, onDue: () => void): void {
+    if (this.isStopped) return;
+    this.cancel(name);
+    const cancel = this.#clock.setTimer(delayMs, () => {
+      this.#timers.delete(name);
+      onDue();
+    });
+    this.#timers.set(name, { atMs, cancel });
+  }
+}
+
+/** Resolves after the delay, or as soon as the signal aborts. It serves code that owns no `Tasks`. */
+export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted === true) return resolve();
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancel = clock.setTimer(delayMs, end);
+    signal?.addEventListener('abort', end);
+  });
+}
+
+/** Returns a wait that is doubled so many times, and no longer than `longest`. */
+export const backoff = (wait: number, longest: number, doublings = 1): number =>
+  Math.min(wait * 2 ** doublings, longest);
