@@ -1,7 +1,7 @@
 /**
  * A dishonest payer before the real paywall and node. Whatever it does, the seller serves and announces no more than it
  * collects in the end, on chain and by Lightning: "Who trusts whom" in docs/building/paid-http.md, and "Who can lose what" in
- * docs/building/streams.md.
+ * docs/building/streams.md. Reorgs and old copies of data are not among its moves: test/endings/streams has those.
  */
 import { afterAll, expect, it } from 'vitest';
 import { dishonestPayer } from '../../harness/dishonest/payer/life.ts';

@@ -51,6 +51,7 @@ const CLUSTER_SETTINGS = `
 eclair.features.keysend = optional
 // By default eclair waits for eight blocks, which is more than the cluster mines. It allows no fewer than six.
 eclair.channel.min-depth-blocks = 6
+// By default eclair asks few peers for gossip, and avoids a failed channel for a minute.
 eclair.router { sync.peer-limit = 100, channel-exclude-duration = 5 seconds }
 // eclair cannot read Core Lightning's failure for a channel that is too empty, and then gives up. On the best route it
 // meets fewer such channels than on one of the best three, which is its default.

@@ -42,6 +42,7 @@ export async function launchLnd(place: Place): Promise<Launch> {
     '--bitcoin.defaultchanconfs=3',
     // By default lnd hears gossip of three peers only.
     '--numgraphsyncpeers=100',
+    // By default lnd takes one update a minute after ten updates of a channel.
     '--gossip.channel-update-interval=1s',
     '--caches.rpc-graph-cache-duration=0',
     // By default lnd avoids a channel for an hour once it has failed, also if the fault was mended.
