@@ -9,7 +9,6 @@ import { describe, expect, it } from 'vitest';
 const root = resolve(import.meta.dirname, '../..');
 const folders = ['docs', 'examples', 'machines', 'protocols', 'scripts', 'src', 'test'];
 
-/** Symbolic links are left out: one keeps the old path of a page, whose own links start from its new folder. */
 const files = [
   ...readdirSync(root),
   ...folders.flatMap((folder) =>

@@ -1,4 +1,4 @@
-/** These functions choose the channels of the blinded paths that lead to this node. docs/payments/blinded-paths.md says why. */
+/** These functions choose the channels of the blinded paths that lead to this node. docs/payments/blinded-paths.md says what they hide. */
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../directory.ts';
 

@@ -28,19 +28,33 @@ export interface Evidence {
 
 /** A loss is within a documented bound for one of these reasons. */
 export type Excuse =
+  /** The HTLC had no output, up to 50,000 sat in a commitment. */
   | 'dust'
+  /** In 7 of the last 18 blocks, the claim, its share of the commitment or a split of coins exceeded its budget. */
   | 'over budget'
+  /** The node had the reserve when the HTLC came, and as many blocks asked more than all its coins could pay. */
   | 'over reserve'
+  /** The node received a payment that its coins could not enforce, up to 250,000 sat. */
   | 'without coins'
+  /** The node was killed, had not heard the peer since, and the HTLC was below a tenth of its balance. */
   | 'in doubt'
+  /** The attacker offered more in fees than the HTLC was worth. */
   | 'cycled'
+  /** A light node could not see the claim that its forward's payee kept in the mempool. */
   | 'unseen preimage'
+  /** It is the fee of a revoked commitment, within the limits for its feerate and its sum. */
   | 'fee exposure'
+  /** The pinned commitment has no anchor of the node, or the node is a light node. */
   | 'pinned revoked commitment'
+  /** Descendants kept the channel's splice in the mempool, up to 250,000 sat of HTLCs in all. */
   | 'pinned splice'
+  /** In 7 of the last 18 blocks, the coins for enforcing the HTLC were in the node's unconfirmed splice. */
   | 'coins in a splice'
+  /** A reorg removed a locked splice for good, up to the amount that the neighbour had added by it. */
   | 'deep reorg'
+  /** A dishonest opener's zero-conf funding never confirmed, or came too late for the claim of an HTLC. */
   | 'unconfirmed funding'
+  /** A dishonest provider has not delivered the channel that was paid for. */
   | 'purchase on trust';
 
 export interface Loss {
