@@ -4,7 +4,7 @@ import { endingsDocument } from '../harness/endings/docs.ts';
 import { streamEndingsDocument } from '../harness/streams/endings/docs.ts';
 
 it.each([
-  ['operating/closing.md', endingsDocument],
+  ['reference/channel-endings.md', endingsDocument],
   ['reference/stream-endings.md', streamEndingsDocument],
 ])('docs/%s says what the tests hold', (name, write) => {
   const path = new URL(`../../docs/${name}`, import.meta.url);

@@ -5,7 +5,7 @@ import { playPair } from '../harness/endings/pair.ts';
 import { casesOf, nameOf } from '../harness/endings/table.ts';
 
 /*
- * Channels that end by agreement, with either side's latest commitment, or with what a cheater had revoked: the table of docs/operating/closing.md, each case
+ * Channels that end by agreement, with either side's latest commitment, or with what a cheater had revoked: the table of docs/reference/channel-endings.md, each case
  * with two whole nodes on one chain, from the opening to the last confirmation.
  */
 describe.each(['mutual', 'latest', 'revoked'] as const)('%s', (closing) => {

@@ -14,7 +14,7 @@ import { other, type EndingCase, type Who } from '../harness/endings/table.ts';
 
 /*
  * Reorgs after which the chain does not hold the same again, but what stood against it: the other side's commitment, one that was revoked, or the other
- * way of taking an HTLC (docs/operating/closing.md).
+ * way of taking an HTLC (docs/reference/channel-endings.md).
  */
 
 const CAPACITY_SAT = 1_000_000n;

@@ -86,7 +86,7 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
     topic: 'Channels',
     meaning:
       'A peer has signed only cooperative closes that no block can hold, because they are time-locked or pay too little to be relayed.',
-    see: '[how a channel closes](../operating/closing.md)',
+    see: '[who pays for a close](channel-endings.md#who-pays-for-it)',
   },
   channel_stalled: {
     topic: 'Channels',

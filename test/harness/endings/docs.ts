@@ -17,7 +17,7 @@ import {
 } from './table.ts';
 
 /*
- * Writes docs/operating/closing.md from the table that the tests play, so its tables say what the tests check.
+ * Writes docs/reference/channel-endings.md from the table that the tests play, so its tables say what the tests check.
  */
 
 /** Commitments that may be published: they differ only in updates that were under way. */
@@ -47,21 +47,9 @@ export function endingsDocument(): string {
 
 function introduction(): string[] {
   return [
-    '# How a channel closes, and who gets what',
+    '# How a channel ends',
     '',
-    '```',
-    'runnel close <channel>             # a cooperative close',
-    'runnel close <channel> --force     # a force close',
-    'runnel pending                     # where the money is meanwhile',
-    '```',
-    '',
-    '**A cooperative close** is cheaper. Both sides sign one transaction that pays each its balance. It waits until the HTLCs in',
-    'flight are settled, and for a peer that is offline.',
-    '',
-    '**A force close** waits for nobody. The node broadcasts its latest commitment transaction. This costs more: our balance is',
-    'locked for the delay that the peer demanded (often 144 blocks), each HTLC takes transactions of its own, and the opener',
-    "has paid the commitment's fee. The node does this by itself when a channel fails, or when an HTLC would otherwise be",
-    'lost.',
+    'This page says who gets what in each case. [Closing a channel](../operating/closing.md) has the commands.',
     '',
     '## On-chain resolution',
     '',
@@ -83,7 +71,7 @@ function introduction(): string[] {
           'our transaction *txid* waits for a block',
           'The node has broadcast it, and raises its fee as a deadline comes closer.',
         ],
-        ['fees to fall', 'It is ours to take, but too small for the fees of the day: see below.'],
+        ['fees to fall', 'It is ours to take, but [too small](../operating/closing.md#fees) for the fees of the day.'],
         [
           '*N* confirmations left until it is final',
           'It is spent, by us or by the peer. After 100 confirmations nothing can change that.',
@@ -96,22 +84,7 @@ function introduction(): string[] {
     '',
     '## Fees',
     '',
-    '- **The fee of a cooperative close** is an estimate of the day, or `--feerate`. With a peer that has `option_simple_close`,',
-    '  the side that asks for the close pays it. With other peers the opener does. Until the peer has signed, the payer can',
-    '  offer another fee: `runnel close <channel> --feerate <feerate>`. An alarm says when the peer refuses the fee.',
-    '  Unasked, the node offers more than 10 sat/vB only as far as the fee takes at most half of its balance.',
-    "- **Without an estimate** from bitcoind, the node uses 4 sat/vB on regtest and the mempool's floor on other test",
-    '  networks. On mainnet a command that pays a fee then needs `--feerate`, and open channels keep their feerates.',
-    '- **A transaction that pays too little for a block** gets a higher fee by `runnel bumpfee <txid>`, and the one that',
-    '  closes a channel also by `runnel close <channel> --feerate <feerate>`. After 36 blocks without a confirmation an',
-    '  alarm names the transaction.',
-    '- **A cooperative close that pays another wallet** (`--address`) gets a higher fee only by a replacement that the peer signs.',
-    '  Otherwise `runnel close <channel> --force` puts our commitment transaction in its place, whose fee can be raised.',
-    '- **A force close takes [the cheapest way](security.md#splices)** past a splice or a commitment of the peer in the mempool,',
-    '  and so does `bumpfee`. If the mempool refuses that way, repeat the command in the same block: it then offers more, or',
-    "  pays for the peer's transaction.",
-    '- **The wallet needs confirmed coins** for the fees of a force close. [Security](security.md#fees-and-the-mempool)',
-    '  has the reserve, and the deadlines and budgets of claims.',
+    'Unasked, the node offers more than 10 sat/vB for a cooperative close only as far as the fee takes at most half of its balance.',
     '',
   ];
 }
@@ -142,12 +115,6 @@ function fees(): string[] {
         ['any other that takes an output', 'who takes it', 'the output'],
       ],
     ),
-    '',
-    '**A small output waits until fees fall**, since the node pays at most half of an output to take it. An HTLC of 1,000 sat',
-    'on our commitment needs fees below 2 sat/vB. At 1 sat/vB the node takes even the smallest, for more than half and with',
-    'a coin of the wallet if need be. Until then the channel stays `closing`, and a payment of ours stays in flight: the peer',
-    'can still take the HTLC with the preimage. A forward is failed 3 blocks before the HTLC upstream expires, so that its',
-    'channel stays open. Here the node departs from BOLT 5, which has an expired HTLC taken at any price.',
     '',
     'Anchors that nobody needed stay where they are. Anyone can take them after 16 blocks.',
     '',
@@ -330,9 +297,6 @@ function forwarder(): string[] {
     '',
     'When **both** close at once, the preimage goes from one to the other by the chain. An HTLC that expires comes back on',
     'both sides, upstream later, since it expires later.',
-    '',
-    'If nobody asks for a close, the deadline does: two blocks after the expiry of an HTLC that we offered, 18 blocks before',
-    'the expiry of one that we fulfilled (BOLT 2, "cltv_expiry_delta Selection"). The other channel goes on.',
     '',
   ];
 }

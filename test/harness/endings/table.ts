@@ -1,6 +1,6 @@
 /*
  * What BOLT 3 and BOLT 5 say of each way in which a channel may end, as a table: which outputs the transaction leaves that spends the funding, who takes
- * each, and when. The tests play each case with whole nodes and hold what happened against it, to the satoshi; docs/operating/closing.md is made from it.
+ * each, and when. The tests play each case with whole nodes and hold what happened against it, to the satoshi; docs/reference/channel-endings.md is made from it.
  */
 
 export type Who = 'opener' | 'accepter';
