@@ -1,15 +1,16 @@
 import { and, not, or, stateIn } from 'xstate';
-import { announcement } from './announcement/chart-announcement.ts';
-import { online, wrongFunding } from './chart-parts.ts';
-import { negotiatingClose, normal, shuttingDown } from './closing/chart-operation.ts';
-import { signingClose } from './closing/chart-simple-close.ts';
-import { localCommitment, remoteCommitment } from './commitments/chart-commitments.ts';
-import { connection } from './connection/chart-connection.ts';
-import { abandoned, closed, closing, failed, fallenBehind } from './ending/chart-ending.ts';
-import { channelContext, channelSetup } from './implementations.ts';
-import { confirming, opening } from './opening/chart-opening.ts';
-import { quiescence } from './quiescence/chart-quiescence.ts';
-import { funding } from './splice/chart-funding.ts';
+import { announcement } from './announcement/chart.ts';
+import { online } from './chart-parts.ts';
+import { negotiatingClose, shuttingDown } from './closing/chart.ts';
+import { localCommitment, remoteCommitment } from './commitments/chart.ts';
+import { connection } from './connection/chart.ts';
+import { abandoned, closed, closing, failed, fallenBehind } from './ending/chart.ts';
+import { confirming, opening, wrongFunding } from './opening/chart.ts';
+import { quiescence } from './quiescence/chart.ts';
+import { channelContext, channelSetup } from './setup.ts';
+import { signingClose } from './simple-close/chart.ts';
+import { funding } from './splice/chart.ts';
+import { normal } from './updates/chart.ts';
 
 /**
  * This chart follows a payment channel from open_channel to the last confirmation. Each channel has an actor of its

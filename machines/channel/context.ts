@@ -1,9 +1,10 @@
 import type { HtlcTable } from '../htlc/htlc-table.ts';
-import type { PerCommitmentPoint } from './connection/reestablish.ts';
 import type { ChannelData, Funding, NegotiatedChannel } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { ChannelPolicy } from './policy.ts';
 import { ChannelViolation } from './violation.ts';
+
+export type PerCommitmentPoint = (commitmentNumber: number) => Uint8Array;
 
 /** A channel's machine gets these at its start, since it cannot make them itself. */
 export interface ChannelEnvironment {
@@ -48,3 +49,7 @@ export function fundingOf(channel: NegotiatedChannel): Funding {
 
 /** Returns the channel's id, or its temporary id until the funding is known. */
 export const channelIdOf = (data: ChannelData): Uint8Array => data.channelId ?? data.temporaryChannelId;
+
+/** Tells whether we signed a commitment for the peer and have no revocation of the one before it yet. */
+export const isAwaitingRevocation = (data: ChannelData): boolean =>
+  data.remoteCommitmentNumber > data.remoteRevocations;

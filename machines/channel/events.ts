@@ -1,8 +1,7 @@
 import type { Msat, Sat, Txid } from '../../protocols/units.ts';
-import type { Message } from '../../protocols/wire/messages.ts';
+import { messageTables, type Message } from '../../protocols/wire/messages.ts';
 import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../onchain/output.ts';
-import type { PromptAnswer } from './connection/awaited-answers.ts';
 import type { ChannelFailure, FoundSplice, Funding } from './data.ts';
 import type { ChannelFeature } from './features.ts';
 import type { SpliceCheck, SpliceRequest } from './splice/splice-data.ts';
@@ -201,3 +200,19 @@ export type InternalChannelEvent =
   | { readonly type: 'revocationSent' };
 
 export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message;
+
+/**
+ * A peer owes these messages at once, and only the peer can hold them up. `closing_signed` is not among them, since a
+ * peer's owner may take time over the fee. Without the peer's `closing_complete`, the opener pays for the close itself.
+ */
+export const promptAnswers = [
+  'channel_reestablish',
+  'revoke_and_ack',
+  'commitment_signed',
+  'shutdown',
+  'closing_complete',
+  'closing_sig',
+] as const;
+export type PromptAnswer = (typeof promptAnswers)[number];
+
+export const isPeerMessage = (event: ChannelEvent): event is Message => Object.hasOwn(messageTables, event.type);

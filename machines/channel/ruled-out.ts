@@ -3,7 +3,7 @@ import { and, not, or, type AnyMachineSnapshot } from 'xstate';
 import { evaluateGuard } from 'xstate/guards';
 import type { Transition } from '../stepping/configuration.ts';
 import { transitionId } from '../stepping/transition-ids.ts';
-import { isAwaitingRevocation } from './connection/reestablish.ts';
+import { isAwaitingRevocation } from './context.ts';
 import type { ChannelData } from './data.ts';
 
 /** XState's combinators are functions with their operands. Each kind has a `check` of its own. */

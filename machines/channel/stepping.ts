@@ -1,6 +1,10 @@
+/** Gives the regions the forms of their actions, rules and guards. */
 import { assertEvent, assign, raise } from 'xstate';
+import type { bolt2Messages } from '../../protocols/wire/bolt2.ts';
+import type { MessageOf } from '../../protocols/wire/messages.ts';
 import type { ChannelContext, Step } from './context.ts';
 import type { ChannelEvent } from './events.ts';
+import type { Verdict } from './violation.ts';
 
 export type EventOf<T extends ChannelEvent['type']> = Extract<ChannelEvent, { type: T }>;
 
@@ -33,3 +37,12 @@ function take(context: ChannelContext, { data, effects }: Step): Partial<Channel
   for (const effect of effects ?? []) context.environment.emit(effect);
   return data === undefined ? {} : { data: { ...context.data, ...data } };
 }
+
+/** Peers send these messages to a channel: those of BOLT 2, and one of BOLT 7. */
+export type ChannelMessageName = keyof typeof bolt2Messages | 'announcement_signatures';
+
+/** The type requires a rule for each of these messages, so that a new message cannot do without one. */
+export type Rules = { readonly [N in ChannelMessageName]: (context: ChannelContext, message: MessageOf<N>) => Verdict };
+
+/** A region lists its guards by the names that the chart uses. */
+export type Guards = Record<string, (args: { context: ChannelContext; event: ChannelEvent }) => boolean>;

@@ -42,3 +42,14 @@ export function must(
     ? undefined
     : new ChannelViolation(code, `expected ${expected}, got ${got}`, answer, { expected, got: String(got) });
 }
+
+/** Turns the typed error of a check into a violation. Any other error is a fault of ours and is thrown on. */
+export function refused(answer: 'warning' | 'error', check: () => unknown): Verdict {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof RunnelError)) throw error;
+    return new ChannelViolation(error.code, error.message, answer, error.details);
+  }
+}

@@ -2,7 +2,7 @@ import { equals } from 'uint8arrays';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { PaymentData } from '../../protocols/onion/payload.ts';
 import { maxOf, sumOf, type Msat } from '../../protocols/units.ts';
-import { FULFILMENT_BLOCKS } from '../channel/commitments/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../channel/ending/deadlines.ts';
 import type { HtlcLoss } from '../channel/ending/lost-htlcs.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 

@@ -1,9 +1,9 @@
-import { FULFILMENT_BLOCKS, GRACE_BLOCKS } from '../channel/commitments/deadlines.ts';
 /**
  * Says by which height a block must hold a commitment or a claim, so that no money is lost (BOLT 2,
  * "`cltv_expiry_delta` Selection"). Where nothing is lost by waiting there is no deadline, and nothing is paid for haste.
  */
 import type { ChannelContext } from '../channel/context.ts';
+import { FULFILMENT_BLOCKS, GRACE_BLOCKS } from '../channel/ending/deadlines.ts';
 import { GIVE_UP_BLOCKS } from '../forwarding/rules.ts';
 import type { OutputHtlc, OutputRow } from './output.ts';
 

@@ -1,16 +1,12 @@
 import { and, not, setup, type StateValueFrom } from 'xstate';
-import {
-  outstanding,
-  type PartOutcome,
-  type PaymentData,
-  type PaymentEffect,
-  type PaymentEvent,
-  type PaymentFailure,
-  type PaymentPart,
-} from './payment.ts';
+import type { PartOutcome, PaymentData, PaymentEffect, PaymentEvent, PaymentFailure, PaymentPart } from './payment.ts';
 import { stepsOf, type ActorContext } from './stepping.ts';
 
 const { step, always, reportUnexpected } = stepsOf<PaymentData, PaymentEffect, PaymentEvent>();
+
+/** Returns the parts that are in flight, or for which a channel was asked. */
+export const outstanding = ({ parts }: PaymentData): PaymentPart[] =>
+  parts.filter(({ outcome }) => outcome === undefined);
 
 type PartFailed = Extract<PaymentEvent, { type: 'partFailed' }>;
 

@@ -124,7 +124,3 @@ export function restorePayment(
   const snapshot = paymentMachine.resolveState({ value: state, context: { data, emit } });
   return createActor(cachedLogic(paymentMachine), { snapshot, input: { data, emit } }).start();
 }
-
-/** Returns the parts that are in flight, or for which a channel was asked. */
-export const outstanding = ({ parts }: PaymentData): PaymentPart[] =>
-  parts.filter(({ outcome }) => outcome === undefined);

@@ -4,9 +4,8 @@ import { Option, type Command } from 'commander';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { pastedId, pastedWord } from '../common/input/clean.ts';
 import type { ClientOptions } from '../sdk/client/client.ts';
-import { noApiError } from './exit.ts';
+import { noApiError, UsageError } from './exit.ts';
 import { readNamedFile } from './files.ts';
-import { UsageError } from './verbs.ts';
 
 /** The options that every verb takes to reach its node. */
 export interface ConnectionFlags {

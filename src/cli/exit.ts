@@ -6,7 +6,6 @@ import { ApiError, ConnectionError, hintOf as hintOfNode, kindOf, type ErrorKind
 import { abridged } from '../common/input/error-size.ts';
 import { harmless, json } from '../common/text.ts';
 import { clusterRestartOf, towerFlagOf } from '../daemon/data-files.ts';
-import { UsageError } from './verbs.ts';
 
 export const exitStatus = {
   done: 0,
@@ -18,6 +17,16 @@ export const exitStatus = {
   internal: 6,
 } as const;
 export type ExitStatus = (typeof exitStatus)[keyof typeof exitStatus];
+
+/** Thrown for wrong arguments or options. The message says what is wrong, and `usage` shows a correct call. */
+export class UsageError extends Error {
+  readonly usage: string;
+
+  constructor(message: string, usage: string) {
+    super(message);
+    this.usage = usage;
+  }
+}
 
 /** `runnel help --all` ends with this text. */
 export const exitStatusHelp = `

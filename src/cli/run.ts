@@ -7,7 +7,7 @@ import { harmless, json } from '../common/text.ts';
 import { contract, type VerbName } from '../features/all/contract.ts';
 import { createClient, type Client, type ClientOptions, type Input, type Output } from '../sdk/client/client.ts';
 import { canPrintCsv, type CsvVerb } from './csv/verbs.ts';
-import { exitStatus, NotDoneError } from './exit.ts';
+import { exitStatus, NotDoneError, UsageError } from './exit.ts';
 import { checkFee } from './fee-check.ts';
 import { followFeed } from './feed.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
@@ -30,7 +30,7 @@ import { render } from './render/render.ts';
 import { invitationAdvice } from './render/tower.ts';
 import { isInvoice, spendingOnce, whileFunded } from './spend-once.ts';
 import { confirmOwnTower } from './tower-consent.ts';
-import { UsageError, type VerbCall, type Waiting } from './verbs.ts';
+import type { VerbCall, Waiting } from './verbs.ts';
 
 interface Settings {
   readonly json: boolean;

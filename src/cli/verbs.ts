@@ -14,6 +14,7 @@ import { namesCurrency } from '../common/input/prices.ts';
 import { contract, verbNames, type VerbName } from '../features/all/contract.ts';
 import { readChannels } from './channel-list.ts';
 import { canPrintCsv } from './csv/verbs.ts';
+import { UsageError } from './exit.ts';
 import { withLink } from './links.ts';
 import { addToList } from './list-option.ts';
 import { isAll, readSplice } from './splice-words.ts';
@@ -101,16 +102,6 @@ export interface VerbCall {
   readonly warnings: readonly string[];
   /** The user has answered any question with yes beforehand. */
   readonly isConfirmed: boolean;
-}
-
-/** Thrown for wrong arguments or options. The message says what is wrong, and `usage` shows a correct call. */
-export class UsageError extends Error {
-  readonly usage: string;
-
-  constructor(message: string, usage: string) {
-    super(message);
-    this.usage = usage;
-  }
 }
 
 /** Makes a verb for each method of the contract that people use. `run` gets what the user asked for. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FULFILMENT_BLOCKS } from '../../machines/channel/commitments/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../machines/channel/ending/deadlines.ts';
 import { shownLive } from '../../src/api/answers/channels/shown-channel.ts';
 import { closeChannel } from '../../src/api/answers/closing/close-api.ts';
 import { pendingOf } from '../../src/api/answers/closing/pending-api.ts';

@@ -3,8 +3,8 @@
  * from each side. A side's alias names the channel in onions that this side is to forward (BOLT 2, "The channel_ready
  * Message"). The functions here say which id serves for what.
  */
-import { hasVariation } from '../channel-type.ts';
 import type { ChannelData } from '../data.ts';
+import { hasVariation } from '../opening/channel-type.ts';
 
 type Ids = Pick<
   ChannelData,

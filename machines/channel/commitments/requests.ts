@@ -5,8 +5,7 @@ import { deriveCommitmentKeys, type Basepoints, type CommitmentKeys } from '../.
 import type { CommitmentSpec } from '../../commitment/spec.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
-import type { PerCommitmentPoint } from '../connection/reestablish.ts';
-import { fundingOf } from '../context.ts';
+import { fundingOf, type PerCommitmentPoint } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { ChannelViolation } from '../violation.ts';
 import { commitmentSpec, FORMAT, type Version } from './balances.ts';

@@ -1,21 +1,8 @@
 import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../channel.ts';
-import { closesOf } from '../closing/simple-closes.ts';
 import type { ChannelData } from '../data.ts';
-
-/**
- * A peer owes these messages at once, and only the peer can hold them up. `closing_signed` is not among them, since a
- * peer's owner may take time over the fee. Without the peer's `closing_complete`, the opener pays for the close itself.
- */
-export const promptAnswers = [
-  'channel_reestablish',
-  'revoke_and_ack',
-  'commitment_signed',
-  'shutdown',
-  'closing_complete',
-  'closing_sig',
-] as const;
-export type PromptAnswer = (typeof promptAnswers)[number];
+import type { PromptAnswer } from '../events.ts';
+import { closesOf } from '../simple-close/closes.ts';
 
 /**
  * Returns the messages that a channel waits for on its connection. The number tells one from the next message of the

@@ -1,6 +1,6 @@
-import { channelIdOfFunding } from '../channel-id.ts';
 import { newChannelData } from '../channel.ts';
 import type { ChannelData, ChannelFailure, Funding, SideParameters } from '../data.ts';
+import { channelIdOfFunding } from '../opening/channel-id.ts';
 import type { ChannelPolicy } from '../policy.ts';
 import { onFirstFunding } from '../splice/fundings.ts';
 

@@ -22,8 +22,7 @@ import {
   remoteCommitment,
   type CommitmentRequest,
 } from '../commitments/requests.ts';
-import { isAwaitingRevocation } from '../connection/reestablish.ts';
-import { negotiated, type ChannelContext } from '../context.ts';
+import { isAwaitingRevocation, negotiated, type ChannelContext } from '../context.ts';
 import type { ChannelData, EndingCommitment, NegotiatedChannel } from '../data.ts';
 import type { FundingSpent } from '../events.ts';
 import { onSplice, splicesOf } from '../splice/fundings.ts';

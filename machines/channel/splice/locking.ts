@@ -8,12 +8,14 @@ import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, Funding } from '../data.ts';
 import type { FundingSpent, SpliceDepth, SpliceFound } from '../events.ts';
 import { minimumDepthFor } from '../policy.ts';
+import { always, step, tell, type Guards, type Rules } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
 import { checksSplices } from './confirmable.ts';
 import {
   beforeLastSplice,
   capacityAfter,
   confirmedSplice,
+  hasDeferredLock,
   lockedSplice,
   onSplice,
   shortChannelIdOf,
@@ -21,10 +23,11 @@ import {
   splicesOf,
   withSplice,
 } from './fundings.ts';
+import { noteRivalDepth } from './rivals.ts';
 import type { Splice } from './splice-data.ts';
 
 /** Notes the place of a splice in the chain, or that a reorg has removed it. */
-export function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
+function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
   const { data } = context;
   const { txid, depth, blockHeight, transactionIndex } = event;
   const splice = spliceNamed(data, txid);
@@ -45,13 +48,13 @@ const isDeep = ({ data, environment: { policy } }: ChannelContext, splice: Splic
   (splice.confirmation?.depth ?? 0) >= minimumDepthFor(capacityAfter(data, splice), policy);
 
 /** Returns the splice that is deep enough and that this node has not locked yet. */
-export function spliceToLock(context: ChannelContext): Splice | undefined {
+function spliceToLock(context: ChannelContext): Splice | undefined {
   const splice = confirmedSplice(context.data);
   return splice !== undefined && splice.isLockedLocally !== true && isDeep(context, splice) ? splice : undefined;
 }
 
 /** Locks the splice that is deep enough. A peer that is away learns of it from our next channel_reestablish. */
-export function lockSplice(context: ChannelContext, isOnline: boolean): Step {
+function lockSplice(context: ChannelContext, isOnline: boolean): Step {
   const { data } = context;
   const spliceTxid = spliceToLock(context)?.funding.txid;
   if (spliceTxid === undefined) return {};
@@ -82,7 +85,7 @@ export function receiveLock(context: ChannelContext, txid: Txid): Step {
   return { data: { splices } };
 }
 
-export function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageOf<'splice_locked'>): Verdict {
+function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageOf<'splice_locked'>): Verdict {
   const isKnown =
     spliceNamed(data, spliceTxid)?.localSignatures !== undefined ||
     (data.funding !== undefined && equals(data.funding.txid, spliceTxid));
@@ -90,7 +93,7 @@ export function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageO
 }
 
 /** Makes the splice that both have locked the channel's funding. The other attempts can never confirm. */
-export function completeSplice({ data }: ChannelContext): Step {
+function completeSplice({ data }: ChannelContext): Step {
   const splice = lockedSplice(data);
   return splice === undefined ? {} : { data: onSplice(data, splice) };
 }
@@ -99,7 +102,7 @@ export function completeSplice({ data }: ChannelContext): Step {
  * Makes the splice that a block holds the funding of a channel that is ending, and so will never lock it. Its
  * commitments are the only ones that can follow.
  */
-export function takeUpSplice({ data }: ChannelContext): Step {
+function takeUpSplice({ data }: ChannelContext): Step {
   const splice = confirmedSplice(data);
   if (splice === undefined) return {};
   const splices = splicesOf(data).map((each) => ({ ...each, confirmation: undefined }));
@@ -108,37 +111,73 @@ export function takeUpSplice({ data }: ChannelContext): Step {
 }
 
 /** Goes back to the funding before the last splice, which a reorg has removed. */
-export function undoSplice({ data }: ChannelContext): Step {
+function undoSplice({ data }: ChannelContext): Step {
   const before = beforeLastSplice(data);
   return before === undefined ? {} : { data: before };
 }
 
 /** Tells whether a commitment has ended the channel, and neither it nor the peer has shown that this node lost state. */
-export const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
+const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
   failure?.code !== 'fallen_behind' &&
   ending?.perCommitmentPoint !== undefined &&
   (ending.owner === 'remote' || ending.commitmentNumber === localCommitmentNumber);
 
 /** Tells whether a block spends the output of a splice that is not locked yet. */
-export const spendsSplice = (data: ChannelData, event: FundingSpent): boolean =>
-  spends(event, confirmedSplice(data)?.funding);
+const spendsSplice = (data: ChannelData, event: FundingSpent): boolean => spends(event, confirmedSplice(data)?.funding);
 
 /** Tells whether, after a reorg that was deeper than the lock, another transaction has taken the place of a splice. */
-export const spendsFormerFunding = (data: ChannelData, event: FundingSpent | SpliceFound): boolean =>
+const spendsFormerFunding = (data: ChannelData, event: FundingSpent | SpliceFound): boolean =>
   data.confirmation === undefined && data.formerFundings?.some(({ funding }) => spends(event, funding)) === true;
 
 const spends = ({ transaction, depth }: FundingSpent | SpliceFound, outpoint: Funding | undefined): boolean =>
   depth > 0 && outpoint !== undefined && inputSpending({ outpoint }, Transaction.fromBuffer(transaction)) !== undefined;
 
 /** Tells whether the peer's signatures are for the announcement of a former funding, or of a splice that is not locked. */
-export const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boolean =>
+const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boolean =>
   shortChannelId !== data.shortChannelId &&
   (data.splices !== undefined || data.formerFundings?.some((each) => each.shortChannelId === shortChannelId) === true);
 
 /** Keeps the signatures for a splice until it is locked (BOLT 7, "The announcement_signatures Message"). */
-export function deferAnnouncement({ data }: ChannelContext, message: MessageOf<'announcement_signatures'>): Step {
+function deferAnnouncement({ data }: ChannelContext, message: MessageOf<'announcement_signatures'>): Step {
   const { shortChannelId, nodeSignature, bitcoinSignature } = message;
   const splice = splicesOf(data).find((each) => shortChannelIdOf(each) === shortChannelId);
   const remoteAnnouncement = { shortChannelId, nodeSignature, bitcoinSignature };
   return splice === undefined ? {} : { data: withSplice(data, splice, { remoteAnnouncement }) };
 }
+
+export const lockingRules = {
+  splice_locked: lockViolation,
+} satisfies Partial<Rules>;
+
+export const lockingGuards = {
+  isSpliceConfirmed: ({ context }) => confirmedSplice(context.data) !== undefined,
+  isSpliceDeep: ({ context }) => spliceToLock(context) !== undefined,
+  hasLockedSplice: ({ context }) => splicesOf(context.data).some(({ isLockedLocally }) => isLockedLocally),
+  isLockedByBoth: ({ context }) => lockedSplice(context.data) !== undefined,
+  hasDeferredLock: ({ context }) => hasDeferredLock(context.data),
+  isSpliceRemoved: ({ event }) => event.type === 'spliceDepth' && event.depth === 0,
+  isUnlockedSpliceRemoved: ({ context, event }) =>
+    event.type === 'fundingDepth' && event.depth === 0 && context.data.unlockedSplice !== undefined,
+  spendsSplice: ({ context, event }) => event.type === 'fundingSpent' && spendsSplice(context.data, event),
+  spendsFormerFunding: ({ context, event }) =>
+    (event.type === 'fundingSpent' || event.type === 'spliceFound') && spendsFormerFunding(context.data, event),
+  hasLatestCommitment: ({ context }) => hasLatestCommitment(context.data),
+  announcesOtherFunding: ({ context, event }) =>
+    event.type === 'announcement_signatures' && announcesOtherFunding(context.data, event.shortChannelId),
+} satisfies Guards;
+
+export const lockingActions = {
+  noteSpliceDepth: step('spliceDepth', noteSpliceDepth),
+  noteRivalDepth: step('rivalDepth', noteRivalDepth),
+  sendLock: always((context) => lockSplice(context, true)),
+  noteLock: always((context) => lockSplice(context, false)),
+  receiveLock: step('splice_locked', (context, { spliceTxid }) => receiveLock(context, spliceTxid)),
+  completeSplice: always(completeSplice),
+  takeUpSplice: always(takeUpSplice),
+  undoSplice: always(undoSplice),
+  tellFundingChanged: tell(() => ({ type: 'fundingChanged' })),
+  forgetEnding: always(() => ({ data: { ending: undefined, outputs: [] } })),
+  /** The other regions judge the spend once more, now that the row has the funding that it spends. */
+  repeatSpend: tell(({ event }) => event),
+  deferAnnouncement: step('announcement_signatures', deferAnnouncement),
+};

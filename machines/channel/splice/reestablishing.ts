@@ -3,12 +3,13 @@ import { equals } from 'uint8arrays/equals';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
+import { step, type Guards } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
 import { knowsSplicing, spliceNamed, splicesOf } from './fundings.ts';
 import { receiveLock } from './locking.ts';
-import { abortMessage } from './negotiating.ts';
 import { signedOnSplice, spliceSignatures } from './signing.ts';
 import type { Splice } from './splice-data.ts';
+import { abortMessage } from './steps.ts';
 
 type Reestablish = MessageOf<'channel_reestablish'>;
 
@@ -52,13 +53,13 @@ export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestabli
 }
 
 /** Tells whether the peer asks for our commitment_signed on the last attempt, without which it cannot have signed. */
-export const lacksOurCommitment = (data: ChannelData, { nextFunding }: Reestablish): boolean =>
+const lacksOurCommitment = (data: ChannelData, { nextFunding }: Reestablish): boolean =>
   nextFunding !== undefined &&
   (nextFunding.retransmitFlags & RETRANSMIT) !== 0 &&
   spliceNamed(data, nextFunding.nextFundingTxid) === data.splices?.at(-1);
 
 /** Tells whether the peer lacks our announcement_signatures for the present funding. */
-export const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked }: Reestablish): boolean =>
+const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked }: Reestablish): boolean =>
   knowsSplicing(data) &&
   locked !== undefined &&
   data.funding !== undefined &&
@@ -69,7 +70,7 @@ export const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked:
  * Takes the peer's lock, and sends again what it lacks of a splice. This comes before all other retransmissions: the
  * peer takes no update without our tx_signatures, and a lock makes the batch of signatures smaller.
  */
-export function resumeSplice(context: ChannelContext, message: Reestablish): Step {
+function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   const { data, htlcs } = context;
   const { nextFunding, myCurrentFundingLocked: locked } = message;
   const lock = locked === undefined ? {} : receiveLock(context, locked.myCurrentFundingLockedTxid);
@@ -88,3 +89,18 @@ export function resumeSplice(context: ChannelContext, message: Reestablish): Ste
     ],
   };
 }
+
+export const reestablishingGuards = {
+  lacksOurCommitment: ({ context, event }) =>
+    event.type === 'message' &&
+    event.message.type === 'channel_reestablish' &&
+    lacksOurCommitment(context.data, event.message),
+  namesUnknownSplice: ({ context, event }) =>
+    event.type === 'channel_reestablish' && namesUnknownSplice(context.data, event),
+  asksForAnnouncement: ({ context, event }) =>
+    event.type === 'channel_reestablish' && asksForAnnouncement(context.data, event),
+} satisfies Guards;
+
+export const reestablishingActions = {
+  resumeSplice: step('channel_reestablish', resumeSplice),
+};

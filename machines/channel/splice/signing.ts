@@ -8,6 +8,7 @@ import { remoteCommitment } from '../commitments/requests.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
+import { always, step, type Guards, type Rules } from '../stepping.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
 import { isUndecided, onSplice, spliceNamed, withSplice } from './fundings.ts';
 import type { Splice } from './splice-data.ts';
@@ -33,19 +34,19 @@ export const spliceSignatures = (data: ChannelData, splice: Splice): ChannelEffe
 });
 
 /** Takes the peer's signatures for our commitment on the splice, which a guard has checked. */
-export const receiveSpliceCommitment = (
+const receiveSpliceCommitment = (
   { data }: ChannelContext,
   { signature, htlcSignatures }: MessageOf<'commitment_signed'>,
 ): Step => ({ data: withSplice(data, lastSplice(data), { localSignatures: { signature, htlcSignatures } }) });
 
 /** Takes the peer's tx_signatures, which a guard has checked. */
-export function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Step {
+function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Step {
   const { witnesses, sharedInputSignature: sharedInput = new Uint8Array() } = message;
   return { data: withSplice(data, lastSplice(data), { remoteSignatures: { witnesses, sharedInput } }) };
 }
 
 /** Broadcasts the latest splice that both sides have signed, unless a block has decided. */
-export function broadcastSplice({ data }: ChannelContext): Step {
+function broadcastSplice({ data }: ChannelContext): Step {
   const splice = data.splices?.findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
   return splice === undefined || !isUndecided(data, splice)
     ? {}
@@ -56,11 +57,11 @@ export function broadcastSplice({ data }: ChannelContext): Step {
  * Tells whether the peer signs again after a lost connection. The attempt may be pending or locked, or the lock of another
  * may have ended it since this node asked for the signatures.
  */
-export const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
+const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
   spliceNamed(data, txid) !== undefined || data.formerFundings !== undefined;
 
 /** Checks the witnesses of the peer's own inputs (BOLT 2, "The tx_signatures Message"). */
-export function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_signatures'>): Fault {
+function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_signatures'>): Fault {
   const splice = lastSplice(data);
   if (!equals(txid, splice.funding.txid)) return 'tx_signatures names another transaction';
   const { length } = inputsOf(signingOf(data, splice)).remoteIndexes;
@@ -71,7 +72,7 @@ export function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf
 }
 
 /** A wrong signature for the shared input fails the channel (BOLT 2, "The tx_signatures Message", in "Channel Splicing"). */
-export function signaturesViolation({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Verdict {
+function signaturesViolation({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Verdict {
   const fault = witnessesFault(data, message);
   if (fault !== undefined) return new ChannelViolation('splice_witnesses', fault);
   const signing = signingOf(data, lastSplice(data));
@@ -80,3 +81,25 @@ export function signaturesViolation({ data }: ChannelContext, message: MessageOf
     return undefined;
   return new ChannelViolation('splice_signature', 'expected a valid signature for the shared input', 'error');
 }
+
+export const signingRules = {
+  tx_signatures: signaturesViolation,
+} satisfies Partial<Rules>;
+
+export const signingGuards = {
+  signsFirst: ({ context }) => lastSplice(context.data).signsFirst,
+  hasSpliceCommitment: ({ context }) => lastSplice(context.data).localSignatures !== undefined,
+  hasFaultyWitnesses: ({ context, event }) =>
+    event.type === 'tx_signatures' && witnessesFault(context.data, event) !== undefined,
+  lacksSignatures: ({ context: { data } }) =>
+    data.splices !== undefined && lastSplice(data).remoteSignatures === undefined,
+  repeatsSignatures: ({ context, event }) => event.type === 'tx_signatures' && repeatsSignatures(context.data, event),
+  isLastSpliceConfirmed: ({ context }) => lastSplice(context.data).confirmation !== undefined,
+} satisfies Guards;
+
+export const signingActions = {
+  receiveSpliceCommitment: step('commitment_signed', receiveSpliceCommitment),
+  signSplice: always(({ data }) => ({ effects: [spliceSignatures(data, lastSplice(data))] })),
+  receiveSpliceSignatures: step('tx_signatures', receiveSignatures),
+  broadcastSplice: always(broadcastSplice),
+};

@@ -1,4 +1,4 @@
-import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
+import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { Backups } from '../../lightning/backup/backups.ts';

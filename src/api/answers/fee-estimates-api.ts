@@ -1,5 +1,5 @@
-import { termsAt } from '../../../machines/channel/closing/simple-closes.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
+import { termsAt } from '../../../machines/channel/simple-close/closes.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';

@@ -2,8 +2,8 @@
 import type { TimeEdge } from '../../api/fields.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { timeInZone } from '../../common/local-time.ts';
+import { UsageError } from '../exit.ts';
 import { parseTimeMs } from '../times.ts';
-import { UsageError } from '../verbs.ts';
 import { BOOKS_EXAMPLE, DATE_FORMS } from './options.ts';
 
 export interface PeriodOptions {

@@ -1,8 +1,7 @@
 /** Gets each answer of `runnel init` from its flag, or else from the person at the terminal. */
 import { InputError } from '../../common/input/errors.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { UsageError } from '../verbs.ts';
 
 export const SCRIPT_EXAMPLE = 'runnel init --network signet --passphrase-file passphrase.txt --words-out words.txt';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 import { usualRpcPort, type Config } from '../../daemon/config/config.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
+import { UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { UsageError } from '../verbs.ts';
 import { readAlias, readBackend, readNetwork, readPath, readPeers, readRpcUrl, type Network } from './answers.ts';
 import { answerTo, SCRIPT_EXAMPLE, type Person, type Question } from './interview.ts';
 

@@ -1,7 +1,7 @@
 /** `runnel audit report` has two forms. It shows audit files if it is given some, and otherwise the node's books. */
 import { Argument, Option } from 'commander';
 import { BOOKS_EXAMPLE, booksOptions } from '../books/options.ts';
-import { UsageError } from '../verbs.ts';
+import { UsageError } from '../exit.ts';
 import { auditReportVerb as filesVerb } from './audit-page.ts';
 import type { LocalVerb } from './local-verbs.ts';
 

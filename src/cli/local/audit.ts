@@ -4,10 +4,9 @@ import { json } from '../../common/text.ts';
 import type { AuditReport } from '../../features/audit/report.ts';
 import type { StreamProof } from '../../features/audit/stream-proof.ts';
 import type { VerifyOptions } from '../../features/audit/verify.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
 import type { Surroundings } from '../main.ts';
-import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 const verifyExample = 'runnel audit verify channel.audit';

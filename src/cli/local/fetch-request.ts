@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { pastedWord } from '../../common/input/clean.ts';
 import { harmless } from '../../common/text.ts';
-import { UsageError } from '../verbs.ts';
+import { UsageError } from '../exit.ts';
 
 export const example = 'runnel fetch https://api.example/quote --max-sat 10';
 

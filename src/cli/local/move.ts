@@ -4,9 +4,8 @@ import { Argument, Option } from 'commander';
 import { json } from '../../common/text.ts';
 import type { Config } from '../../daemon/config/config.ts';
 import type { Progress } from '../../features/failover/snapshots.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 import { requireOwner } from './require-owner.ts';
 

@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { Option } from 'commander';
 import { json } from '../../common/text.ts';
 import type { Passphrase } from '../../daemon/config/passphrase.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { UsageError } from '../verbs.ts';
 import type { LocalCall, LocalVerb } from './local-verbs.ts';
 import { requireOwner } from './require-owner.ts';
 

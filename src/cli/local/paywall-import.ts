@@ -2,7 +2,7 @@
 import { Argument, Option } from 'commander';
 import { formatGroupedMsat } from '../../common/short-amounts.ts';
 import { json } from '../../common/text.ts';
-import { UsageError } from '../verbs.ts';
+import { UsageError } from '../exit.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 const example = 'runnel paywall import ./paywall --store postgres://shop@db.example/shop';

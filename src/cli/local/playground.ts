@@ -5,8 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { Option } from 'commander';
 import { userPath } from '../../adapters/files/paths.ts';
 import { harmless, json } from '../../common/text.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
-import { UsageError } from '../verbs.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 const example = 'runnel playground --out runnel.html';

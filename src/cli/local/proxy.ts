@@ -9,9 +9,8 @@ import { pastedWord } from '../../common/input/clean.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { harmless, json } from '../../common/text.ts';
 import type { PriceTable } from '../../sdk/paywall/proxy/price-table.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { endSignal } from '../signals.ts';
-import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 import { storeOption } from './paywall-import.ts';
 

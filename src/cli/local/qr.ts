@@ -1,7 +1,8 @@
 /** `runnel qr` shows a text that the user already has as a QR code. */
 import { Argument } from 'commander';
 import { json } from '../../common/text.ts';
-import { qrFileOption, UsageError } from '../verbs.ts';
+import { UsageError } from '../exit.ts';
+import { qrFileOption } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 export const qrVerb: LocalVerb = {

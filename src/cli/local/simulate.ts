@@ -5,11 +5,10 @@ import { shellWord } from '../../adapters/process/shell.ts';
 import { json, table } from '../../common/text.ts';
 import { chainBackends, type ChainBackend } from '../../devnet/cluster/choices.ts';
 import type { Outcome } from '../../devnet/testing/scenarios/play.ts';
-import { exitStatus, NotDoneError } from '../exit.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { createProgress } from '../follow.ts';
 import { addToList } from '../list-option.ts';
 import type { Surroundings } from '../main.ts';
-import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 const example = 'runnel simulate crashes --seeds 1000 --jobs 2';

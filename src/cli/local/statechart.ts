@@ -2,8 +2,8 @@
 import { Argument, Option } from 'commander';
 import { harmless, json, table } from '../../common/text.ts';
 import { chartNames, chartTitles, type ChartName } from '../../web/statechart/names.ts';
+import { UsageError } from '../exit.ts';
 import { ORDINARY_MODE, writeNamedFile } from '../files.ts';
-import { UsageError } from '../verbs.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 const formats = ['svg', 'mermaid', 'json', 'scxml', 'xstate'] as const;

@@ -1,3 +1,4 @@
+/** Makes the checks of `runnel doctor` in a daemon that runs. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
@@ -9,7 +10,6 @@ import type { Check } from '../../api/contract/doctor.ts';
 import type { FailoverInfo } from '../../api/contract/failover.ts';
 import type { Sync } from '../../api/contract/sync.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
-/** Makes the checks of `runnel doctor` in a daemon that runs. */
 import { counted } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import type { Config } from '../config/config.ts';

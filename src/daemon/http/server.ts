@@ -1,3 +1,6 @@
+/**
+ * Serves the daemon's HTTP API on 127.0.0.1: the contract's methods as routes, the streams, and the dashboard.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
@@ -25,9 +28,6 @@ import {
 import type { RunningNode } from '../facade.ts';
 import { READY_METHODS, readinessOf, startupByApi } from '../readiness.ts';
 import { CallConnection, type CallParts } from './call-connection.ts';
-/**
- * Serves the daemon's HTTP API on 127.0.0.1: the contract's methods as routes, the streams, and the dashboard.
- */
 import { addDashboard } from './dashboard-files.ts';
 import { EventStream } from './event-stream.ts';
 import { noLimitedTokens, type LimitedTokens } from './guard.ts';

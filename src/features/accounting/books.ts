@@ -1,6 +1,6 @@
+/** Reads a node's books as they stand at one time and one block. Nothing is stored for them. */
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-/** Reads a node's books as they stand at one time and one block. Nothing is stored for them. */
 import {
   minOf,
   sumOf,

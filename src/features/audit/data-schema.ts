@@ -4,8 +4,7 @@
  */
 import { z } from 'zod';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
-import { MAX_FORMER_SCRIPTS } from '../../../machines/channel/closing/closing.ts';
-import { MAX_CLOSES } from '../../../machines/channel/closing/simple-closes.ts';
+import { MAX_FORMER_SCRIPTS } from '../../../machines/channel/closing/rules.ts';
 import type {
   AgreedClosing,
   ChannelData,
@@ -23,6 +22,7 @@ import type {
 } from '../../../machines/channel/data.ts';
 import { channelFeatures } from '../../../machines/channel/features.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { MAX_CLOSES } from '../../../machines/channel/simple-close/closes.ts';
 import { MAX_COMMITMENT_NUMBER } from '../../../machines/commitment/commitment-number.ts';
 import type { StoredSecret } from '../../../machines/commitment/secrets.ts';
 import { closingVariants, type CloseTerms } from '../../../machines/commitment/simple-closing-transaction.ts';

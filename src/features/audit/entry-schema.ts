@@ -1,6 +1,6 @@
 /** Describes the form of a journal's entries in an audit file. */
 import { z } from 'zod';
-import { promptAnswers } from '../../../machines/channel/connection/awaited-answers.ts';
+import { promptAnswers } from '../../../machines/channel/events.ts';
 import type { JournalEntry, JournalEvent } from '../../lightning/channels/journal.ts';
 import { channelData, channelSnapshot, features, htlcRemoval, outputHtlc, policy, secretStore } from './data-schema.ts';
 import { AuditError } from './errors.ts';

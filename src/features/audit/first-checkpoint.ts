@@ -1,11 +1,11 @@
 import { equals } from 'uint8arrays';
 import { matchesState } from 'xstate';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
-import { closingRequest } from '../../../machines/channel/closing/closing.ts';
-import { isSignedByPeer } from '../../../machines/channel/closing/simple-close-rules.ts';
+import { closingRequest } from '../../../machines/channel/closing/transaction.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isMutualClose, revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
+import { isSignedByPeer } from '../../../machines/channel/simple-close/rules.ts';
 import { lockedSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
 import { closingSignedByRemote } from '../../../machines/commitment/closing-transaction.ts';

@@ -1,5 +1,5 @@
 import { compare, equals } from 'uint8arrays';
-import { announcementViolation, unsignedAnnouncement } from '../../../machines/channel/announcement/announcing.ts';
+import { announcementViolation, unsignedAnnouncement } from '../../../machines/channel/announcement/rules.ts';
 import type { NegotiatedChannel } from '../../../machines/channel/data.ts';
 import { verifyChannelAnnouncement } from '../../../protocols/gossip/channel-announcement.ts';
 import { updateDirection, verifyChannelUpdate } from '../../../protocols/gossip/channel-update.ts';

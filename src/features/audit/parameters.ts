@@ -1,7 +1,7 @@
-import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { newChannelData } from '../../../machines/channel/channel.ts';
 import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { encodeJson } from '../../../protocols/json.ts';

@@ -1,8 +1,8 @@
 /** Describes the form of a channel's splices in an audit file. */
 import { z } from 'zod';
+import { MAX_BATCH_SIZE } from '../../../machines/channel/commitments/batches.ts';
 import type { Funding } from '../../../machines/channel/data.ts';
-import { MAX_BATCH_SIZE } from '../../../machines/channel/splice/batches.ts';
-import { MAX_ABORTED_SPLICES, MAX_REPLACEMENTS } from '../../../machines/channel/splice/negotiation-rules.ts';
+import { MAX_ABORTED_SPLICES, MAX_REPLACEMENTS } from '../../../machines/channel/splice/rules.ts';
 import type {
   AbortedSplice,
   CommitmentBatch,

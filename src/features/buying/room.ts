@@ -1,9 +1,9 @@
 /** Says how much the node's channels can receive, by the rules that decide on each HTLC when it comes. */
 import { equals } from 'uint8arrays';
 import { inboundIdOf } from '../../../machines/channel/announcement/short-ids.ts';
-import { isNearExposureLimit } from '../../../machines/channel/commitments/fee-exposure.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
+import { isNearExposureLimit } from '../../../machines/channel/updates/fee-exposure.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import { MAX_MSAT, maxOf, minOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';

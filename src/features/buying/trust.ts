@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
-import { hasVariation } from '../../../machines/channel/channel-type.ts';
-import { wantsAnnouncement } from '../../../machines/channel/opening/opening.ts';
+import { hasVariation } from '../../../machines/channel/opening/channel-type.ts';
+import { wantsAnnouncement } from '../../../machines/channel/opening/steps.ts';
 import { minimumDepthFor } from '../../../machines/channel/policy.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';

@@ -1,8 +1,8 @@
 import { base64 } from '@scure/base';
 import { equals } from 'uint8arrays/equals';
 import { SIGNING_BLOCKS } from '../../../machines/batch/batch.ts';
-import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
+import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
 import { openRequests } from '../../api/answers/channels/open-api.ts';

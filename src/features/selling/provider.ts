@@ -1,4 +1,4 @@
-import { FORCEABLE } from '../../../machines/channel/commitments/deadlines.ts';
+import { FORCEABLE } from '../../../machines/channel/ending/deadlines.ts';
 import type { SaleEffect } from '../../../machines/liquidity/sale.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';

@@ -1,5 +1,5 @@
-import { channelIdOfFunding } from '../../../machines/channel/channel-id.ts';
 import { staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
+import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';

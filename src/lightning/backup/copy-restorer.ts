@@ -1,4 +1,4 @@
-import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/commitments/deadlines.ts';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';

@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/announcing.ts';
-import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/commitments/deadlines.ts';
+import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';

@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays/equals';
-import { closingDustLimit } from '../../../machines/channel/closing/closing.ts';
+import { closingDustLimit } from '../../../machines/channel/closing/transaction.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { isValidShutdownScript } from '../../../machines/commitment/closing-transaction.ts';
 import { toMsat } from '../../../protocols/units.ts';

@@ -1,7 +1,7 @@
 import { matchesState } from 'xstate';
-import { isStuck } from '../../../machines/channel/closing/simple-closes.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';

@@ -1,7 +1,7 @@
 /** These functions say what blocks mean for the splices of a channel. `ChainFeed` gives their events to the channel. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
-import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/announcing.ts';
+import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import { isFoundSplice } from '../../../machines/channel/ending/found-splices.ts';
 import { outputsToFollow } from '../../../machines/channel/ending/spending.ts';

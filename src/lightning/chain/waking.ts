@@ -1,5 +1,5 @@
 import { createActor, type Actor } from 'xstate';
-import { deadlineFailure, FORCEABLE } from '../../../machines/channel/commitments/deadlines.ts';
+import { deadlineFailure, FORCEABLE } from '../../../machines/channel/ending/deadlines.ts';
 import {
   READING_MS,
   wakingMachine,

@@ -1,8 +1,5 @@
-import {
-  awaitedAnswers,
-  promptAnswers,
-  type PromptAnswer,
-} from '../../../machines/channel/connection/awaited-answers.ts';
+import { awaitedAnswers } from '../../../machines/channel/connection/awaited-answers.ts';
+import { promptAnswers, type PromptAnswer } from '../../../machines/channel/events.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from './live-channel.ts';
 

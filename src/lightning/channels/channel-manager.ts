@@ -2,7 +2,7 @@ import { equals } from 'uint8arrays';
 import { newChannelData, type ChannelStateValue, type NewChannel } from '../../../machines/channel/channel.ts';
 import { recoveredChannelData, type StaticChannel } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { isForgotten } from '../../../machines/channel/event-readings.ts';
+import { isForgotten } from '../../../machines/channel/failures.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';

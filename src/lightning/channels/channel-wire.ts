@@ -1,11 +1,11 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { unsignedAnnouncement } from '../../../machines/channel/announcement/announcing.ts';
-import { closingRequest } from '../../../machines/channel/closing/closing.ts';
-import { leadingClose, simpleClosing } from '../../../machines/channel/closing/simple-closes.ts';
+import { unsignedAnnouncement } from '../../../machines/channel/announcement/rules.ts';
+import { closingRequest } from '../../../machines/channel/closing/transaction.ts';
 import type { ClosingRequest, CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, fundingOf, negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, SignedClose } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
+import { leadingClose, simpleClosing } from '../../../machines/channel/simple-close/closes.ts';
 import {
   closingSighash,
   closingSignedByRemote,

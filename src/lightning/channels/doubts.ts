@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/reestablish.ts';
+import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/rules.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
 import { unsecuredSat } from '../../../machines/onchain/claims.ts';

@@ -1,4 +1,5 @@
-import { awaitedAnswers, promptAnswers } from '../../../machines/channel/connection/awaited-answers.ts';
+import { awaitedAnswers } from '../../../machines/channel/connection/awaited-answers.ts';
+import { promptAnswers } from '../../../machines/channel/events.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';

@@ -1,5 +1,5 @@
-import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/commitments/fee-exposure.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';

@@ -1,5 +1,5 @@
-import { namesClosingFee } from '../../../machines/channel/closing/negotiating.ts';
-import { highestProposal } from '../../../machines/channel/commitments/fee-exposure.ts';
+import { namesClosingFee } from '../../../machines/channel/closing/rules.ts';
+import { highestProposal } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { RoundAlarms } from '../../common/alarms/round-alarms.ts';

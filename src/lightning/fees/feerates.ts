@@ -1,6 +1,6 @@
-import { USUAL_FEERATE_PER_KW } from '../../../machines/channel/commitments/fee-exposure.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
+import { USUAL_FEERATE_PER_KW } from '../../../machines/channel/updates/fee-exposure.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';

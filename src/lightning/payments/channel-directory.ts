@@ -1,11 +1,11 @@
 import { answersTo, inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { affordableMsat, isFull, spendableMsat } from '../../../machines/channel/commitments/balances.ts';
-import { exceedsDustExposure } from '../../../machines/channel/commitments/dust.ts';
-import { isNearExposureLimit } from '../../../machines/channel/commitments/fee-exposure.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { lossOf } from '../../../machines/channel/ending/lost-htlcs.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { breaksPeerReserve, receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
+import { exceedsDustExposure } from '../../../machines/channel/updates/dust.ts';
+import { isNearExposureLimit } from '../../../machines/channel/updates/fee-exposure.ts';
 import { toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';

@@ -1,5 +1,5 @@
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
-import { outstanding } from '../../../machines/payment/payment.ts';
+import { outstanding } from '../../../machines/payment/payment.machine.ts';
 import { htlcKey } from './htlc-key.ts';
 import { parseReference, type LivePart, type LivePayment } from './live-payment.ts';
 

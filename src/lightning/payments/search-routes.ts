@@ -1,4 +1,5 @@
-import { outstanding, type PaymentData, type PaymentEvent } from '../../../machines/payment/payment.ts';
+import { outstanding } from '../../../machines/payment/payment.machine.ts';
+import type { PaymentData, PaymentEvent } from '../../../machines/payment/payment.ts';
 import type { Route } from '../../../machines/payment/route.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Msat } from '../../../protocols/units.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { snapshotOf } from '../../../machines/channel/channel.ts';
-import { closingRequest } from '../../../machines/channel/closing/closing.ts';
+import { closingRequest } from '../../../machines/channel/closing/transaction.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { FeeRange } from '../../../machines/channel/effects.ts';
 import { buildClosing, closingSighash } from '../../../machines/commitment/closing-transaction.ts';

@@ -1,5 +1,5 @@
 /** Runnel agrees on the fee of a mutual close with a simulated peer here. */
-import { acceptableFees, answerClosing, idealClosingFee } from '../../../machines/channel/closing/closing-fees.ts';
+import { acceptableFees, answerClosing, idealClosingFee } from '../../../machines/channel/closing/fees.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { NegotiatedChannel } from '../../../machines/channel/data.ts';
 import type { ClosingPeer, Ending, Offer } from './closing-peers.ts';

@@ -1,4 +1,3 @@
-import { variedType } from '../../../machines/channel/channel-type.ts';
 import {
   channelAt,
   createChannel,
@@ -14,6 +13,7 @@ import { negotiated, type ChannelEnvironment } from '../../../machines/channel/c
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent, FundingDepth } from '../../../machines/channel/events.ts';
+import { variedType } from '../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { dueCheck } from '../../../machines/channel/splice/confirmable.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';

@@ -1,5 +1,5 @@
-import { simpleCloseTxids } from '../../../../machines/channel/closing/simple-closes.ts';
 import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
+import { simpleCloseTxids } from '../../../../machines/channel/simple-close/closes.ts';
 import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../../protocols/units.ts';

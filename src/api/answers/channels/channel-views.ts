@@ -1,9 +1,9 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { channelTypeOf } from '../../../../machines/channel/channel-type.ts';
 import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
+import { channelTypeOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { receivableMsat as receivableOf } from '../../../../machines/channel/splice/peer-reserve.ts';
 import { STEPS } from '../../../../machines/forwarding/balance-fee.ts';

@@ -3,8 +3,7 @@ import {
   remoteCommitment,
   type CommitmentRequest,
 } from '../../../../machines/channel/commitments/requests.ts';
-import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
-import { negotiated } from '../../../../machines/channel/context.ts';
+import { negotiated, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import {
   buildCommitment,

@@ -1,8 +1,7 @@
 /** Shows a channel at a moment of its journal. The API and the viewer of audit files share this. */
 import { wholeValue } from '../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
-import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
-import { negotiated } from '../../../../machines/channel/context.ts';
+import { negotiated, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
 import { onSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';

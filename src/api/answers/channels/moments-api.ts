@@ -1,5 +1,4 @@
-import type { PerCommitmentPoint } from '../../../../machines/channel/connection/reestablish.ts';
-import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { channelIdOf, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
 import { replayTo } from '../../../lightning/channels/moment.ts';

@@ -1,4 +1,4 @@
-import { isStuck, leadingClose } from '../../../../machines/channel/closing/simple-closes.ts';
+import { isStuck, leadingClose } from '../../../../machines/channel/simple-close/closes.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownCommitment } from './pending-api.ts';

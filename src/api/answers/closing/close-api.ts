@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays';
-import { FORCEABLE } from '../../../../machines/channel/commitments/deadlines.ts';
+import { FORCEABLE } from '../../../../machines/channel/ending/deadlines.ts';
 import type { CloseCommand } from '../../../../machines/channel/events.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';

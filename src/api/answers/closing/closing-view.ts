@@ -1,12 +1,12 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
-import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
-import { leadingClose, simpleClosing } from '../../../../machines/channel/closing/simple-closes.ts';
+import { closingRequest } from '../../../../machines/channel/closing/transaction.ts';
 import { feerateOf } from '../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../../machines/channel/ending/found-splices.ts';
+import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-close/closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';

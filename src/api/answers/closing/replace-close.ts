@@ -1,5 +1,7 @@
 import { matchesState } from 'xstate';
-import { mayChangeClosingFeerate } from '../../../../machines/channel/closing/negotiating.ts';
+import { mayChangeClosingFeerate } from '../../../../machines/channel/closing/rules.ts';
+import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import {
   closesOf,
   expectedClosing,
@@ -8,9 +10,7 @@ import {
   replaces,
   simpleCloseTxids,
   simpleClosing,
-} from '../../../../machines/channel/closing/simple-closes.ts';
-import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
-import { hasNegotiated } from '../../../../machines/channel/features.ts';
+} from '../../../../machines/channel/simple-close/closes.ts';
 import type { CloseTerms } from '../../../../machines/commitment/simple-closing-transaction.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';

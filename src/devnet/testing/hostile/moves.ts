@@ -1,5 +1,5 @@
 /** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/commitments/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { scaled, Seeded, weighted } from '../seeded.ts';
 import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type NeighbourName } from './layouts.ts';

@@ -4,7 +4,7 @@ import { equals } from 'uint8arrays';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
-import { withdrawableSat } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import { withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { anchorScript, p2wpkh, p2wsh } from '../../../../machines/commitment/scripts.ts';
 import { totalSat, type Output } from '../../../../machines/interactive/construction.ts';

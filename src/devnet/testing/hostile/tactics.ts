@@ -1,7 +1,7 @@
 /** Plays a neighbour of the victim on chain. An honest one takes what is due to it; a dishonest one all that it can. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { GRACE_BLOCKS } from '../../../../machines/channel/commitments/deadlines.ts';
+import { GRACE_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
 import type { HtlcOutput } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';

@@ -1,8 +1,8 @@
 import { equals, fromString } from 'uint8arrays';
-import { hasVariation } from '../../../../machines/channel/channel-type.ts';
-import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/commitments/deadlines.ts';
-import { withEstimate } from '../../../../machines/channel/commitments/fee-exposure.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/ending/deadlines.ts';
+import { hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
+import { withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../../protocols/wire/bolt1.ts';

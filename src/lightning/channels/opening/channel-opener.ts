@@ -1,9 +1,9 @@
 import { createActor, type ActorRefFrom } from 'xstate';
 import { batchMachine } from '../../../../machines/batch/batch.machine.ts';
 import { newBatch, type BatchEffect, type BatchEvent, type FundRequest } from '../../../../machines/batch/batch.ts';
-import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/commitments/deadlines.ts';
-import { highestProposal, withEstimate } from '../../../../machines/channel/commitments/fee-exposure.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
+import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/ending/deadlines.ts';
+import { highestProposal, withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../../protocols/units.ts';

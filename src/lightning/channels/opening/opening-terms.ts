@@ -1,8 +1,13 @@
 /** Decides which type a new channel has, and whether this node uses it before its funding confirms. */
-import { hasVariation, variations, variedType, type Variation } from '../../../../machines/channel/channel-type.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
-import { wantsAnnouncement } from '../../../../machines/channel/opening/opening.ts';
+import {
+  hasVariation,
+  variations,
+  variedType,
+  type Variation,
+} from '../../../../machines/channel/opening/channel-type.ts';
+import { wantsAnnouncement } from '../../../../machines/channel/opening/steps.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 

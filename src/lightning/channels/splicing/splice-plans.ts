@@ -2,7 +2,7 @@
 import { equals } from 'uint8arrays/equals';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
-import { leastReplacementFeerate } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import { leastReplacementFeerate } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, OwnInput, Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';
 import { COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';

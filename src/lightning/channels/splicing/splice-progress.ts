@@ -2,7 +2,7 @@ import { matchesState } from 'xstate';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/fundings.ts';
-import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';

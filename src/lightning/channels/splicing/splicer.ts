@@ -5,7 +5,7 @@ import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
-import { requestFault, withdrawableSat } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import { requestFault, withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import { fundingOutput } from '../../../../machines/commitment/funding.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';

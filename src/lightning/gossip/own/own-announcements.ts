@@ -1,4 +1,4 @@
-import { unsignedAnnouncement } from '../../../../machines/channel/announcement/announcing.ts';
+import { unsignedAnnouncement } from '../../../../machines/channel/announcement/rules.ts';
 import { formerIdsOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { AnnouncementSignatures, NegotiatedChannel } from '../../../../machines/channel/data.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { unsignedAnnouncement } from '../../../../machines/channel/announcement/announcing.ts';
+import { unsignedAnnouncement } from '../../../../machines/channel/announcement/rules.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import {
   assembleChannelAnnouncement,

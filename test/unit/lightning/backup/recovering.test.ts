@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
+import { closingRequest } from '../../../../machines/channel/closing/transaction.ts';
 import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';

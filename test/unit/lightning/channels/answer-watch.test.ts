@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { PromptAnswer } from '../../../../machines/channel/connection/awaited-answers.ts';
+import type { PromptAnswer } from '../../../../machines/channel/events.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';

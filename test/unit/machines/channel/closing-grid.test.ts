@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { acceptableFees } from '../../../../machines/channel/closing/closing-fees.ts';
 import { overlapOf } from '../../../../machines/channel/closing/fee-range.ts';
+import { acceptableFees } from '../../../../machines/channel/closing/fees.ts';
 import { commitmentFeerate } from '../../../../src/lightning/fees/feerates.ts';
 import { closingChannel, negotiate } from '../../../harness/channel/closing-negotiation.ts';
 import { closingPeers, takesFeerate } from '../../../harness/channel/closing-peers.ts';

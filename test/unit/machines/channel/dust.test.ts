@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { exceedsDustExposure } from '../../../../machines/channel/commitments/dust.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
+import { exceedsDustExposure } from '../../../../machines/channel/updates/dust.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 
 const MAX_MSAT = 1_000_000n;

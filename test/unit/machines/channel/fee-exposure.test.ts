@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { exposureLimitMsat, isNearExposureLimit } from '../../../../machines/channel/commitments/fee-exposure.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
+import { exposureLimitMsat, isNearExposureLimit } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { commitmentFee } from '../../../../machines/commitment/fees.ts';
 import {
   addHtlc,

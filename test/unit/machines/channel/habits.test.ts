@@ -1,6 +1,6 @@
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
-import { closingRequest } from '../../../../machines/channel/closing/closing.ts';
+import { closingRequest } from '../../../../machines/channel/closing/transaction.ts';
 import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { buildClosing, closingFee } from '../../../../machines/commitment/closing-transaction.ts';

@@ -1,9 +1,9 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { snapshotOf } from '../../../../machines/channel/channel.ts';
-import { MAX_FORMER_SCRIPTS } from '../../../../machines/channel/closing/closing.ts';
-import { leadingClose, MAX_CLOSES, simpleClosing } from '../../../../machines/channel/closing/simple-closes.ts';
+import { MAX_FORMER_SCRIPTS } from '../../../../machines/channel/closing/rules.ts';
 import { awaitedAnswers } from '../../../../machines/channel/connection/awaited-answers.ts';
+import { leadingClose, MAX_CLOSES, simpleClosing } from '../../../../machines/channel/simple-close/closes.ts';
 import { closingSighash } from '../../../../machines/commitment/closing-transaction.ts';
 import {
   dustThreshold,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_ABORTED_SPLICES } from '../../../../machines/channel/splice/negotiation-rules.ts';
+import { MAX_ABORTED_SPLICES } from '../../../../machines/channel/splice/rules.ts';
 import type { Message } from '../../../../protocols/wire/messages.ts';
 import { addHtlc, type Party } from '../../../harness/channel/pair.ts';
 import {

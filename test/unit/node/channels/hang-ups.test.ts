@@ -1,7 +1,7 @@
 /** One channel's trouble stays in that channel, however often its peer repeats a fault. */
 import { equals, fromString } from 'uint8arrays';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deadlineHeight } from '../../../../machines/channel/commitments/deadlines.ts';
+import { deadlineHeight } from '../../../../machines/channel/ending/deadlines.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';

@@ -1,12 +1,12 @@
 /** Words what a channel waits for after an entry, and until when. Each phrase follows "now". */
 import { matchesState, type StateValue } from 'xstate';
 import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
+import { awaitedAnswers } from '../../../../../machines/channel/connection/awaited-answers.ts';
 import {
   deadlineHeight,
   FUNDING_TIMEOUT_BLOCKS,
   OPENING_TIMEOUT_MS,
-} from '../../../../../machines/channel/commitments/deadlines.ts';
-import { awaitedAnswers } from '../../../../../machines/channel/connection/awaited-answers.ts';
+} from '../../../../../machines/channel/ending/deadlines.ts';
 import { depthNeeded } from '../../../../../machines/channel/opening/maturity.ts';
 import { listed } from '../../../../common/listed.ts';
 import { lifecycleOf } from '../../../../lightning/channels/lifecycle.ts';

@@ -12,7 +12,7 @@ import {
   spliceNamed,
   splicesOf,
 } from '../../../../../machines/channel/splice/fundings.ts';
-import { contributionIn, feerateIn } from '../../../../../machines/channel/splice/negotiation-rules.ts';
+import { contributionIn, feerateIn } from '../../../../../machines/channel/splice/rules.ts';
 import type { Sat } from '../../../../../protocols/units.ts';
 import type { Message, MessageOf } from '../../../../../protocols/wire/messages.ts';
 import { perVbyte } from '../../../../common/feerates.ts';

@@ -1,6 +1,6 @@
 /** Reads lnd's answers. Its numbers of 64 bits are strings, and most of its bytes are base64. */
 import { z } from 'zod';
-import { channelIdOfFunding } from '../../../../../machines/channel/channel-id.ts';
+import { channelIdOfFunding } from '../../../../../machines/channel/opening/channel-id.ts';
 import { formatScid } from '../../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';

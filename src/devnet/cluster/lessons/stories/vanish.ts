@@ -1,12 +1,21 @@
-import { GRACE_BLOCKS } from '../../../../../machines/channel/commitments/deadlines.ts';
-import { toMsat } from '../../../../../protocols/units.ts';
 /** Tells of a peer that vanishes while it holds an HTLC, so that the payer needs the chain to get its money back. */
+import { GRACE_BLOCKS } from '../../../../../machines/channel/ending/deadlines.ts';
+import { toMsat } from '../../../../../protocols/units.ts';
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
 import { check, clientOf, found, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';
 import { balances, CLOSED, commitmentOf, exact, pair, payouts } from '../figure-parts.ts';
-import { channelAt, channelToSend, confirm, foundInChannel, giveBack, heightIn } from '../moves.ts';
-import { otherEnd, payAndHold, sweep } from '../moves.ts';
+import {
+  channelAt,
+  channelToSend,
+  confirm,
+  foundInChannel,
+  giveBack,
+  heightIn,
+  otherEnd,
+  payAndHold,
+  sweep,
+} from '../moves.ts';
 import { lookAt, lookAtChannel, msat, sat } from '../words.ts';
 
 const AMOUNT_SAT = 100_000n;

@@ -4,8 +4,8 @@
  * chain gives it.
  */
 import { Transaction } from 'bitcoinjs-lib';
-import { simpleCloseTxids } from '../../../../../machines/channel/closing/simple-closes.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { simpleCloseTxids } from '../../../../../machines/channel/simple-close/closes.ts';
 import { onFirstFunding } from '../../../../../machines/channel/splice/fundings.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';

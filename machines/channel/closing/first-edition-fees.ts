@@ -1,0 +1,124 @@
+import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { maxOf, minOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { closingFee } from '../../commitment/closing-transaction.ts';
+import type { NegotiatedChannel } from '../data.ts';
+import type { FeeRange } from '../effects.ts';
+import { ChannelViolation } from '../violation.ts';
+import { clamp, isBetween, isIn } from './fee-range.ts';
+import type { ClosingAnswer, ClosingRules } from './fees.ts';
+import { closingAtLimit, remoteScript } from './transaction.ts';
+
+/**
+ * These are the first edition's rules for the fee of a mutual close. No channel is closed by them any more. They stay
+ * because older journals hold signed messages that followed from them, and a replay must decide alike.
+ */
+export const firstClosingRules: ClosingRules = {
+  idealFee: idealClosingFee,
+  acceptableFees,
+  answer: answerClosing,
+  request: (channel, feeSatoshis, signer) => closingAtLimit(channel, feeSatoshis, channel[signer].dustLimitSatoshis),
+};
+
+/**
+ * Returns the fee of a mutual close at the chosen feerate, or the nearest one that propagates and that the opener can
+ * pay.
+ */
+function idealClosingFee(channel: NegotiatedChannel): Sat {
+  return clamp(closingFeeAt(channel, channel.closing.feeratePerKw), possibleFees(channel));
+}
+
+/**
+ * The opener pays at most this much beyond the fee that it prefers, since no forced close is that cheap. The accepter
+ * does not pay and may ask for all of it, as LDK does.
+ */
+const MOST_FOR_AGREEMENT_SAT = 1_000n;
+
+/**
+ * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
+ * propagates. The opener pays up to twice its preferred fee, where that is little.
+ */
+function acceptableFees(channel: NegotiatedChannel): FeeRange {
+  const possible = possibleFees(channel);
+  if (!channel.isOpener) return possible;
+  const idealSat = idealClosingFee(channel);
+  return { ...possible, maxFeeSatoshis: clamp(idealSat + minOf(idealSat, MOST_FOR_AGREEMENT_SAT), possible) };
+}
+
+/**
+ * Returns the fees between what nodes relay and what the opener has. If the accepter gets no output, the opener must
+ * keep one, since a transaction needs an output.
+ */
+function possibleFees(channel: NegotiatedChannel): FeeRange {
+  const { isOpener, toLocalMsat, toRemoteMsat, local, remote } = channel;
+  const [openerMsat, accepterMsat] = isOpener ? [toLocalMsat, toRemoteMsat] : [toRemoteMsat, toLocalMsat];
+  const [openerSat, accepterSat] = [toSatFloor(openerMsat), toSatFloor(accepterMsat)];
+  const dustSat = maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
+  const maxFeeSatoshis = maxOf(openerSat - (accepterSat < dustSat ? dustSat : 0n), 0n);
+  return { minFeeSatoshis: minOf(closingFeeAt(channel, FLOOR_FEERATE_PER_KW), maxFeeSatoshis), maxFeeSatoshis };
+}
+
+/**
+ * Answers a closing fee by the receiving node's rules, in their order (BOLT 2, "Legacy Closing Negotiation:
+ * closing_signed").
+ */
+function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_signed'>): ClosingAnswer {
+  const { feeSatoshis, feeRange: theirs } = message;
+  const { localFeeSatoshis, remoteFeeSatoshis } = channel.closing;
+  const ours = acceptableFees(channel);
+  const haveSent = localFeeSatoshis !== undefined;
+  if (feeSatoshis === localFeeSatoshis) return { kind: 'agree', feeSatoshis, reply: false };
+  if (haveSent && isIn(feeSatoshis, ours)) return { kind: 'agree', feeSatoshis, reply: true };
+  if (theirs !== undefined) return answerRange(channel, feeSatoshis, theirs, ours, haveSent);
+  if (haveSent && remoteFeeSatoshis !== undefined && !isBetween(feeSatoshis, localFeeSatoshis, remoteFeeSatoshis)) {
+    return refuse(
+      'closing_fee_not_between',
+      `a fee strictly between ${localFeeSatoshis} and ${remoteFeeSatoshis} sat`,
+      feeSatoshis,
+      'warning',
+    );
+  }
+  if (isIn(feeSatoshis, ours)) return { kind: 'agree', feeSatoshis, reply: true };
+  const midpoint = clamp((feeSatoshis + (localFeeSatoshis ?? idealClosingFee(channel))) / 2n, ours);
+  if (midpoint === feeSatoshis || midpoint === localFeeSatoshis) {
+    return refuse('closing_fee_stuck', 'a fee that can be met halfway', feeSatoshis, 'warning');
+  }
+  return { kind: 'propose', feeSatoshis: midpoint };
+}
+
+function answerRange(
+  channel: NegotiatedChannel,
+  feeSatoshis: Sat,
+  theirs: FeeRange,
+  ours: FeeRange,
+  haveSent: boolean,
+): ClosingAnswer {
+  const overlap = {
+    minFeeSatoshis: maxOf(ours.minFeeSatoshis, theirs.minFeeSatoshis),
+    maxFeeSatoshis: minOf(ours.maxFeeSatoshis, theirs.maxFeeSatoshis),
+  };
+  const expected = `a fee of ${overlap.minFeeSatoshis} to ${overlap.maxFeeSatoshis} sat`;
+  if (overlap.minFeeSatoshis > overlap.maxFeeSatoshis) {
+    const range = `${theirs.minFeeSatoshis} to ${theirs.maxFeeSatoshis}`;
+    return refuse(
+      'closing_no_overlap',
+      `a fee_range that meets ours (${ours.minFeeSatoshis} to ${ours.maxFeeSatoshis})`,
+      range,
+      'warning',
+    );
+  }
+  if (!haveSent && !channel.isOpener) {
+    return isIn(feeSatoshis, overlap)
+      ? { kind: 'agree', feeSatoshis, reply: true }
+      : { kind: 'propose', feeSatoshis: clamp(feeSatoshis, overlap) };
+  }
+  return refuse('closing_fee_outside_range', expected, feeSatoshis, 'error');
+}
+
+function closingFeeAt(channel: NegotiatedChannel, feeratePerKw: number): Sat {
+  return closingFee(feeratePerKw, [channel.localShutdownScript, remoteScript(channel)]);
+}
+
+function refuse(code: string, expected: string, got: bigint | string, answer: 'warning' | 'error'): ClosingAnswer {
+  return { kind: 'refuse', violation: new ChannelViolation(code, `expected ${expected}, got ${got}`, answer) };
+}

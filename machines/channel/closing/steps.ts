@@ -1,0 +1,130 @@
+import type { Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { channelIdOf, negotiated, type ChannelContext, type ChannelEnvironment, type Step } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import type { CloseCommand } from '../events.ts';
+import { warning } from '../failures.ts';
+import { always, step } from '../stepping.ts';
+import { closingRules } from './fees.ts';
+import { closingRequest, withRemoteScript } from './transaction.ts';
+
+/** Sends our `shutdown` (BOLT 2, "Closing Initiation: shutdown"). */
+function sendShutdown({ data }: ChannelContext): Step {
+  return {
+    effects: [
+      {
+        type: 'send',
+        message: { type: 'shutdown', channelId: channelIdOf(data), scriptpubkey: data.localShutdownScript },
+      },
+    ],
+  };
+}
+
+function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'>): Step {
+  return { data: withRemoteScript(data, message.scriptpubkey) };
+}
+
+/**
+ * The opener begins with the fee that it prefers and the range that it would accept (BOLT 2, "Legacy Closing
+ * Negotiation: closing_signed"). It does not repeat a proposal that the peer refused: some peers then end the
+ * connection each time, and with it all other channels.
+ */
+function openNegotiation({ data, environment }: ChannelContext): Step {
+  const { feeratePerKw, refusedFeeratePerKw } = data.closing;
+  if (!data.isOpener || feeratePerKw === refusedFeeratePerKw) return {};
+  return proposeFee(data, environment, closingRules(environment.policy).idealFee(negotiated(data)));
+}
+
+/** Notes the feerate that this node uses from now on. */
+const noteClosingFeerate = (
+  { data: { closing } }: ChannelContext,
+  { feeratePerKw, isChosen = closing.isChosen }: Pick<CloseCommand, 'feeratePerKw' | 'isChosen'>,
+): Step => ({ data: { closing: { ...closing, feeratePerKw, isChosen, refusedFeeratePerKw: undefined } } });
+
+const noteRefusedFee = ({ data: { closing } }: ChannelContext): Step => ({
+  data: { closing: { ...closing, refusedFeeratePerKw: closing.feeratePerKw } },
+});
+
+/** Answers with a fee of our own, or says that no fee suits both sides. */
+function counterFee({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Step {
+  const noted = { ...data, closing: { ...data.closing, remoteFeeSatoshis: message.feeSatoshis } };
+  const answer = closingRules(environment.policy).answer(negotiated(data), message);
+  switch (answer.kind) {
+    case 'refuse':
+      return {};
+    case 'decline':
+      return { data: noted, effects: [warning(data, answer.reason)] };
+    default:
+      return proposeFee(noted, environment, answer.feeSatoshis);
+  }
+}
+
+/** Both sides have signed the same fee, so the mutual close can be broadcast. */
+function agreeOnFee({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Step {
+  const channel = negotiated(data);
+  const { feeSatoshis, signature: remoteSignature } = message;
+  const answer = closingRules(environment.policy).answer(channel, message);
+  const reply =
+    answer.kind === 'agree' && answer.reply ? (proposeFee(data, environment, feeSatoshis).effects ?? []) : [];
+  return {
+    data: { agreedClosing: { feeSatoshis, remoteSignature } },
+    effects: [
+      ...reply,
+      { type: 'broadcastClosing', closing: closingRequest(channel, feeSatoshis, 'remote'), remoteSignature },
+    ],
+  };
+}
+
+/**
+ * Repeats the mutual close after a restart or a reconnection. The peer may not have our last signature, and the chain
+ * may not have the transaction.
+ */
+function repeatClosing({ data, environment }: ChannelContext, to: 'peer' | 'chain'): Step {
+  if (data.agreedClosing === undefined) return {};
+  const { feeSatoshis, remoteSignature } = data.agreedClosing;
+  if (to === 'peer') return { effects: proposeFee(data, environment, feeSatoshis).effects ?? [] };
+  return {
+    effects: [
+      { type: 'broadcastClosing', closing: closingRequest(negotiated(data), feeSatoshis, 'remote'), remoteSignature },
+    ],
+  };
+}
+
+function proposeFee(data: ChannelData, { policy }: ChannelEnvironment, feeSatoshis: Sat): Step {
+  const channel = negotiated(data);
+  const rules = closingRules(policy);
+  return {
+    data: { closing: { ...data.closing, localFeeSatoshis: feeSatoshis } },
+    effects: [
+      {
+        type: 'sendClosingSigned',
+        closing: rules.request(channel, feeSatoshis, 'local'),
+        feeRange: rules.acceptableFees(channel),
+      },
+    ],
+  };
+}
+
+export const cooperativeCloseActions = {
+  noteClose: step('close', (context, event) => ({
+    data: {
+      ...noteClosingFeerate(context, event).data,
+      localShutdownScript:
+        context.data.local.upfrontShutdownScript.length > 0
+          ? context.data.localShutdownScript
+          : (event.scriptpubkey ?? context.data.localShutdownScript),
+    },
+  })),
+  noteCloseTo: step('closeTo', ({ data }, { script }) =>
+    data.local.upfrontShutdownScript.length > 0 ? {} : { data: { localShutdownScript: script } },
+  ),
+  noteClosingFeerate: step(['close', 'closingFeerate'], noteClosingFeerate),
+  noteRefusedFee: always(noteRefusedFee),
+  sendShutdown: always(sendShutdown),
+  receiveShutdown: step('shutdown', receiveShutdown),
+  openNegotiation: always(openNegotiation),
+  counterFee: step('closing_signed', counterFee),
+  agreeOnFee: step('closing_signed', agreeOnFee),
+  repeatClosingSigned: always((context) => repeatClosing(context, 'peer')),
+  rebroadcastClosing: always((context) => repeatClosing(context, 'chain')),
+};

@@ -1,0 +1,71 @@
+/** With a pending splice, each commitment is signed once for each funding (BOLT 2, "Batching channel messages"). */
+import { equals } from 'uint8arrays/equals';
+import { MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
+import type { HtlcRows } from '../../htlc/htlc-table.ts';
+import { channelIdOf, negotiated, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelData, CommitmentSignatures, Funding } from '../data.ts';
+import type { ChannelEffect } from '../effects.ts';
+import { onEachFunding } from '../splice/fundings.ts';
+import { must, type Verdict } from '../violation.ts';
+import { remoteCommitment } from './requests.ts';
+
+type CommitmentSigned = MessageOf<'commitment_signed'>;
+
+export const MAX_BATCH_SIZE = 20;
+
+/** Returns our signatures for the peer's latest commitment on each funding. */
+export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelEffect[] {
+  const signed = onEachFunding(negotiated(data)).map((channel): ChannelEffect => ({
+    type: 'sendSigned',
+    message: 'commitment_signed',
+    commitment: remoteCommitment(channel, htlcs),
+  }));
+  if (signed.length === 1) return signed;
+  const messageType = MESSAGE_TYPE_NUMBERS.commitment_signed;
+  const start = { type: 'start_batch', channelId: channelIdOf(data), batchSize: signed.length, messageType } as const;
+  return [{ type: 'send', message: start }, ...signed];
+}
+
+export const batchViolation = ({ batchSize }: MessageOf<'start_batch'>): Verdict =>
+  must(batchSize <= MAX_BATCH_SIZE, 'batch_size', `a batch of at most ${MAX_BATCH_SIZE} messages`, batchSize);
+
+/** Any other start_batch is ignored. */
+export const startsBatch = ({ batchSize, messageType }: MessageOf<'start_batch'>): boolean =>
+  batchSize > 1 && messageType === MESSAGE_TYPE_NUMBERS.commitment_signed;
+
+/** Tells whether more signatures follow the one that comes next. */
+export const isBatchIncomplete = ({ commitmentBatch: batch }: ChannelData): boolean =>
+  batch !== undefined && batch.received.length + 1 < batch.size;
+
+export function collectCommitment(
+  { data: { commitmentBatch: batch } }: ChannelContext,
+  message: CommitmentSigned,
+): Step {
+  return batch === undefined ? {} : { data: { commitmentBatch: { ...batch, received: [...batch.received, message] } } };
+}
+
+/**
+ * Returns the peer's signatures for our next commitment on one funding. `last` is the message that completes them. A
+ * batch may also have some for fundings that a lock has ended, which are ignored (BOLT 2, "Committing Updates So Far:
+ * commitment_signed").
+ */
+export function signaturesFor(
+  { commitmentBatch: batch, splices }: ChannelData,
+  last: CommitmentSigned,
+  funding: Funding | undefined,
+): CommitmentSignatures | undefined {
+  const isForIt = ({ fundingTxid }: CommitmentSigned): boolean =>
+    fundingTxid !== undefined && funding !== undefined && equals(fundingTxid, funding.txid);
+  const isAlone = batch === undefined && splices === undefined;
+  const message = isAlone ? last : [...(batch?.received ?? []), last].find(isForIt);
+  return message && { signature: message.signature, htlcSignatures: message.htlcSignatures };
+}
+
+/** Returns the change of a row that takes the signatures of each funding. A guard has checked that all are there. */
+export const withSignatures = (data: ChannelData, last: CommitmentSigned): Partial<ChannelData> => ({
+  localSignatures: signaturesFor(data, last, data.funding),
+  ...(data.commitmentBatch && { commitmentBatch: undefined }),
+  ...(data.splices && {
+    splices: data.splices.map((each) => ({ ...each, localSignatures: signaturesFor(data, last, each.funding) })),
+  }),
+});

@@ -1,0 +1,149 @@
+import { equals } from 'uint8arrays';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { buildCommitment } from '../../commitment/commitment-transaction.ts';
+import { insertSecret, secretIndex } from '../../commitment/secrets.ts';
+import { verifyCommitmentSignatures } from '../../commitment/signatures.ts';
+import { isUncommitted, isUnsigned } from '../../htlc/htlc-states.ts';
+import { isAwaitingRevocation, negotiated, type ChannelContext } from '../context.ts';
+import type { NegotiatedChannel } from '../data.ts';
+import { isFirstEdition } from '../policy.ts';
+import { hasDeferredLock, onSplice, violationOnAnyFunding } from '../splice/fundings.ts';
+import type { Guards, Rules } from '../stepping.ts';
+import { ChannelViolation, firstViolation, must, refused, type Verdict } from '../violation.ts';
+import { batchViolation, isBatchIncomplete, signaturesFor, startsBatch } from './batches.ts';
+import { localCommitment, type CommitmentRequest } from './requests.ts';
+
+/** Checks all signatures for our next commitment (BOLT 2, "Committing Updates So Far: commitment_signed"). */
+function commitmentViolation(
+  { data, htlcs, environment }: ChannelContext,
+  message: MessageOf<'commitment_signed'>,
+): Verdict {
+  if (data.remoteNextPoint === undefined) {
+    return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
+  }
+  const splice = data.splices?.at(-1);
+  if (splice !== undefined && splice.localSignatures === undefined) {
+    // The first signature on a splice is for our present commitment (BOLT 2, "The commitment_signed Message").
+    const request = localCommitment(onSplice(data, splice), htlcs, environment.localPoint, 'latest');
+    return signatureViolation(request, message.signature, message.htlcSignatures, 'warning');
+  }
+  if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
+    return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
+  // The row and the journal take a message of a batch unchecked, and one for an ended funding is never checked.
+  const { length } = message.htlcSignatures;
+  if (data.commitmentBatch !== undefined && length > htlcs.size)
+    return new ChannelViolation('batch_signatures', `expected at most ${htlcs.size} HTLC signatures, got ${length}`);
+  if (isBatchIncomplete(data)) return undefined;
+  return violationOnAnyFunding(data, (channel) => {
+    const signed = signaturesFor(data, message, channel.funding);
+    // The peer rightly signs for the locked splice only. It repeats its signature on a later connection.
+    if (signed === undefined && hasDeferredLock(data))
+      return new ChannelViolation(
+        'splice_removed',
+        'a reorg has removed the locked splice: wait until it is deep again',
+      );
+    if (signed === undefined)
+      return new ChannelViolation('batch_incomplete', 'expected a commitment_signed for each funding', 'error');
+    const request = localCommitment(channel, htlcs, environment.localPoint, 'next');
+    return signatureViolation(request, signed.signature, signed.htlcSignatures, 'warning');
+  });
+}
+
+export function signatureViolation(
+  request: CommitmentRequest,
+  signature: Uint8Array,
+  htlcSignatures: readonly Uint8Array[],
+  answer: 'warning' | 'error',
+): Verdict {
+  const built = buildCommitment(request.parameters, request.commitmentNumber, request.keys, request.spec);
+  const wrong = verifyCommitmentSignatures(built, signature, htlcSignatures);
+  if (wrong === undefined) return undefined;
+  return new ChannelViolation(
+    wrong.code,
+    `commitment ${request.commitmentNumber}: ${wrong.message}`,
+    answer,
+    wrong.details,
+  );
+}
+
+/**
+ * Checks the revealed secret. If it does not belong to the revoked commitment's point, the channel fails (BOLT 2,
+ * "Completing the Transition to the Updated State: revoke_and_ack").
+ */
+function revocationViolation(channel: NegotiatedChannel, message: MessageOf<'revoke_and_ack'>): Verdict {
+  const secret = message.perCommitmentSecret;
+  const opens =
+    secp256k1.isSecretKey(secret) &&
+    channel.remoteCurrentPoint !== undefined &&
+    equals(secp256k1.publicKey(secret), channel.remoteCurrentPoint);
+  return firstViolation(
+    () =>
+      must(
+        opens,
+        'revocation_secret',
+        `the secret of the peer's commitment ${channel.remoteRevocations}`,
+        'one that does not open its point',
+        'error',
+      ),
+    () =>
+      must(
+        secp256k1.isPublicKey(message.nextPerCommitmentPoint),
+        'revocation_next_point',
+        'next_per_commitment_point on the curve',
+        'another',
+        'error',
+      ),
+  );
+}
+
+/**
+ * Checks that the secret comes from the same seed as those before it (BOLT 2, "Completing the Transition to the Updated
+ * State: revoke_and_ack").
+ */
+function secretChainViolation(data: ChannelContext['data'], message: MessageOf<'revoke_and_ack'>): Verdict {
+  return refused('error', () =>
+    insertSecret(data.remoteSecrets, secretIndex(data.remoteRevocations), message.perCommitmentSecret),
+  );
+}
+
+/** Tells whether an update waits for our next commitment_signed. */
+const hasUpdatesToSign = ({ data, htlcs }: ChannelContext): boolean =>
+  htlcs.hasUnsigned || data.feeUpdates.some(({ state }) => isUnsigned(state));
+
+/** Tells whether an update waits for the peer's next commitment_signed. */
+const hasUpdatesToReceive = ({ data, htlcs }: ChannelContext): boolean =>
+  htlcs.hasUncommitted || data.feeUpdates.some(({ state }) => isUncommitted(state));
+
+/** Tells whether no HTLC and no feerate update is left, so that neither commitment can change any more. */
+const isDrained = ({ data, htlcs }: ChannelContext): boolean => htlcs.size === 0 && data.feeUpdates.length === 0;
+
+/**
+ * Tells whether nothing is left to settle but a feerate that the peer proposed. Both sides have committed to it, and
+ * only the peer's revocation is missing.
+ */
+const lacksOnlyFeerate = (context: ChannelContext): boolean =>
+  !context.data.isOpener &&
+  context.htlcs.size === 0 &&
+  isAwaitingRevocation(context.data) &&
+  !hasUpdatesToReceive(context);
+
+export const commitmentRules = {
+  commitment_signed: commitmentViolation,
+  revoke_and_ack: ({ data }, message) =>
+    revocationViolation(negotiated(data), message) ?? secretChainViolation(data, message),
+  start_batch: (_context, message) => batchViolation(message),
+} satisfies Partial<Rules>;
+
+export const commitmentGuards = {
+  hasUpdatesToSign: ({ context }) => hasUpdatesToSign(context),
+  hasUpdatesToReceive: ({ context }) => hasUpdatesToReceive(context),
+  hasNothingToReceive: ({ context }) => !hasUpdatesToReceive(context),
+  hasNothingToSign: ({ context }) => !hasUpdatesToSign(context),
+  isDrained: ({ context }) => isDrained(context) && !isAwaitingRevocation(context.data),
+  lacksOnlyFeerate: ({ context }) => lacksOnlyFeerate(context) && !isFirstEdition(context.environment.policy),
+  startsBatch: ({ event }) => event.type === 'start_batch' && startsBatch(event),
+  isBatchIncomplete: ({ context }) => isBatchIncomplete(context.data),
+  isNoSignature: ({ event }) =>
+    event.type === 'message' && !['commitment_signed', 'warning', 'error'].includes(event.message.type),
+} satisfies Guards;

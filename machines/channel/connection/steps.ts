@@ -1,0 +1,139 @@
+import { assertEvent } from 'xstate';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { commitmentMessages } from '../commitments/batches.ts';
+import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import type { ChannelEffect } from '../effects.ts';
+import type { ChannelEvent } from '../events.ts';
+import { failureOf, warn } from '../failures.ts';
+import { violationIn } from '../rules.ts';
+import { fundingRecords, namesUnknownSplice } from '../splice/reestablishing.ts';
+import { always, step, tell } from '../stepping.ts';
+import { withoutRefusedFeerate } from '../updates/refused-feerate.ts';
+import { rollBackUnsigned, signedUpdates, waitingRemovals } from '../updates/steps.ts';
+import { ChannelViolation } from '../violation.ts';
+import { missesCommitment, missesRevocation, reestablishMessage } from './rules.ts';
+
+type Reestablish = MessageOf<'channel_reestablish'>;
+
+/**
+ * Sends channel_reestablish, the first message for a channel on a new connection (BOLT 2, "Message Retransmission").
+ */
+function sendReestablish({ data, environment }: ChannelContext): Step {
+  const message = reestablishMessage(data, channelIdOf(data), environment.localPoint);
+  return { effects: [{ type: 'sendReestablish', message: { ...message, ...fundingRecords(data) } }] };
+}
+
+/**
+ * Asks the peer to close the channel. A node that should expect commitment 0 must fail the channel and broadcast its
+ * own commitment (BOLT 2, "Message Retransmission"). lnd closes for nothing else, since an `error` only makes it pause.
+ */
+function askToClose({ data, environment }: ChannelContext): Step {
+  const message = reestablishMessage(data, channelIdOf(data), environment.localPoint);
+  return { effects: [{ type: 'sendReestablish', message: { ...message, nextCommitmentNumber: 0 } }] };
+}
+
+/**
+ * Sends again what the peer missed. All of it follows from the channel's state. channel_ready comes first, since the
+ * others need it. Our last revocation and our last commitment follow in their first order (BOLT 2, "Message
+ * Retransmission"), then the removals that are not signed yet. A peer that began to negotiate a mutual close before it
+ * had our last commitment_signed does not want that message any more: see `earlyClosing`.
+ */
+function resume(
+  { data: before, htlcs, environment }: ChannelContext,
+  message: Reestablish,
+  order: 'revocationFirst' | 'commitmentFirst' | 'revocationOnly',
+): Step {
+  const data = missesCommitment(before, message) ? withoutRefusedFeerate(before) : before;
+  const context = { data, htlcs, environment };
+  const ready: ChannelEffect[] = data.localReady && startsFromZero(data, message) ? [{ type: 'sendReady' }] : [];
+  const revocation: ChannelEffect[] = missesRevocation(data, message)
+    ? [{ type: 'sendRevocation', revokedCommitmentNumber: data.localCommitmentNumber - 1 }]
+    : [];
+  const commitment: ChannelEffect[] =
+    order !== 'revocationOnly' && missesCommitment(data, message)
+      ? [...signedUpdates(context), ...commitmentMessages(data, htlcs)]
+      : [];
+  const again = order === 'commitmentFirst' ? [...commitment, ...revocation] : [...revocation, ...commitment];
+  return {
+    data: { feeUpdates: data.feeUpdates, replacedCommitments: data.replacedCommitments },
+    effects: [...ready, ...again, ...waitingRemovals(context)],
+  };
+}
+
+/**
+ * Tells whether neither side has a second commitment or a splice yet. Until then channel_ready is sent again (BOLT 2,
+ * "Message Retransmission").
+ */
+const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
+  data.localCommitmentNumber === 0 &&
+  message.nextCommitmentNumber === 1 &&
+  data.splices === undefined &&
+  data.formerFundings === undefined &&
+  !namesUnknownSplice(data, message);
+
+/**
+ * Repeats notices after a restart, since the actors that forward and get paid may not have heard them. To hear one
+ * twice does no harm. An HTLC whose removal a quiescence held back is decided, though: reported again, it might be
+ * forwarded or taken as a payment while the channel fails it.
+ */
+function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): Step {
+  const received = htlcs
+    .inState('RCVD_ADD_ACK_REVOCATION')
+    .filter(({ details }) => !heldRemovals.some(({ id }) => id === details.id))
+    .map(({ details }): ChannelEffect => ({ type: 'htlcReceived', htlc: details }));
+  const fulfilled = [...htlcs.rows()].flatMap(({ details, removal }): ChannelEffect[] =>
+    details.direction === 'offered' && removal?.kind === 'fulfilled'
+      ? [{ type: 'htlcFulfilled', htlc: details, paymentPreimage: removal.paymentPreimage }]
+      : [],
+  );
+  return { effects: [...received, ...fulfilled] };
+}
+
+function unexpected(event: ChannelEvent): ChannelViolation {
+  const name = event.type === 'message' ? event.message.type : event.type;
+  return new ChannelViolation('unexpected_message', `${name} does not belong to the channel's present state`);
+}
+
+export const connectionActions = {
+  deliver: tell(({ event }) => {
+    assertEvent(event, 'message');
+    return event.message;
+  }),
+  noteFeatures: step('connected', (_context, { features }) => ({ data: { features } })),
+  rollBackUnsigned: always((context) => rollBackUnsigned(context)),
+  sendReestablish: always(sendReestablish),
+  askToClose: always(askToClose),
+  resumeRevocationFirst: step('channel_reestablish', (context, message) => resume(context, message, 'revocationFirst')),
+  resumeCommitmentFirst: step('channel_reestablish', (context, message) => resume(context, message, 'commitmentFirst')),
+  resumeRevocation: step('channel_reestablish', (context, message) => resume(context, message, 'revocationOnly')),
+  tellReestablished: tell(() => ({ type: 'reestablished' })),
+  tellFallenBehind: tell(() => {
+    const reason = 'this node has lost state: the peer holds a revocation that we do not remember having given';
+    return { type: 'fallBehind', failure: { code: 'fallen_behind', reason, by: 'local' } };
+  }),
+  tellOutdated: tell(({ event }) => ({ type: 'fallBehind', failure: failureOf(event) })),
+  warnOfViolation: always((context, event) => {
+    const violation = violationIn(context, event);
+    return violation?.answer === 'warning' ? warn(context, violation) : {};
+  }),
+  dropOrFail: tell(({ context, event }) => {
+    const violation = violationIn(context, event);
+    if (violation?.answer !== 'error') return { type: 'dropConnection' };
+    return { type: 'fail', failure: { code: violation.code, reason: violation.message, by: 'local' } };
+  }),
+  warnOfUnexpected: always((context, event) => warn(context, unexpected(event))),
+  dropConnection: tell(() => ({ type: 'dropConnection' })),
+  hangUp: always((_context, event) => {
+    const { reason } = failureOf(event);
+    return {
+      effects: [{ type: 'disconnect', reason: event.type === 'error' ? `the peer says: “${reason}”` : reason }],
+    };
+  }),
+  failOnPeerError: tell(({ event }) => ({ type: 'fail', failure: failureOf(event) })),
+  failOnUnexpected: tell(({ event }) => {
+    const { code, message: reason } = unexpected(event);
+    return { type: 'fail', failure: { code, reason, by: 'local' } };
+  }),
+  repeatNotices: always(repeatNotices),
+};

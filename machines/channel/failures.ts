@@ -1,0 +1,85 @@
+/** Says why a channel fails, and tells the peer with an `error` or a `warning`. */
+import { fromString } from 'uint8arrays';
+import { printableText } from '../../protocols/wire/text.ts';
+import { channelIdOf, type ChannelContext, type Step } from './context.ts';
+import type { ChannelData, ChannelFailure } from './data.ts';
+import type { ChannelEffect } from './effects.ts';
+import type { ChannelEvent } from './events.ts';
+import type { ChannelViolation } from './violation.ts';
+
+/** A channel that its owner closes by force has this failure code. */
+export const FORCED = 'force_close';
+
+/** A channel that made room for another one has this failure code. */
+const PLACE_NEEDED = 'place_needed';
+
+/** Tells whether nothing of an abandoned channel is to be remembered. */
+export const isForgotten = ({ failure }: ChannelData): boolean => failure?.code === PLACE_NEEDED;
+
+export function failureOf(event: ChannelEvent): ChannelFailure {
+  if (event.type === 'fail' || event.type === 'fallBehind') return event.failure;
+  if (event.type === 'outdated')
+    return { code: 'fallen_behind', reason: 'this node has lost state: its tower knows a later one', by: 'local' };
+  if (event.type === 'error') return { code: 'peer_error', reason: printableText(event.data), by: 'remote' };
+  if (event.type === 'fundingUnavailable') return { code: 'funding_unavailable', reason: event.reason, by: 'local' };
+  if (event.type === 'answerOverdue')
+    return { code: 'answer_overdue', reason: `the peer has not sent ${event.message} in time`, by: 'remote' };
+  if (event.type === 'openingTimedOut') {
+    return { code: 'opening_timed_out', reason: 'the peer did not go on with the opening in time', by: 'local' };
+  }
+  if (event.type === 'fundingDepth') {
+    return {
+      code: 'wrong_funding',
+      reason: 'the funding output does not pay the agreed amount to the agreed script',
+      by: 'local',
+    };
+  }
+  if (event.type === 'fundingSpent') {
+    return {
+      code: 'wrong_funding',
+      reason: 'what was named as the funding output is another one, and it is spent',
+      by: 'local',
+    };
+  }
+  if (event.type === 'placeNeeded') {
+    return { code: PLACE_NEEDED, reason: 'the channel failed before its funding confirmed', by: 'local' };
+  }
+  if (event.type === 'fundingTimedOut')
+    return { code: 'funding_timed_out', reason: 'the funding did not confirm within 2016 blocks', by: 'local' };
+  if (event.type === 'fundingDoubleSpent')
+    return { code: 'funding_double_spent', reason: 'another transaction spent the coins of the funding', by: 'local' };
+  return { code: 'connection_lost', reason: 'the connection was lost before the channel was funded', by: 'remote' };
+}
+
+/**
+ * Sends an `error`, which names the channel and says in printable text what was wrong (BOLT 1, "The error and warning
+ * Messages").
+ */
+export function errorMessage({ data }: ChannelContext, failure: ChannelFailure): Step {
+  return {
+    effects: [
+      { type: 'send', message: { type: 'error', channelId: channelIdOf(data), data: printable(failure.reason) } },
+    ],
+  };
+}
+
+/** Sends a `warning` and then closes the connection (BOLT 1, "The error and warning Messages"). */
+export function warn({ data }: ChannelContext, violation: ChannelViolation): Step {
+  return { effects: [warning(data, violation.message), { type: 'disconnect', reason: violation.message }] };
+}
+
+/**
+ * Returns a `warning`, which by itself ends neither the channel nor the connection (BOLT 1, "The error and warning
+ * Messages").
+ */
+export const warning = (data: ChannelData, reason: string): ChannelEffect => ({
+  type: 'send',
+  message: { type: 'warning', channelId: channelIdOf(data), data: printable(reason) },
+});
+
+const MAX_TEXT_BYTES = 1_000;
+
+/** Returns printable ASCII of limited length, as BOLT 1 wants it in errors and warnings. */
+export function printable(reason: string): Uint8Array {
+  return fromString(reason.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_TEXT_BYTES), 'ascii');
+}

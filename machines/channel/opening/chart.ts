@@ -1,0 +1,162 @@
+import { and } from 'xstate';
+import { closingEstimate, online, refuse } from '../chart-parts.ts';
+import { channelSetup } from '../setup.ts';
+
+/** A second channel_ready may bring another alias, and changes nothing else (BOLT 2, "The channel_ready Message"). */
+export const redundantReady = { channel_ready: [{ guard: 'bringsNewAlias', actions: 'noteAlias' }, {}] } as const;
+
+/**
+ * A channel may begin to shut down before the peer's channel_ready has come. The message may still follow, and so may
+ * updates that the peer made before it knew of the shutdown.
+ */
+export const lateReady = {
+  channel_ready: [{ guard: 'knowsSecondPoint' }, refuse, { actions: 'receiveReady' }],
+} as const;
+
+/** A channel of an earlier version gets its alias while the peer can hear of it (BOLT 2, "Message Retransmission"). */
+export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), actions: 'giveAlias' } } as const;
+
+/**
+ * The funding output is not what both agreed on (BOLT 2, "The funding_created Message"). No commitment can spend it,
+ * so none is broadcast. Only a zero-conf channel can have had money at stake.
+ */
+export const wrongFunding = {
+  guard: 'paysSomethingElse',
+  target: '#channel.lifecycle.abandoned',
+  actions: ['sendError', 'abandon'],
+} as const;
+
+const abandon = { target: '#channel.lifecycle.abandoned', actions: 'abandon' } as const;
+const abandonWithError = { target: '#channel.lifecycle.abandoned', actions: ['sendError', 'abandon'] } as const;
+
+/** The opening ends when both sides have a signature for their first commitment. */
+export const opening = channelSetup.createStateConfig({
+  description:
+    'Both sides agree on a new channel. No money is at stake yet, so any fault ends the attempt. ' +
+    '(BOLT 2, "Channel Establishment v1")',
+  initial: 'idle',
+  on: {
+    fail: abandonWithError,
+    disconnected: abandon,
+    dropConnection: abandon,
+    restored: abandon,
+    openingTimedOut: abandonWithError,
+    fundingUnavailable: abandonWithError,
+    fundingDepth: {},
+    fundingSpent: {},
+    '*': { guard: 'isUnexpected', actions: 'failOnUnexpected' },
+  },
+  states: {
+    idle: {
+      description: 'No message about the channel was sent yet. (BOLT 2, "Channel Establishment v1")',
+      on: {
+        open: [
+          { guard: 'cannotOpen', target: '#channel.lifecycle.abandoned', actions: 'refuseToOpen' },
+          { target: 'awaitingAcceptance', actions: 'sendOpenChannel' },
+        ],
+        open_channel: [refuse, { target: 'awaitingFunding', actions: 'acceptChannel' }],
+        recover: '#channel.lifecycle.fallenBehind',
+      },
+    },
+    awaitingAcceptance: {
+      description:
+        'This node sent open_channel. The peer has to answer with accept_channel. (BOLT 2, "The open_channel Message")',
+      on: { accept_channel: [refuse, { target: 'fundingTransaction', actions: 'requestFunding' }] },
+    },
+    fundingTransaction: {
+      description:
+        'The peer accepted. The wallet of this node makes the funding transaction, but does not broadcast it yet. ' +
+        '(BOLT 2, "The funding_created Message")',
+      on: {
+        fundingReady: { target: 'awaitingSignature', actions: 'createFunding' },
+      },
+    },
+    awaitingSignature: {
+      description:
+        'The peer has to sign the first commitment with funding_signed. Only then may this node broadcast the ' +
+        'funding transaction. ' +
+        '(BOLT 2, "The funding_signed Message")',
+      on: {
+        funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
+        // The node holds a funding_signed back until those of the whole batch are there, so the channel_ready of a peer
+        // that trusts us may overtake it. Only the first counts, since an opening keeps its journal in memory.
+        channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
+      },
+    },
+    awaitingFunding: {
+      description:
+        'This node accepted. The peer has to name the funding output with funding_created. ' +
+        '(BOLT 2, "The funding_created Message")',
+      on: { funding_created: [refuse, { target: '#channel.lifecycle.confirming', actions: 'signFunding' }] },
+    },
+  },
+});
+
+/** Both sides wait until the funding is deep enough for each of them. */
+export const confirming = channelSetup.createStateConfig({
+  description:
+    'The funding transaction waits for confirmations. Each side sends channel_ready when it has seen enough. ' +
+    '(BOLT 2, "The channel_ready Message")',
+  type: 'parallel',
+  onDone: [{ guard: online, target: 'normal', actions: 'tellUsable' }, { target: 'normal' }],
+  on: {
+    ...redundantReady,
+    ...lateAlias,
+    ...closingEstimate,
+    shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
+    close: { target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
+  },
+  states: {
+    depth: {
+      description: 'Has this node seen enough confirmations? (BOLT 2, "The channel_ready Message")',
+      initial: 'shallow',
+      states: {
+        shallow: {
+          description:
+            'The funding transaction has fewer confirmations than minimum_depth. (BOLT 2, "The channel_ready Message")',
+          always: { guard: 'isZeroConf', target: 'waived', actions: ['noteReady', 'sendReady'] },
+          on: {
+            fundingDepth: [
+              wrongFunding,
+              {
+                guard: and(['isDeepEnough', online]),
+                target: 'deep',
+                actions: ['noteDepth', 'noteReady', 'sendReady'],
+              },
+              { guard: 'isDeepEnough', target: 'deep', actions: ['noteDepth', 'noteReady'] },
+              { actions: 'noteDepth' },
+            ],
+          },
+        },
+        waived: {
+          description:
+            'This node trusts the opener, or is the opener, and sent channel_ready without waiting for a block. ' +
+            '(BOLT 2, "The channel_ready Message")',
+          type: 'final',
+        },
+        deep: {
+          description:
+            'This node has seen enough confirmations and sent channel_ready. It repeats the message on a new ' +
+            'connection if no update was signed since. ' +
+            '(BOLT 2, "The channel_ready Message")',
+          type: 'final',
+        },
+      },
+    },
+    theirs: {
+      description: 'Has the peer seen enough confirmations? (BOLT 2, "The channel_ready Message")',
+      initial: 'awaited',
+      states: {
+        awaited: {
+          description: 'The peer has not sent channel_ready yet. (BOLT 2, "The channel_ready Message")',
+          always: { guard: 'knowsSecondPoint', target: 'received' },
+          on: { channel_ready: [refuse, { target: 'received', actions: 'receiveReady' }] },
+        },
+        received: {
+          description: 'The peer sent channel_ready. (BOLT 2, "The channel_ready Message")',
+          type: 'final',
+        },
+      },
+    },
+  },
+});

@@ -1,0 +1,374 @@
+import { equals } from 'uint8arrays';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { isValidShutdownScript } from '../../commitment/closing-transaction.ts';
+import { openerCost } from '../../commitment/fees.ts';
+import { FORMAT } from '../commitments/balances.ts';
+import { localCommitment } from '../commitments/requests.ts';
+import { signatureViolation } from '../commitments/rules.ts';
+import { negotiated, type ChannelContext } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import { hasNegotiated, type ChannelFeature } from '../features.ts';
+import { channelReserve, LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../policy.ts';
+import type { Guards, Rules } from '../stepping.ts';
+import { feeShareViolation, highestFeerate } from '../updates/fee-exposure.ts';
+import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
+import { channelIdOfFunding } from './channel-id.ts';
+import { channelTypeOf, hasVariation, variations } from './channel-type.ts';
+
+type OpenChannel = MessageOf<'open_channel'>;
+type AcceptChannel = MessageOf<'accept_channel'>;
+
+/** This is the highest of Bitcoin Core's dust thresholds for segwit outputs (BOLT 3, "Dust Limits"). */
+const MIN_DUST_LIMIT_SATOSHIS = 354n;
+/**
+ * With at most this many HTLCs a commitment_signed fits into a message, and a penalty into a transaction (BOLT 2, "The
+ * open_channel Message").
+ */
+const MAX_ACCEPTED_HTLCS = 483;
+
+/**
+ * Checks what the accepter must or may refuse. Every broken rule ends the opening with an `error` (BOLT 2, "The
+ * open_channel Message").
+ */
+function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message: OpenChannel): Verdict {
+  // BOLT 2 wants no reserve below a dust limit, so that each commitment has an output. A provider may ask none of its
+  // client, as LDK, eclair and Core Lightning allow. The opener's own reserve then ensures that output.
+  const asksNoReserve = message.channelReserveSatoshis === 0n;
+  return firstViolation(
+    () =>
+      must(
+        equals(message.chainHash, data.chainHash),
+        'open_chain',
+        `chain ${hexOf(data.chainHash)}`,
+        hexOf(message.chainHash),
+        'error',
+      ),
+    () => channelTypeViolation(data, message.channelType),
+    // A provider may make a just-in-time channel little larger than its first payment.
+    () => fundsViolation(data.isJit ? { ...policy, minFundingSatoshis: 0n } : policy, message, 'the accepter'),
+    () =>
+      must(
+        message.fundingSatoshis === data.fundingSatoshis,
+        'open_other_amount',
+        `funding of ${data.fundingSatoshis} sat`,
+        message.fundingSatoshis,
+        'error',
+      ),
+    () => feerateViolation(policy, highestFeerate(data, policy), message.feeratePerKw),
+    () => sideViolation(policy, message, message.fundingSatoshis, asksNoReserve),
+    () => (asksNoReserve ? undefined : reserveViolation(data, message, 'open_reserve_below_our_dust')),
+    () => beginningViolation(message),
+    () => (asksNoReserve ? openersReserveViolation(policy, message) : undefined),
+  );
+}
+
+/** Checks that the opener begins with the reserve that this node asks of it. */
+function openersReserveViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat, feeratePerKw }: Terms): Verdict {
+  const reserveSat = channelReserve(fundingSatoshis, policy);
+  const openerSat = fundingSatoshis - toSatCeil(pushMsat) - openerCost(FORMAT, feeratePerKw, 0);
+  return must(
+    openerSat >= reserveSat,
+    'open_below_reserve',
+    `an opener that asks for no reserve to begin with its own of ${reserveSat} sat`,
+    `${openerSat} sat`,
+    'error',
+  );
+}
+
+/** Checks what the opener must not send, before it sends it (BOLT 2, "The open_channel Message"). */
+export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pushMsat: Msat): Verdict {
+  const { fundingSatoshis, feeratePerKw, local } = data;
+  const terms = { fundingSatoshis, pushMsat, feeratePerKw, channelReserveSatoshis: local.channelReserveSatoshis };
+  return firstViolation(
+    () => fundsViolation(policy, terms, 'this node'),
+    () => featureViolation(data),
+    () => feerateViolation(policy, highestFeerate(data, policy), feeratePerKw),
+    () => beginningViolation(terms),
+    () => {
+      const costMsat = toMsat(openerCost(FORMAT, feeratePerKw, 0));
+      return feeShareViolation(policy, feeratePerKw, costMsat, toMsat(fundingSatoshis) - pushMsat);
+    },
+  );
+}
+
+/** Checks that the peer offers the features that the channel needs. */
+function featureViolation(data: ChannelData): Verdict {
+  const needs = (isNeeded: boolean, name: ChannelFeature, advice: string): Verdict =>
+    isNeeded && !hasNegotiated(data, name)
+      ? new ChannelViolation('open_feature_missing', `the peer does not offer ${name}: ${advice}`, 'error')
+      : undefined;
+  const isLarge = data.fundingSatoshis >= LARGE_CHANNEL_SATOSHIS;
+  const isPromised = data.local.upfrontShutdownScript.length > 0;
+  return (
+    needs(isLarge, 'option_support_large_channel', `open at most ${LARGE_CHANNEL_SATOSHIS - 1n} sat with it`) ??
+    needs(isPromised, 'option_upfront_shutdown_script', 'name the address when you close the channel') ??
+    needs(hasVariation(data, 'option_zeroconf'), 'option_zeroconf', 'open a channel that waits for its confirmations')
+  );
+}
+
+type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' | 'channelReserveSatoshis'>;
+
+/** Checks the amounts on their own. `whose` names this node to the reader of the refusal. */
+function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
+  const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
+  return firstViolation(
+    () =>
+      must(
+        fundingSatoshis >= policy.minFundingSatoshis && fundingSatoshis <= policy.maxFundingSatoshis,
+        'open_funding_amount',
+        `funding of ${policy.minFundingSatoshis} to ${policy.maxFundingSatoshis} sat`,
+        `${fundingSatoshis}: ${whose} sets this limit by channel.${setting}`,
+        'error',
+      ),
+    () =>
+      must(
+        pushMsat <= toMsat(fundingSatoshis),
+        'open_push_amount',
+        `push_msat of at most ${toMsat(fundingSatoshis)}`,
+        pushMsat,
+        'error',
+      ),
+  );
+}
+
+/**
+ * Checks the first commitment. The opener must be able to pay its fee, and at least one side must have more than the
+ * reserve.
+ */
+function beginningViolation({ fundingSatoshis, pushMsat, feeratePerKw, channelReserveSatoshis }: Terms): Verdict {
+  const costSat = openerCost(FORMAT, feeratePerKw, 0);
+  const openerSat = fundingSatoshis - toSatCeil(pushMsat);
+  return firstViolation(
+    () =>
+      must(
+        openerSat >= costSat,
+        'open_fee_unaffordable',
+        `the opener to have at least ${costSat} sat for the fee and both anchors of the first commitment`,
+        `${openerSat} sat`,
+        'error',
+      ),
+    () =>
+      must(
+        openerSat - costSat > channelReserveSatoshis || toSatFloor(pushMsat) > channelReserveSatoshis,
+        'open_below_reserve',
+        `at least one side to begin above the channel reserve of ${channelReserveSatoshis} sat`,
+        `${openerSat - costSat} and ${toSatFloor(pushMsat)} sat`,
+        'error',
+      ),
+  );
+}
+
+/** Checks that the peer's reserve is not below our dust limit (BOLT 2, "The accept_channel Message"). */
+function reserveViolation(data: ChannelData, message: OpenChannel | AcceptChannel, code: string): Verdict {
+  return must(
+    message.channelReserveSatoshis >= data.local.dustLimitSatoshis,
+    code,
+    `channel_reserve_satoshis of at least our dust limit ${data.local.dustLimitSatoshis}`,
+    message.channelReserveSatoshis,
+    'error',
+  );
+}
+
+/** Checks what the opener must or may refuse (BOLT 2, "The accept_channel Message"). */
+function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, message: AcceptChannel): Verdict {
+  const maxDepth = hasVariation(data, 'option_zeroconf') ? 0 : policy.maxMinimumDepth;
+  return firstViolation(
+    () => channelTypeViolation(data, message.channelType),
+    () =>
+      must(
+        message.minimumDepth <= maxDepth,
+        'accept_minimum_depth',
+        maxDepth === 0 ? 'minimum_depth 0 for a zero-conf channel' : `minimum_depth of at most ${maxDepth}`,
+        message.minimumDepth,
+        'error',
+      ),
+    () => reserveViolation(data, message, 'accept_reserve_below_our_dust'),
+    () =>
+      must(
+        message.dustLimitSatoshis <= data.local.channelReserveSatoshis,
+        'accept_dust_above_our_reserve',
+        `dust_limit_satoshis of at most our reserve ${data.local.channelReserveSatoshis}`,
+        message.dustLimitSatoshis,
+        'error',
+      ),
+    () => sideViolation(policy, message, data.fundingSatoshis),
+  );
+}
+
+/**
+ * This node opens and accepts only channels with option_anchors and option_static_remotekey (BOLT 2, "Defined Channel
+ * Types"). Their variations are decided when the channel is made.
+ */
+function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undefined): Verdict {
+  const names = ['option_static_remotekey', 'option_anchors', ...variations.filter((name) => hasVariation(data, name))];
+  return must(
+    channelType !== undefined && equals(channelType, channelTypeOf(data)),
+    'channel_type',
+    `channel_type ${hexOf(channelTypeOf(data))} (${names.join(' and ')})`,
+    channelType === undefined ? 'none' : hexOf(channelType),
+    'error',
+  );
+}
+
+/**
+ * The feerate must be neither too small for timely processing nor unreasonably large (BOLT 2, "The open_channel
+ * Message").
+ */
+export function feerateViolation(
+  policy: ChannelPolicy,
+  highestPerKw: number,
+  feeratePerKw: number,
+  answer: 'warning' | 'error' = 'error',
+): Verdict {
+  return must(
+    feeratePerKw >= policy.minFeeratePerKw && feeratePerKw <= highestPerKw,
+    'feerate_out_of_bounds',
+    `feerate_per_kw of ${policy.minFeeratePerKw} to ${highestPerKw}`,
+    feeratePerKw,
+    answer,
+  );
+}
+
+/** Checks the fields that open_channel and accept_channel share, since the same requirements hold for both. */
+function sideViolation(
+  policy: ChannelPolicy,
+  message: OpenChannel | AcceptChannel,
+  fundingSatoshis: Sat,
+  asksNoReserve = false,
+): Verdict {
+  const bound = (holds: boolean, code: string, expected: string, got: bigint | number): Verdict =>
+    must(holds, code, expected, got, 'error');
+  return firstViolation(
+    () =>
+      bound(
+        message.toSelfDelay <= policy.maxToSelfDelay,
+        'to_self_delay',
+        `to_self_delay of at most ${policy.maxToSelfDelay}`,
+        message.toSelfDelay,
+      ),
+    () =>
+      bound(
+        message.maxAcceptedHtlcs <= MAX_ACCEPTED_HTLCS && message.maxAcceptedHtlcs > 0,
+        'max_accepted_htlcs',
+        `max_accepted_htlcs of 1 to ${MAX_ACCEPTED_HTLCS}`,
+        message.maxAcceptedHtlcs,
+      ),
+    () =>
+      bound(
+        message.dustLimitSatoshis >= MIN_DUST_LIMIT_SATOSHIS &&
+          message.dustLimitSatoshis <= policy.maxDustLimitSatoshis,
+        'dust_limit',
+        `dust_limit_satoshis of ${MIN_DUST_LIMIT_SATOSHIS} to ${policy.maxDustLimitSatoshis}`,
+        message.dustLimitSatoshis,
+      ),
+    () =>
+      bound(
+        asksNoReserve || message.dustLimitSatoshis <= message.channelReserveSatoshis,
+        'dust_above_reserve',
+        `dust_limit_satoshis of at most the reserve ${message.channelReserveSatoshis}`,
+        message.dustLimitSatoshis,
+      ),
+    () =>
+      bound(
+        message.channelReserveSatoshis <= maxReserve(fundingSatoshis, policy),
+        'channel_reserve',
+        `channel_reserve_satoshis of at most ${maxReserve(fundingSatoshis, policy)}`,
+        message.channelReserveSatoshis,
+      ),
+    () =>
+      bound(
+        message.htlcMinimumMsat <= fundingSatoshis * 10n,
+        'htlc_minimum',
+        `htlc_minimum_msat of at most 1% of the funding (${fundingSatoshis * 10n})`,
+        message.htlcMinimumMsat,
+      ),
+    () =>
+      bound(
+        message.maxHtlcValueInFlightMsat >= message.htlcMinimumMsat && message.maxHtlcValueInFlightMsat > 0n,
+        'max_htlc_value_in_flight',
+        `max_htlc_value_in_flight_msat of at least htlc_minimum_msat ${message.htlcMinimumMsat}`,
+        message.maxHtlcValueInFlightMsat,
+      ),
+    () => keysViolation(message),
+    () => {
+      const script = message.upfrontShutdownScript;
+      return must(
+        script === undefined || script.length === 0 || isValidShutdownScript(script, { anySegwit: true }),
+        'upfront_shutdown_script',
+        'a shutdown script of P2WPKH, P2WSH or a later witness version',
+        hexOf(script ?? new Uint8Array()),
+        'error',
+      );
+    },
+  );
+}
+
+/**
+ * A peer may ask for a fifth of the channel as the reserve, or for as much as its own dust limit needs. It may not lock
+ * the whole channel.
+ */
+function maxReserve(fundingSatoshis: Sat, policy: ChannelPolicy): Sat {
+  const fifth = fundingSatoshis / 5n;
+  return fifth > policy.maxDustLimitSatoshis ? fifth : policy.maxDustLimitSatoshis;
+}
+
+function keysViolation(message: OpenChannel | AcceptChannel): Verdict {
+  const names = [
+    'fundingPubkey',
+    'revocationBasepoint',
+    'paymentBasepoint',
+    'delayedPaymentBasepoint',
+    'htlcBasepoint',
+    'firstPerCommitmentPoint',
+  ] as const;
+  const bad = names.find((name) => !secp256k1.isPublicKey(message[name]));
+  return bad === undefined
+    ? undefined
+    : must(false, 'bad_public_key', `${bad} to be a point on the curve`, hexOf(message[bad]), 'error');
+}
+
+/** Checks the signature for our first commitment as the accepter (BOLT 2, "The funding_created Message"). */
+function fundingCreatedViolation(
+  { data, htlcs, environment }: ChannelContext,
+  message: MessageOf<'funding_created'>,
+): Verdict {
+  const channel = negotiated(withFunding(data, message));
+  const request = localCommitment(channel, htlcs, environment.localPoint, 'latest');
+  return signatureViolation(request, message.signature, [], 'error');
+}
+
+/** Checks the signature for our first commitment as the opener (BOLT 2, "The funding_signed Message"). */
+function fundingSignedViolation(
+  { data, htlcs, environment }: ChannelContext,
+  message: MessageOf<'funding_signed'>,
+): Verdict {
+  return signatureViolation(
+    localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest'),
+    message.signature,
+    [],
+    'error',
+  );
+}
+
+/** Returns the channel's data with the outpoint that funding_created names. */
+export function withFunding(data: ChannelData, message: MessageOf<'funding_created'>): ChannelData {
+  const funding = { txid: message.fundingTxid, outputIndex: message.fundingOutputIndex };
+  return { ...data, funding, channelId: channelIdOfFunding(funding.txid, funding.outputIndex) };
+}
+
+export const openingRules = {
+  open_channel: ({ data, environment }, message) => openChannelViolation(data, environment.policy, message),
+  accept_channel: ({ data, environment }, message) => acceptChannelViolation(data, environment.policy, message),
+  funding_created: fundingCreatedViolation,
+  funding_signed: fundingSignedViolation,
+  channel_ready: () => undefined,
+} satisfies Partial<Rules>;
+
+export const openingGuards = {
+  cannotOpen: ({ context, event }) =>
+    event.type === 'open' &&
+    ownOpeningViolation(context.data, context.environment.policy, event.pushMsat) !== undefined,
+} satisfies Guards;

@@ -1,0 +1,189 @@
+import { toMsat, type Txid } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { fundingOutput } from '../../commitment/funding.ts';
+import type { HtlcRow } from '../../htlc/htlc-table.ts';
+import { remoteCommitment } from '../commitments/requests.ts';
+import { negotiated, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelFailure, SideParameters } from '../data.ts';
+import type { ChannelEffect } from '../effects.ts';
+import type { OpenCommand } from '../events.ts';
+import { failureOf } from '../failures.ts';
+import { always, step } from '../stepping.ts';
+import { channelIdOfFunding } from './channel-id.ts';
+import { channelTypeOf } from './channel-type.ts';
+import { ownOpeningViolation, withFunding } from './rules.ts';
+
+/** This is bit 0 of channel_flags (BOLT 2, "The open_channel Message"). */
+const ANNOUNCE_CHANNEL = 1;
+
+export const wantsAnnouncement = ({ channelFlags }: MessageOf<'open_channel'>): boolean =>
+  (channelFlags & ANNOUNCE_CHANNEL) !== 0;
+
+/** Takes the sender's parameters from either opening message, without a change. */
+function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_channel'>): SideParameters {
+  return {
+    dustLimitSatoshis: message.dustLimitSatoshis,
+    maxHtlcValueInFlightMsat: message.maxHtlcValueInFlightMsat,
+    channelReserveSatoshis: message.channelReserveSatoshis,
+    htlcMinimumMsat: message.htlcMinimumMsat,
+    toSelfDelay: message.toSelfDelay,
+    maxAcceptedHtlcs: message.maxAcceptedHtlcs,
+    fundingPubkey: message.fundingPubkey,
+    revocationBasepoint: message.revocationBasepoint,
+    paymentBasepoint: message.paymentBasepoint,
+    delayedPaymentBasepoint: message.delayedPaymentBasepoint,
+    htlcBasepoint: message.htlcBasepoint,
+    upfrontShutdownScript: message.upfrontShutdownScript ?? new Uint8Array(),
+  };
+}
+
+/** Sends open_channel as the opener (BOLT 2, "The open_channel Message"). */
+function sendOpenChannel({ data, environment }: ChannelContext, { pushMsat }: OpenCommand): Step {
+  return {
+    data: { toLocalMsat: toMsat(data.fundingSatoshis) - pushMsat, toRemoteMsat: pushMsat },
+    effects: [
+      {
+        type: 'send',
+        message: {
+          type: 'open_channel',
+          chainHash: data.chainHash,
+          temporaryChannelId: data.temporaryChannelId,
+          fundingSatoshis: data.fundingSatoshis,
+          pushMsat,
+          ...data.local,
+          feeratePerKw: data.feeratePerKw,
+          firstPerCommitmentPoint: environment.localPoint(0),
+          channelFlags: data.announce ? ANNOUNCE_CHANNEL : 0,
+          channelType: channelTypeOf(data),
+        },
+      },
+    ],
+  };
+}
+
+/**
+ * Answers the peer's open_channel, which a guard has checked, as the accepter (BOLT 2, "The accept_channel Message").
+ */
+function acceptChannel({ data, environment }: ChannelContext, message: MessageOf<'open_channel'>): Step {
+  return {
+    data: {
+      announce: wantsAnnouncement(message),
+      remote: sideOf(message),
+      remoteCurrentPoint: message.firstPerCommitmentPoint,
+      toLocalMsat: message.pushMsat,
+      toRemoteMsat: toMsat(message.fundingSatoshis) - message.pushMsat,
+      feeratePerKw: message.feeratePerKw,
+    },
+    effects: [
+      {
+        type: 'send',
+        message: {
+          type: 'accept_channel',
+          temporaryChannelId: data.temporaryChannelId,
+          ...data.local,
+          minimumDepth: data.minimumDepth,
+          firstPerCommitmentPoint: environment.localPoint(0),
+          channelType: channelTypeOf(data),
+        },
+      },
+    ],
+  };
+}
+
+/** Asks the wallet for the funding transaction, since the peer accepted. Nobody broadcasts it yet. */
+function requestFunding({ data }: ChannelContext, message: MessageOf<'accept_channel'>): Step {
+  const remote = sideOf(message);
+  return {
+    data: { remote, minimumDepth: message.minimumDepth, remoteCurrentPoint: message.firstPerCommitmentPoint },
+    effects: [
+      {
+        type: 'fundChannel',
+        amountSat: data.fundingSatoshis,
+        script: fundingOutput(data.local.fundingPubkey, remote.fundingPubkey).scriptPubkey,
+        feeratePerKw: data.openingFeeratePerKw,
+      },
+    ],
+  };
+}
+
+/** Signs the peer's first commitment (BOLT 2, "The funding_created Message"). */
+function createFunding(
+  { data, htlcs }: ChannelContext,
+  txid: Txid,
+  outputIndex: number,
+  transaction: Uint8Array,
+): Step {
+  const next = {
+    ...data,
+    funding: { txid, outputIndex },
+    channelId: channelIdOfFunding(txid, outputIndex),
+    fundingTransaction: transaction,
+  };
+  return {
+    data: next,
+    effects: [
+      { type: 'sendSigned', message: 'funding_created', commitment: remoteCommitment(negotiated(next), htlcs) },
+    ],
+  };
+}
+
+/**
+ * Signs the peer's first commitment after a guard has checked the opener's signature. Our signature lets the opener
+ * broadcast the funding transaction (BOLT 2, "The funding_signed Message").
+ */
+function signFunding({ data, htlcs }: ChannelContext, message: MessageOf<'funding_created'>): Step {
+  const next = { ...withFunding(data, message), localSignatures: { signature: message.signature, htlcSignatures: [] } };
+  return {
+    data: next,
+    effects: [{ type: 'sendSigned', message: 'funding_signed', commitment: remoteCommitment(negotiated(next), htlcs) }],
+  };
+}
+
+/**
+ * The funding transaction may be broadcast only now that the peer has signed our first commitment (BOLT 2, "The
+ * funding_signed Message").
+ */
+function broadcastFunding({ data }: ChannelContext, message: MessageOf<'funding_signed'>): Step {
+  const localSignatures = { signature: message.signature, htlcSignatures: [] };
+  const transaction = data.fundingTransaction;
+  return {
+    data: { channelId: message.channelId, localSignatures },
+    effects: transaction === undefined ? [] : [{ type: 'broadcastFunding', transaction }],
+  };
+}
+
+/** Ends a channel whose funding no block holds or will hold. Only a zero-conf channel can have HTLCs by then. */
+function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Step {
+  const notices = [...htlcs.rows()].flatMap(voidedNotice);
+  return {
+    data: { failure },
+    effects: [...notices, { type: 'releaseFunding' }, { type: 'channelAbandoned', failure }],
+  };
+}
+
+/** An HTLC without a funding pays nobody. A preimage that the peer gave for one has been passed on, and stays good. */
+function voidedNotice({ details: htlc, removal }: HtlcRow): ChannelEffect[] {
+  if (htlc.direction === 'received')
+    return [{ type: 'htlcEnded', htlc, removal: { kind: 'failed', reason: new Uint8Array() } }];
+  return removal?.kind === 'fulfilled' ? [] : [{ type: 'htlcReturned', htlc, code: 'permanent_channel_failure' }];
+}
+
+export const openingActions = {
+  sendOpenChannel: step('open', sendOpenChannel),
+  refuseToOpen: step('open', (context, { pushMsat }) => {
+    const violation = ownOpeningViolation(context.data, context.environment.policy, pushMsat);
+    return abandon(context, {
+      code: violation?.code ?? 'open',
+      reason: violation?.message ?? 'the channel cannot be opened',
+      by: 'local',
+    });
+  }),
+  acceptChannel: step('open_channel', acceptChannel),
+  requestFunding: step('accept_channel', requestFunding),
+  createFunding: step('fundingReady', (context, { txid, outputIndex, transaction }) =>
+    createFunding(context, txid, outputIndex, transaction),
+  ),
+  signFunding: step('funding_created', signFunding),
+  broadcastFunding: step('funding_signed', broadcastFunding),
+  abandon: always((context, event) => abandon(context, failureOf(event))),
+};

@@ -1,0 +1,68 @@
+import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
+import type { HtlcState } from '../../htlc/htlc.machine.ts';
+import type { ChannelContext } from '../context.ts';
+import { hasNegotiated } from '../features.ts';
+import type { Guards, Rules } from '../stepping.ts';
+import { must, type Verdict } from '../violation.ts';
+
+/** An update is pending in these states: its sender has sent it, and it is not yet irrevocable in both commitments. */
+const pendingStates = {
+  local: [
+    'SENT_ADD_HTLC',
+    'SENT_ADD_COMMIT',
+    'RCVD_ADD_REVOCATION',
+    'SENT_REMOVE_HTLC',
+    'SENT_REMOVE_COMMIT',
+    'RCVD_REMOVE_REVOCATION',
+  ],
+  remote: [
+    'RCVD_ADD_HTLC',
+    'SENT_ADD_REVOCATION',
+    'SENT_ADD_ACK_COMMIT',
+    'RCVD_REMOVE_HTLC',
+    'SENT_REMOVE_REVOCATION',
+    'SENT_REMOVE_ACK_COMMIT',
+  ],
+} as const satisfies Record<string, readonly HtlcState[]>;
+
+/** Counts the additions, removals and feerates of one side that are pending. That side must not send stfu meanwhile. */
+function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof typeof pendingStates): number {
+  const feerates = data.isOpener === (sender === 'local') ? data.feeUpdates.length : 0;
+  return pendingStates[sender].reduce((sum, state) => sum + htlcs.inState(state).length, feerates);
+}
+
+/** Core Lightning offers at most so many HTLCs at a time on mainnet, by default. */
+const MAX_HELD_FOR_GAP = 30;
+
+/**
+ * Tells whether our stfu for a splice waits for the peer's updates too. Core Lightning hangs up if one of its own is
+ * pending (`handle_stfu` in channeld/channeld.c). The wait ends anyway once a steady stream has left many HTLCs held.
+ */
+const awaitsGap = (context: ChannelContext): boolean =>
+  context.data.spliceRequest !== undefined &&
+  pendingUpdates(context, 'remote') > 0 &&
+  (context.data.heldRemovals?.length ?? 0) < MAX_HELD_FOR_GAP;
+
+/** Checks the peer's stfu (BOLT 2, "Channel Quiescence"). A breach costs the connection, which ends the quiescence. */
+function stfuViolation(context: ChannelContext, { initiator }: MessageOf<'stfu'>): Verdict {
+  const pending = pendingUpdates(context, 'remote');
+  return (
+    must(hasNegotiated(context.data, 'option_quiesce'), 'stfu_not_negotiated', 'option_quiesce in init', 'stfu') ??
+    must(initiator <= 1, 'stfu_initiator', 'an initiator of 0 or 1', initiator) ??
+    must(pending === 0, 'stfu_while_pending', 'no pending update of the sender of stfu', pending)
+  );
+}
+
+/** Tells whether a message is an update, which must not follow its sender's stfu. */
+export const isUpdate = ({ type }: Message): boolean => type.startsWith('update_');
+
+export const quiescenceRules = {
+  stfu: stfuViolation,
+} satisfies Partial<Rules>;
+
+export const quiescenceGuards = {
+  mayQuiesce: ({ context }) => hasNegotiated(context.data, 'option_quiesce'),
+  asksForQuiescence: ({ event }) => event.type === 'stfu' && event.initiator === 1,
+  awaitsGap: ({ context }) => awaitsGap(context),
+  hasNoPendingUpdate: ({ context }) => pendingUpdates(context, 'local') === 0,
+} satisfies Guards;

@@ -1,0 +1,33 @@
+import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
+import type { HeldRemoval } from '../data.ts';
+import { always, step } from '../stepping.ts';
+import { decideRemoval } from '../updates/steps.ts';
+
+const sendStfu = ({ data }: ChannelContext, initiator: 0 | 1): Step => ({
+  effects: [{ type: 'send', message: { type: 'stfu', channelId: channelIdOf(data), initiator } }],
+});
+
+/**
+ * Keeps the decision about a received HTLC until the quiescence ends. The HTLC's own chart must not have it yet: our
+ * next commitment_signed, which the peer's last updates may still need, would cover a removal that was never sent.
+ */
+function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemoval): Step {
+  const held = data.heldRemovals ?? [];
+  const isDecided =
+    htlcs.get('received', id)?.state !== 'RCVD_ADD_ACK_REVOCATION' || held.some((each) => each.id === id);
+  return isDecided ? {} : { data: { heldRemovals: [...held, { id, removal }] } };
+}
+
+/** Gives the held decisions to their HTLCs. The next connection sends them, or the chain settles them. */
+function releaseRemovals(context: ChannelContext): Step {
+  for (const { id, removal } of context.data.heldRemovals ?? []) decideRemoval(context, id, removal, false);
+  return { data: { heldRemovals: undefined } };
+}
+
+export const quiescenceActions = {
+  sendStfu: always((context) => sendStfu(context, 1)),
+  answerStfu: always((context) => sendStfu(context, 0)),
+  holdRemoval: step('removeHtlc', holdRemoval),
+  releaseRemovals: always(releaseRemovals),
+  hangUpOnQuiescence: always(() => ({ effects: [{ type: 'disconnect', reason: 'that ends the quiescence' }] })),
+};

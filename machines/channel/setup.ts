@@ -1,0 +1,118 @@
+import { and, or, setup, stateIn, type AnyActorRef } from 'xstate';
+import { HtlcTable, type HtlcRow } from '../htlc/htlc-table.ts';
+import { announcementGuards } from './announcement/rules.ts';
+import { announcementActions } from './announcement/steps.ts';
+import { cooperativeCloseGuards } from './closing/rules.ts';
+import { cooperativeCloseActions } from './closing/steps.ts';
+import { commitmentGuards } from './commitments/rules.ts';
+import { commitmentActions } from './commitments/steps.ts';
+import { connectionGuards } from './connection/rules.ts';
+import { connectionActions } from './connection/steps.ts';
+import type { ChannelContext, ChannelEnvironment } from './context.ts';
+import type { ChannelData } from './data.ts';
+import { endingGuards } from './ending/rules.ts';
+import { endingActions } from './ending/steps.ts';
+import type { ChannelEvent } from './events.ts';
+import { confirmingActions, confirmingGuards } from './opening/confirming.ts';
+import { openingGuards } from './opening/rules.ts';
+import { openingActions } from './opening/steps.ts';
+import { isFirstEdition } from './policy.ts';
+import { isUpdate, quiescenceGuards } from './quiescence/rules.ts';
+import { quiescenceActions } from './quiescence/steps.ts';
+import { violationIn } from './rules.ts';
+import { simpleCloseGuards } from './simple-close/rules.ts';
+import { simpleCloseActions } from './simple-close/steps.ts';
+import { abortingActions } from './splice/aborting.ts';
+import { lockingActions, lockingGuards } from './splice/locking.ts';
+import { reestablishingActions, reestablishingGuards } from './splice/reestablishing.ts';
+import { spliceGuards } from './splice/rules.ts';
+import { signingActions, signingGuards } from './splice/signing.ts';
+import { spliceActions } from './splice/steps.ts';
+import { updateGuards } from './updates/rules.ts';
+import { updateActions } from './updates/steps.ts';
+
+export interface ChannelInput {
+  readonly data: ChannelData;
+  readonly htlcs: readonly HtlcRow[];
+  readonly environment: ChannelEnvironment;
+}
+
+/**
+ * The chart uses these guards and actions by their names. Each folder lists its guards at the end of its `rules.ts`, and
+ * its actions at the end of its `steps.ts`. The guards that several regions share, or that ask for a state, are here.
+ */
+export const channelSetup = setup({
+  types: {
+    context: {} as ChannelContext,
+    events: {} as ChannelEvent,
+    input: {} as ChannelInput,
+  },
+  guards: {
+    ...connectionGuards,
+    ...openingGuards,
+    ...confirmingGuards,
+    ...announcementGuards,
+    ...updateGuards,
+    ...commitmentGuards,
+    ...quiescenceGuards,
+    ...cooperativeCloseGuards,
+    ...simpleCloseGuards,
+    ...endingGuards,
+    ...spliceGuards,
+    ...signingGuards,
+    ...reestablishingGuards,
+    ...lockingGuards,
+    breaksRule: ({ context, event }) => violationIn(context, event) !== undefined,
+    isPastUpdates: or([
+      stateIn({ lifecycle: 'negotiatingClose' }),
+      stateIn({ lifecycle: 'signingClose' }),
+      stateIn({ lifecycle: { closing: 'mutual' } }),
+      stateIn({ lifecycle: { closing: 'simple' } }),
+    ]),
+    revokedLast: stateIn({ remoteCommitment: { awaitingRevocation: 'revokedLast' } }),
+    isMutual: or([stateIn({ lifecycle: { closing: 'mutual' } }), stateIn({ lifecycle: { closing: 'simple' } })]),
+    isClosing: stateIn({ lifecycle: 'closing' }),
+    isSettledTogether: and([
+      stateIn({ lifecycle: { closing: 'mutual' } }),
+      ({ context }) => context.data.fundingSpend !== undefined && !isFirstEdition(context.environment.policy),
+    ]),
+    isFirstEdition: ({ context }) => isFirstEdition(context.environment.policy),
+    isFundingMissing: stateIn({ announcement: 'missing' }),
+    isNormal: stateIn({ lifecycle: 'normal' }),
+    takesUpdates: or([stateIn({ lifecycle: 'normal' }), stateIn({ lifecycle: 'shuttingDown' })]),
+    isOpener: ({ context }) => context.data.isOpener,
+    isPaused: stateIn({ quiescence: 'paused' }),
+    isUpdateAfterStfu: and([
+      or([
+        stateIn({ quiescence: { paused: 'replying' } }),
+        stateIn({ quiescence: { paused: 'initiator' } }),
+        stateIn({ quiescence: { paused: 'responder' } }),
+      ]),
+      ({ event }) => event.type === 'message' && isUpdate(event.message),
+    ]),
+  },
+  actions: {
+    ...connectionActions,
+    ...confirmingActions,
+    ...openingActions,
+    ...announcementActions,
+    ...updateActions,
+    ...commitmentActions,
+    ...quiescenceActions,
+    ...cooperativeCloseActions,
+    ...simpleCloseActions,
+    ...endingActions,
+    ...spliceActions,
+    ...abortingActions,
+    ...signingActions,
+    ...reestablishingActions,
+    ...lockingActions,
+  },
+});
+
+/** Makes the context of a new channel's machine. The live HTLC actors are children of the channel's own actor. */
+export function channelContext({ input, self }: { input: ChannelInput; self: AnyActorRef }): ChannelContext {
+  const htlcs = new HtlcTable(input.htlcs);
+  htlcs.attach(self);
+  return { data: input.data, htlcs, environment: input.environment };
+}

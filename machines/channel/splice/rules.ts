@@ -1,0 +1,236 @@
+/**
+ * A *violation* costs the peer its connection. A *fault* is a sentence for `tx_abort`, which ends only the attempt
+ * (BOLT 2, "Channel Splicing").
+ */
+import { equals } from 'uint8arrays/equals';
+import { maxOf, toMsat, toSatFloor, type Msat, type Sat, type Txid } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { Side } from '../../htlc/htlc-states.ts';
+import { addedBy, totalSat, unsignedTransaction } from '../../interactive/construction.ts';
+import type { Fault } from '../../interactive/rules.ts';
+import { affordability, balancesBeside, feerateOf } from '../commitments/balances.ts';
+import { negotiated, type ChannelContext } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import { hasNegotiated } from '../features.ts';
+import { LARGE_CHANNEL_SATOSHIS } from '../policy.ts';
+import type { Guards, Rules } from '../stepping.ts';
+import { must, type Verdict } from '../violation.ts';
+import { checksSplices, isDue, transactionFault } from './confirmable.ts';
+import { confirmedSplice, knowsSplicing, reserveFor, spliceNamed, splicesOf } from './fundings.ts';
+import type { SpliceRequest } from './splice-data.ts';
+
+/** The rules need this of a channel. The API asks them too, before it reserves coins. */
+export type SplicedChannel = Pick<ChannelContext, 'data' | 'htlcs'> & {
+  readonly environment: Pick<ChannelContext['environment'], 'policy'>;
+};
+
+export type Proposal = MessageOf<'splice_init' | 'tx_init_rbf'>;
+export type Acceptance = MessageOf<'splice_ack' | 'tx_ack_rbf'>;
+
+/** Each attempt needs its own signatures for every commitment. BOLT 2, "The tx_init_rbf Message", names this number. */
+export const MAX_REPLACEMENTS = 10;
+/** The row keeps each aborted attempt for which this node has signed a commitment. */
+export const MAX_ABORTED_SPLICES = 100;
+
+/** From this number on, a lock time is a time and no height. */
+const LOCKTIME_THRESHOLD = 500_000_000;
+
+export const contributionIn = (message: Proposal | Acceptance): Sat =>
+  'fundingContributionSatoshis' in message
+    ? message.fundingContributionSatoshis
+    : (message.fundingOutputContribution ?? 0n);
+
+export const feerateIn = (message: Proposal): number =>
+  message.type === 'splice_init' ? message.fundingFeeratePerkw : message.feerate;
+
+/** A replacement raises the feerate by 1/24 or by 25 sat/kw, whichever is more (BOLT 2, "The tx_init_rbf Message"). */
+export const leastReplacementFeerate = (feeratePerKw: number): number =>
+  Math.max(Math.floor((feeratePerKw * 25) / 24), feeratePerKw + 25);
+
+/** BOLT 2, "The splice_init Message", "The splice_ack Message", "The tx_init_rbf Message", "The tx_ack_rbf Message". */
+function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acceptance): Verdict {
+  const isReplacement = message.type === 'tx_init_rbf' || message.type === 'tx_ack_rbf';
+  const splices = splicesOf(data);
+  const { remoteMsat } = balancesBeside(data, htlcs);
+  const amountSat = contributionIn(message);
+  const expected = isReplacement ? 'a pending splice' : 'no pending splice';
+  return (
+    must(hasNegotiated(data, 'option_splice'), 'splice_not_negotiated', 'option_splice in init', message.type) ??
+    must(isReplacement === splices.length > 0, 'splice_out_of_order', expected, message.type) ??
+    must(!isReplacement || data.isZeroConf !== true, 'splice_zero_conf', 'no replacement', message.type) ??
+    must(!splices.some((each) => each.isLockedRemotely), 'splice_locked', 'no replacement of a lock', message.type) ??
+    must(
+      toMsat(-amountSat) <= remoteMsat,
+      'splice_unaffordable',
+      `a contribution of at least ${-toSatFloor(remoteMsat)} sat`,
+      amountSat,
+    )
+  );
+}
+
+/** Returns why this node declines the peer's proposal. */
+export function proposalFault(channel: SplicedChannel, message: Proposal): Fault {
+  // This node could only leave the peer's replacement, which would silently undo what its owner has asked for.
+  if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
+    return 'the pending splice was begun by this node, which replaces it itself';
+  // With such a lock time, the peer could make a restored node or a tower take the splice for a commitment.
+  if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
+  return (
+    attemptFault(channel, feerateIn(message)) ?? capacityFault(channel, { local: 0n, remote: contributionIn(message) })
+  );
+}
+
+/** Returns why this node cannot ask for the splice. */
+export function requestFault(
+  channel: SplicedChannel,
+  { contribution: { amountSat, outputs }, feeratePerKw }: Pick<SpliceRequest, 'contribution' | 'feeratePerKw'>,
+): Fault {
+  const { data } = channel;
+  const amounts = { local: amountSat, remote: 0n };
+  if (!hasNegotiated(data, 'option_splice') || !hasNegotiated(data, 'option_quiesce'))
+    return 'the peer does not offer splicing';
+  if (data.splices !== undefined && data.isZeroConf === true)
+    return 'a splice of a zero-conf channel cannot be replaced';
+  return (
+    attemptFault(channel, feeratePerKw) ??
+    capacityFault(channel, amounts) ??
+    balanceFault(channel, amounts, 'local', outputs.length > 0)
+  );
+}
+
+function attemptFault({ data, environment: { policy } }: SplicedChannel, feeratePerKw: number): Fault {
+  const splices = splicesOf(data);
+  const last = splices.at(-1);
+  const least = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
+  if (data.confirmation === undefined) return "no block holds the channel's funding yet";
+  if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
+    return 'a block holds the pending splice already';
+  if (splices.length > MAX_REPLACEMENTS) return `a splice can be replaced at most ${MAX_REPLACEMENTS} times`;
+  if ((data.abortedSplices?.length ?? 0) >= MAX_ABORTED_SPLICES)
+    return `${MAX_ABORTED_SPLICES} splices of this channel were aborted while they were signed, so it takes no more`;
+  return feeratePerKw < least ? `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}` : undefined;
+}
+
+type Amounts = Readonly<Record<Side, Sat>>;
+
+function capacityFault({ data, environment: { policy } }: SplicedChannel, { local, remote }: Amounts): Fault {
+  const capacitySat = data.fundingSatoshis + local + remote;
+  const isLargeRefused = capacitySat >= LARGE_CHANNEL_SATOSHIS && !hasNegotiated(data, 'option_support_large_channel');
+  const mostSat = maxOf(isLargeRefused ? LARGE_CHANNEL_SATOSHIS - 1n : policy.maxFundingSatoshis, data.fundingSatoshis);
+  return capacitySat > mostSat ? `expected a capacity of at most ${mostSat} sat, got ${capacitySat}` : undefined;
+}
+
+/**
+ * A side that takes money out, or adds an output, must keep the reserve of the new capacity (BOLT 2, "The tx_complete
+ * Message", in "Channel Splicing"). The opener must also be able to pay for the commitments.
+ */
+function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, hasOutputs: boolean): Fault {
+  if (amounts[side] >= 0n && !hasOutputs) return undefined;
+  const { balanceMsat, keptMsat } = standing(channel, side, amounts.local + amounts.remote);
+  const leftMsat = balanceMsat + toMsat(amounts[side]);
+  if (leftMsat >= keptMsat) return undefined;
+  const whose = side === 'local' ? 'this node' : 'you';
+  return `expected ${whose} to keep at least ${keptMsat} msat as the reserve and for fees, got ${leftMsat}`;
+}
+
+/** Returns a side's balance, and what it must keep if the capacity changes by `changeSat`. */
+function standing(
+  { data, htlcs, environment }: SplicedChannel,
+  side: Side,
+  changeSat: Sat,
+): { balanceMsat: Msat; keptMsat: Msat } {
+  const channel = negotiated(data);
+  const { localMsat, remoteMsat } = balancesBeside(data, htlcs);
+  const matchingSat = reserveFor(data.fundingSatoshis + changeSat, channel);
+  const agreedSat = data.formerFundings?.[0]?.remoteReserveSatoshis ?? channel.remote.channelReserveSatoshis;
+  const costs = (['local', 'remote'] as const).map(
+    (owner) => affordability(channel, htlcs, owner, 'all', side, 0n).openerCostMsat,
+  );
+  // Without the buffer that it keeps after an HTLC, the opener could not pay for the output of the next one it receives.
+  if (side === 'local' && checksSplices(environment.policy)) {
+    const spike = { feeratePerKw: 2 * feerateOf(channel, 'remote', 'next'), spareHtlcs: 1 };
+    costs.push(affordability(channel, htlcs, 'remote', 'all', side, 0n, spike).openerCostMsat);
+  }
+  const costMsat = (side === 'local') === data.isOpener ? costs.reduce(maxOf) : 0n;
+  return {
+    balanceMsat: side === 'local' ? localMsat : remoteMsat,
+    keptMsat: toMsat(side === 'local' ? maxOf(matchingSat, agreedSat) : matchingSat) + costMsat,
+  };
+}
+
+/** Returns the most by which a splice may lower our balance now. The fee of the splice is part of that. */
+export function withdrawableSat(channel: SplicedChannel): Sat {
+  const { balanceMsat, keptMsat } = standing(channel, 'local', 0n);
+  return maxOf(toSatFloor(balanceMsat - keptMsat), 0n);
+}
+
+/** Returns why the transaction that both have built must not be signed. */
+export function constructionFault(channel: SplicedChannel): Fault {
+  const { spliceConstruction, spliceRequest, splices }: ChannelData = channel.data;
+  if (spliceConstruction === undefined) return undefined;
+  const { state, data: built } = spliceConstruction;
+  const fault = built.failure ?? (checksSplices(channel.environment.policy) ? transactionFault(built) : undefined);
+  if (state !== 'complete' || fault !== undefined) return fault;
+  const amounts = { local: spliceRequest?.contribution.amountSat ?? 0n, remote: built.remoteContributionSat };
+  const hasOutputs = (side: Side): boolean =>
+    addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
+  // Only journals of earlier editions come here with an input of the peer in our splice.
+  const hasCoins = built.isInitiator && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
+  if (hasCoins && addedBy(built, 'remote').inputs.length > 0)
+    return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
+  const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
+  const lastFeeSat = splices?.at(-1)?.feeSat ?? 0n;
+  if (feeSat < lastFeeSat) return `expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;
+  return (
+    repetitionFault(channel.data, unsignedTransaction(built).getHash(), amounts.local) ??
+    capacityFault(channel, amounts) ??
+    balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
+    balanceFault(channel, amounts, 'local', hasOutputs('local'))
+  );
+}
+
+/**
+ * A transaction does not say which side brought what, and this node keeps its funding key. So the peer can offer our
+ * coins as its own, get our signature for a commitment that credits them to it, abort, and wait until this node builds
+ * the same transaction. A txid may therefore come again only with the commitment that was signed for it.
+ */
+function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sat): Fault {
+  const aborted = data.abortedSplices?.find((each) => equals(each.txid, txid));
+  const isSignedOtherwise =
+    aborted !== undefined &&
+    (aborted.commitmentNumber !== data.remoteCommitmentNumber || aborted.localContributionSat !== localContributionSat);
+  return isSignedOtherwise || spliceNamed(data, txid) !== undefined
+    ? 'an earlier attempt had the same transaction: try again after the next block, or with another feerate'
+    : undefined;
+}
+
+export const spliceRules = {
+  splice_init: termsViolation,
+  splice_ack: termsViolation,
+  tx_init_rbf: termsViolation,
+  tx_ack_rbf: termsViolation,
+  // The chart of the interactive transaction checks these. Their faults end only the attempt.
+  tx_add_input: () => undefined,
+  tx_add_output: () => undefined,
+  tx_remove_input: () => undefined,
+  tx_remove_output: () => undefined,
+  tx_complete: () => undefined,
+  tx_abort: () => undefined,
+} satisfies Partial<Rules>;
+
+export const spliceGuards = {
+  isRequestSound: ({ context, event }) => event.type === 'splice' && requestFault(context, event) === undefined,
+  declinesSplice: ({ context, event }) =>
+    (event.type === 'splice_init' || event.type === 'tx_init_rbf') && proposalFault(context, event) !== undefined,
+  checksSplices: ({ context }) => checksSplices(context.environment.policy),
+  bringsCoin: ({ context: { data }, event }) =>
+    event.type === 'tx_add_input' &&
+    event.sharedInputTxid === undefined &&
+    data.spliceConstruction?.data.isInitiator === false,
+  isApprovalDue: ({ context, event }) => event.type === 'spliceApproved' && isDue(context.data, event),
+  isConstructionFaulty: ({ context }) => constructionFault(context) !== undefined,
+  isConstructed: ({ context }) => context.data.spliceConstruction?.state === 'complete',
+  hasEchoedAbort: ({ context }) => context.data.hasEchoedAbort === true,
+  hasNoSplice: ({ context }) => context.data.splices === undefined,
+  knowsSplicing: ({ context }) => knowsSplicing(context.data),
+} satisfies Guards;

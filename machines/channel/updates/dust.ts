@@ -1,0 +1,45 @@
+import type { Msat } from '../../../protocols/units.ts';
+import { isTrimmed } from '../../commitment/fees.ts';
+import { stageOf, type Side } from '../../htlc/htlc-states.ts';
+import type { HtlcTable } from '../../htlc/htlc-table.ts';
+import type { HtlcDetails } from '../../htlc/htlc.machine.ts';
+import { feerateOf, FORMAT, htlcSums } from '../commitments/balances.ts';
+import type { NegotiatedChannel } from '../data.ts';
+
+/**
+ * Tells whether a received HTLC is too small for an output in a commitment whose small HTLCs add up to more than
+ * `maxMsat` (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat"). HTLCs that came
+ * after it do not count.
+ */
+export function exceedsDustExposure(
+  channel: NegotiatedChannel,
+  htlcs: HtlcTable,
+  received: Pick<HtlcDetails, 'id' | 'amountMsat'>,
+  maxMsat: Msat,
+): boolean {
+  return (['local', 'remote'] as const).some((side) => {
+    // Nearly always all small HTLCs together are within the limit, and none needs a look.
+    if ([...htlcSums(channel, htlcs, side)].reduce((sum, { dustMsat }) => sum + dustMsat, 0n) <= maxMsat) return false;
+    const isDust = dustIn(channel, side);
+    if (!isDust({ direction: 'received', amountMsat: received.amountMsat })) return false;
+    let dustMsat = 0n;
+    for (const { details, state } of htlcs.rows()) {
+      const cameLater = details.direction === 'received' && details.id > received.id;
+      if (!cameLater && stageOf(state, side) === 'in' && isDust(details)) dustMsat += details.amountMsat;
+    }
+    return dustMsat > maxMsat;
+  });
+}
+
+/** Returns a test for HTLCs that have no output in a side's latest commitment. */
+function dustIn(
+  channel: NegotiatedChannel,
+  side: Side,
+): (htlc: Pick<HtlcDetails, 'direction' | 'amountMsat'>) => boolean {
+  const feeratePerKw = feerateOf(channel, side, 'latest');
+  const { dustLimitSatoshis } = channel[side];
+  return ({ direction, amountMsat }) => {
+    const seen = (direction === 'offered') === (side === 'local') ? 'offered' : 'received';
+    return isTrimmed(FORMAT, feeratePerKw, dustLimitSatoshis, { direction: seen, amountMsat });
+  };
+}

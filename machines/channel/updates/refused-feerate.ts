@@ -1,0 +1,45 @@
+import { equals } from 'uint8arrays';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { feerateOf } from '../commitments/balances.ts';
+import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelData, FeeUpdate } from '../data.ts';
+
+/** Tells whether we proposed a new feerate that the peer has not acknowledged. */
+const isUnanswered = ({ state, feeratePerKw }: FeeUpdate, present: number): boolean =>
+  feeratePerKw !== present && (state === 'SENT_ADD_HTLC' || state === 'SENT_ADD_COMMIT');
+
+/** Tells whether a warning is the peer's answer to our update_fee. */
+export const refusesFeerate = ({ data }: ChannelContext, { channelId }: MessageOf<'warning'>): boolean =>
+  data.feeUpdates.some((update) => isUnanswered(update, data.feeratePerKw)) && equals(channelId, channelIdOf(data));
+
+/**
+ * Notes that the peer refused our feerate. A node that thinks a feerate unreasonable sends a warning and closes the
+ * connection (BOLT 2, "Updating Fees: update_fee").
+ */
+export const noteRefusedFeerate = ({ data }: ChannelContext): Step => ({
+  data: {
+    refusedFeeratePerKw: data.feeUpdates.findLast((update) => isUnanswered(update, data.feeratePerKw))?.feeratePerKw,
+    feeUpdates: data.feeUpdates.map((update) =>
+      isUnanswered(update, data.feeratePerKw) ? { ...update, isRefused: true as const } : update,
+    ),
+  },
+});
+
+/**
+ * Replaces a feerate that the peer refused by the present one, so that the peer does not end each new connection
+ * because of it. Updates that are sent again may "involve different fees" (BOLT 2, "Message Retransmission"). The peer
+ * may still have the commitment at the refused feerate, so that one is remembered.
+ */
+export function withoutRefusedFeerate(data: ChannelData): ChannelData {
+  if (!data.feeUpdates.some(({ isRefused }) => isRefused)) return data;
+  const feeratePerKw = feerateOf(data, 'remote', 'previous');
+  const replaced = { commitmentNumber: data.remoteCommitmentNumber, feeratePerKw: feerateOf(data, 'remote', 'latest') };
+  return {
+    ...data,
+    feeUpdates: data.feeUpdates.map(({ isRefused, ...update }) => (isRefused ? { ...update, feeratePerKw } : update)),
+    replacedCommitments: [
+      ...(data.replacedCommitments ?? []).filter(({ commitmentNumber }) => commitmentNumber >= data.remoteRevocations),
+      replaced,
+    ],
+  };
+}

@@ -1,0 +1,319 @@
+import { equals } from 'uint8arrays';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { maxOf, minOf, toMsat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { stageOf, type Side } from '../../htlc/htlc-states.ts';
+import type { HtlcTable } from '../../htlc/htlc-table.ts';
+import type { StateSums } from '../../htlc/htlc-tally.ts';
+import { affordability, feerateOf } from '../commitments/balances.ts';
+import { negotiated } from '../context.ts';
+import type { NegotiatedChannel } from '../data.ts';
+import type { AddHtlcCommand } from '../events.ts';
+import { feerateViolation } from '../opening/rules.ts';
+import type { ChannelPolicy } from '../policy.ts';
+import { onEachFunding, violationOnAnyFunding } from '../splice/fundings.ts';
+import type { Guards, Rules } from '../stepping.ts';
+import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
+import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate } from './fee-exposure.ts';
+import { refusesFeerate } from './refused-feerate.ts';
+
+/**
+ * From this number on a cltv_expiry would be a time. The protocol knows only block heights (BOLT 2, "Adding an HTLC:
+ * update_add_htlc").
+ */
+const CLTV_LIMIT = 500_000_000;
+/** This bit is set in a failure code if the onion itself was bad (BOLT 4, "Failure Messages"). */
+const BADONION = 0x8000;
+
+/** Checks an HTLC that we want to offer, on both commitments of each funding (BOLT 2, "Adding an HTLC: update_add_htlc"). */
+export const offerViolation = (
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  add: AddHtlcCommand,
+): Verdict => violationOnAnyFunding(channel, (each) => offerViolationOn(each, policy, htlcs, add));
+
+function offerViolationOn(
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  add: AddHtlcCommand,
+): Verdict {
+  const { remote } = channel;
+  const theirs = affordability(channel, htlcs, 'remote', 'next', 'local', add.amountMsat);
+  const ours = affordability(channel, htlcs, 'local', 'all', 'local', add.amountMsat);
+  const reserveMsat = toMsat(remote.channelReserveSatoshis);
+  const costMsat = maxOf(theirs.openerCostMsat, ours.openerCostMsat);
+  const isOpener = channel.isOpener;
+  return firstViolation(
+    () => must(add.amountMsat > 0n, 'htlc_amount_zero', 'an amount above 0', add.amountMsat),
+    () =>
+      must(
+        add.amountMsat >= remote.htlcMinimumMsat,
+        'htlc_below_minimum',
+        `an amount of at least the peer's htlc_minimum_msat ${remote.htlcMinimumMsat}`,
+        add.amountMsat,
+      ),
+    () => must(add.cltvExpiry < CLTV_LIMIT, 'htlc_cltv', `cltv_expiry below ${CLTV_LIMIT}`, add.cltvExpiry),
+    () =>
+      must(
+        theirs.offeredCount <= remote.maxAcceptedHtlcs,
+        'htlc_too_many',
+        `at most ${remote.maxAcceptedHtlcs} HTLCs offered at once`,
+        theirs.offeredCount,
+      ),
+    () =>
+      must(
+        theirs.offeredMsat <= remote.maxHtlcValueInFlightMsat,
+        'htlc_value_in_flight',
+        `at most ${remote.maxHtlcValueInFlightMsat} msat in flight`,
+        theirs.offeredMsat,
+      ),
+    () => {
+      const keepMsat = reserveMsat + (isOpener ? costMsat : 0n);
+      const leftMsat = minOf(theirs.localMsat, ours.localMsat);
+      return must(
+        leftMsat >= keepMsat,
+        'htlc_unaffordable',
+        `at least ${keepMsat} msat to remain (reserve, fee and anchors)`,
+        leftMsat,
+      );
+    },
+    () => {
+      if (!isOpener) {
+        // The opener pays for the output that our HTLC adds. It must have enough for that above its own reserve.
+        const keepMsat = toMsat(channel.local.channelReserveSatoshis) + costMsat;
+        const leftMsat = minOf(theirs.remoteMsat, ours.remoteMsat);
+        return must(
+          leftMsat >= keepMsat,
+          'htlc_opener_unaffordable',
+          `the opener to keep at least ${keepMsat} msat`,
+          leftMsat,
+        );
+      }
+      // The opener keeps a buffer against fee spikes: it must still be able to pay twice the feerate with one more
+      // HTLC.
+      const spiked = affordability(channel, htlcs, 'remote', 'next', 'local', add.amountMsat, {
+        feeratePerKw: 2 * feerateOf(channel, 'remote', 'next'),
+        spareHtlcs: 1,
+      });
+      const keepMsat = reserveMsat + spiked.openerCostMsat;
+      return must(
+        spiked.localMsat >= keepMsat,
+        'htlc_fee_spike_buffer',
+        `at least ${keepMsat} msat to remain (reserve, and the fee at twice the feerate with one more HTLC)`,
+        spiked.localMsat,
+      );
+    },
+    // See BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat".
+    () =>
+      must(
+        maxOf(theirs.dustMsat, ours.dustMsat) <= policy.maxDustHtlcExposureMsat,
+        'htlc_dust_exposure',
+        `at most ${policy.maxDustHtlcExposureMsat} msat in HTLCs too small for an output`,
+        maxOf(theirs.dustMsat, ours.dustMsat),
+      ),
+    () => exposureViolation(channel, policy, htlcs, 'local', { amountMsat: add.amountMsat }),
+  );
+}
+
+/**
+ * Tells whether our own commitment does not have this HTLC of ours yet. The peer may have made its update before it
+ * heard of the HTLC, and repeat it after a lost connection. BOLT 2, "Updating Fees: update_fee", describes this race:
+ * the fee may then be less than the feerate asks for. If we refused the update, the same would happen on every
+ * connection.
+ */
+const isNewToPeer = ({ direction, state }: StateSums): boolean =>
+  direction === 'offered' && stageOf(state, 'local') === 'before';
+
+/**
+ * Tells whether the peer repeats an HTLC that it has already added. Such a message is ignored until the peer has
+ * acknowledged our commitment with the HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). Our channel_reestablish says
+ * that we have it, so no peer needs to repeat it, but some may.
+ */
+function repeatsAdd(htlcs: HtlcTable, { id }: MessageOf<'update_add_htlc'>): boolean {
+  const state = htlcs.get('received', id)?.state;
+  return state === 'SENT_ADD_REVOCATION' || state === 'SENT_ADD_ACK_COMMIT';
+}
+
+/**
+ * Checks an HTLC that the peer offers. A broken rule is answered with a warning (BOLT 2, "Adding an HTLC:
+ * update_add_htlc").
+ */
+function addViolation(
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  message: MessageOf<'update_add_htlc'>,
+): Verdict {
+  const { local } = channel;
+  const ours = affordability(channel, htlcs, 'local', 'next', 'remote', message.amountMsat, { isFree: isNewToPeer });
+  const keepMsat = toMsat(local.channelReserveSatoshis) + (channel.isOpener ? 0n : ours.openerCostMsat);
+  return firstViolation(
+    () => must(message.id === channel.nextRemoteHtlcId, 'add_id', `HTLC id ${channel.nextRemoteHtlcId}`, message.id),
+    () =>
+      must(
+        message.amountMsat > 0n && message.amountMsat >= local.htlcMinimumMsat,
+        'add_below_minimum',
+        `an amount above 0 and of at least ${local.htlcMinimumMsat} msat`,
+        message.amountMsat,
+      ),
+    () => must(message.cltvExpiry < CLTV_LIMIT, 'add_cltv', `cltv_expiry below ${CLTV_LIMIT}`, message.cltvExpiry),
+    () =>
+      must(
+        ours.offeredCount <= local.maxAcceptedHtlcs,
+        'add_too_many',
+        `at most ${local.maxAcceptedHtlcs} HTLCs`,
+        ours.offeredCount,
+      ),
+    () =>
+      must(
+        ours.offeredMsat <= local.maxHtlcValueInFlightMsat,
+        'add_value_in_flight',
+        `at most ${local.maxHtlcValueInFlightMsat} msat in flight`,
+        ours.offeredMsat,
+      ),
+    () =>
+      must(
+        ours.remoteMsat >= keepMsat,
+        'add_unaffordable',
+        `the sender to keep at least ${keepMsat} msat`,
+        ours.remoteMsat,
+      ),
+    // To fail the HTLC back would be too late: the peer would have our signature for a commitment with it.
+    () => exposureViolation(channel, policy, htlcs, 'remote', { amountMsat: message.amountMsat }),
+  );
+}
+
+/**
+ * Checks the peer's removal of an HTLC, which must be irrevocably committed. The preimage must be right, and a
+ * malformed failure needs its kind of code. After a preimage no failure may follow, even on a new connection, since the
+ * preimage may have been used upstream. See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and
+ * update_fail_malformed_htlc".
+ */
+function removalViolation(
+  htlcs: HtlcTable,
+  message: MessageOf<'update_fulfill_htlc' | 'update_fail_htlc' | 'update_fail_malformed_htlc'>,
+): Verdict {
+  const htlc = htlcs.get('offered', message.id);
+  if (htlc?.state !== 'SENT_ADD_ACK_REVOCATION') {
+    return new ChannelViolation(
+      'remove_unknown_htlc',
+      `expected an irrevocably committed HTLC, got ${message.type} for id ${message.id} (${htlc?.state ?? 'unknown'})`,
+    );
+  }
+  if (message.type === 'update_fulfill_htlc' && !equals(sha256(message.paymentPreimage), htlc.details.paymentHash)) {
+    return new ChannelViolation(
+      'remove_wrong_preimage',
+      `expected the preimage of HTLC ${message.id}'s payment hash, got another`,
+    );
+  }
+  if (message.type !== 'update_fulfill_htlc' && htlc.removal?.kind === 'fulfilled') {
+    return new ChannelViolation(
+      'remove_after_preimage',
+      `expected the preimage of HTLC ${message.id} again, got ${message.type}`,
+    );
+  }
+  if (message.type === 'update_fail_malformed_htlc' && (message.failureCode & BADONION) === 0) {
+    return new ChannelViolation(
+      'remove_not_badonion',
+      `expected a failure code with BADONION, got ${message.failureCode}`,
+    );
+  }
+  return undefined;
+}
+
+/**
+ * Checks the peer's feerate. Only the opener may send one, within our bounds, and it must be able to pay it on our
+ * commitment (BOLT 2, "Updating Fees: update_fee").
+ */
+function feeUpdateViolation(
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  message: MessageOf<'update_fee'>,
+): Verdict {
+  const { feeratePerKw } = message;
+  const ours = affordability(channel, htlcs, 'local', 'next', 'remote', 0n, { feeratePerKw, isFree: isNewToPeer });
+  const keepMsat = toMsat(channel.local.channelReserveSatoshis) + ours.openerCostMsat;
+  return firstViolation(
+    () => must(!channel.isOpener, 'fee_not_opener', 'update_fee from the opener only', 'one from the accepter'),
+    () => newFeerateViolation(channel, policy, htlcs, 'remote', feeratePerKw),
+    () =>
+      must(
+        ours.remoteMsat >= keepMsat,
+        'fee_unaffordable',
+        `the opener to keep at least ${keepMsat} msat`,
+        ours.remoteMsat,
+      ),
+  );
+}
+
+/**
+ * Checks a new feerate against our bounds. One that is no higher than the present one adds no risk, however far our
+ * estimate is below it.
+ */
+function newFeerateViolation(
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  by: Side,
+  feeratePerKw: number,
+): Verdict {
+  if (feeratePerKw <= standingFeerate(channel))
+    return feerateViolation(policy, policy.maxFeeratePerKw, feeratePerKw, 'warning');
+  return (
+    feerateViolation(policy, highestFeerate(channel, policy), feeratePerKw, 'warning') ??
+    exposureViolation(channel, policy, htlcs, by, { feeratePerKw })
+  );
+}
+
+/**
+ * Tells whether we, the opener, can pay a feerate on both commitments and would accept it ourselves (BOLT 2, "Updating
+ * Fees: update_fee").
+ */
+function mayProposeFeerate(
+  channel: NegotiatedChannel,
+  policy: ChannelPolicy,
+  htlcs: HtlcTable,
+  feeratePerKw: number,
+): boolean {
+  if (newFeerateViolation(channel, policy, htlcs, 'local', feeratePerKw) !== undefined) return false;
+  const reserveMsat = toMsat(channel.remote.channelReserveSatoshis);
+  return (['local', 'remote'] as const).every((side) => {
+    const { localMsat, openerCostMsat } = affordability(channel, htlcs, side, 'all', 'local', 0n, {
+      feeratePerKw,
+      spareHtlcs: 1,
+    });
+    const isTooDear =
+      feeratePerKw > channel.feeratePerKw &&
+      feeShareViolation(policy, feeratePerKw, openerCostMsat, channel.toLocalMsat) !== undefined;
+    return !isTooDear && localMsat >= reserveMsat + openerCostMsat;
+  });
+}
+
+export const updateRules = {
+  update_add_htlc: ({ data, htlcs, environment }, message) =>
+    violationOnAnyFunding(data, (channel) => addViolation(channel, environment.policy, htlcs, message)),
+  update_fulfill_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
+  update_fail_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
+  update_fail_malformed_htlc: ({ htlcs }, message) => removalViolation(htlcs, message),
+  update_fee: ({ data, htlcs, environment }, message) =>
+    violationOnAnyFunding(data, (channel) => feeUpdateViolation(channel, environment.policy, htlcs, message)),
+} satisfies Partial<Rules>;
+
+export const updateGuards = {
+  repeatsAdd: ({ context, event }) => event.type === 'update_add_htlc' && repeatsAdd(context.htlcs, event),
+  cannotOffer: ({ context, event }) =>
+    event.type === 'addHtlc' &&
+    offerViolation(negotiated(context.data), context.environment.policy, context.htlcs, event) !== undefined,
+  mayProposeFeerate: ({ context, event }) =>
+    event.type === 'setFeerate' &&
+    context.data.isOpener &&
+    context.data.feeUpdates.length === 0 &&
+    event.feeratePerKw !== context.data.feeratePerKw &&
+    onEachFunding(negotiated(context.data)).every((channel) =>
+      mayProposeFeerate(channel, context.environment.policy, context.htlcs, event.feeratePerKw),
+    ),
+  refusesFeerate: ({ context, event }) => event.type === 'warning' && refusesFeerate(context, event),
+} satisfies Guards;
