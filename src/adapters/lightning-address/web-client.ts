@@ -1,13 +1,11 @@
 /** Fetches JSON from URLs that strangers choose. */
-import { get, type IncomingMessage } from 'node:http';
-import { isIP, type LookupFunction, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { isIP, type LookupFunction } from 'node:net';
 import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import { harmless } from '../../../protocols/harmless-text.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
-import type { Dialer } from '../tcp/dialer.ts';
+import { readBody, sendRequest, type HttpOptions } from '../tcp/http.ts';
 import { followAliases } from './dns/aliases.ts';
 import { TYPES, type Ask } from './dns/message.ts';
 import { nameOf } from './dns/names.ts';
@@ -20,16 +18,10 @@ const MAX_URL_LENGTH = 4_096;
 /** A host may have hundreds of addresses. */
 const MAX_ADDRESSES = 4;
 
-export interface WebOptions {
+export interface WebOptions extends Pick<HttpOptions, 'dialer' | 'signal' | 'authorities' | 'httpsPort'> {
   readonly ask: Ask;
-  readonly dialer: Dialer;
-  readonly signal: AbortSignal;
   /** These hosts may have any IP address. */
   readonly privateHosts: readonly string[];
-  /** Certificates must come from these authorities, as PEM (default: those that Node.js trusts). */
-  readonly authorities?: string | undefined;
-  /** A URL without a port means this one (default 443). */
-  readonly httpsPort?: number | undefined;
 }
 
 /** Returns the JSON at a URL, whatever the status is (LUD-01). Each redirect is checked as the first URL was. */
@@ -68,31 +60,21 @@ export function webUrlOf(text: string): URL {
 
 async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: number; location?: string; body: string }> {
   const host = url.hostname.replaceAll(/^\[|\]$|\.$/g, '');
-  const { signal, authorities, dialer, httpsPort = 443 } = options;
+  const { signal, authorities, dialer, httpsPort } = options;
   // Tor looks up the name itself, and connects to no private address.
   const addresses = dialer.needsTor(host) && !isIP(host) ? [] : await addressesOf(host, options);
-  const isPlain = url.protocol === 'http:';
-  const port = url.port === '' ? (isPlain ? 80 : httpsPort) : Number(url.port);
   try {
     // A direct connection goes to the addresses that were checked. A second look-up could give others.
     const found = addresses.map((address) => ({ address, family: isIP(address) }));
     const lookup: LookupFunction = (_, __, done) => process.nextTick(done, null, found);
-    const socket = await dialer.dial({ host, port }, { signal, direct: { lookup, autoSelectFamily: true } });
-    const tls = { socket, host, ...(!isIP(host) && { servername: host }), ca: authorities };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const request = {
-        host,
-        port,
-        defaultPort: isPlain ? 80 : 443,
-        path: url.pathname + url.search,
-        headers: { accept: 'application/json', 'user-agent': 'Runnel' },
-        signal,
-        createConnection: (): Socket => (isPlain ? socket : connectTls(tls)),
-      };
-      get(request, resolve)
-        .on('error', reject)
-        // After status 101, Node.js gives neither a response nor an error, and no longer hears the signal.
-        .on('close', () => reject(new Error('it closed the connection')));
+    const response = await sendRequest(url, {
+      dialer,
+      host,
+      httpsPort,
+      authorities,
+      signal,
+      direct: { lookup, autoSelectFamily: true },
+      headers: { accept: 'application/json', 'user-agent': 'Runnel' },
     });
     const { statusCode: status = 0, headers } = response;
     if (status < 300 || status >= 400 || headers.location === undefined)
@@ -122,15 +104,8 @@ async function addressesOf(host: string, { ask, privateHosts }: WebOptions): Pro
   throw new AddressError('address_forbidden', `${host} is in a private network, or in this machine's own`);
 }
 
-async function bodyOf(response: IncomingMessage, url: URL): Promise<string> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > MAX_BODY_BYTES) {
-      throw new AddressError('address_bad_answer', `${url.host} answers with more than ${MAX_BODY_BYTES} bytes`);
-    }
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
+async function bodyOf(response: AsyncIterable<Buffer>, url: URL): Promise<string> {
+  const body = await readBody(response, MAX_BODY_BYTES);
+  if (body !== undefined) return body.toString();
+  throw new AddressError('address_bad_answer', `${url.host} answers with more than ${MAX_BODY_BYTES} bytes`);
 }

@@ -1,11 +1,11 @@
 /** Opens WebSockets to Nostr relays through the node's dialer, so that they obey its Tor settings. */
-import { isIP, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { connect as connectTls } from 'node:tls';
 import type { WebSocket } from 'ws';
 import { MAX_RELAY_MESSAGE_BYTES, type RelayHandlers, type RelaySocket } from '../../features/nwc/transport.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
 import type { Dialer } from '../tcp/dialer.ts';
+import { withTls } from '../tcp/http.ts';
 
 const OPEN_MS = 10_000;
 /** This is more than all that a link sends again on a new socket. */
@@ -46,8 +46,7 @@ export function openRelaySocket(dialer: Dialer, address: string, handlers: Relay
     const ws = await import('ws');
     const socket = await dialer.dial({ host, port: Number(url.port || (isPlain ? 80 : 443)) }, { signal });
     if (signal.aborted) return void socket.destroy();
-    const createConnection = (): Socket =>
-      isPlain ? socket : connectTls({ socket, host, ...(!isIP(host) && { servername: host }) });
+    const createConnection = (): Socket => (isPlain ? socket : withTls(socket, host));
     webSocket = new ws.WebSocket(url, {
       createConnection,
       maxPayload: MAX_RELAY_MESSAGE_BYTES,

@@ -1,9 +1,8 @@
 /** Makes the sources of exchange rates that the settings name: servers and fixed rates. */
-import { get, type IncomingMessage } from 'node:http';
-import { isIP } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { urlToHttpOptions } from 'node:url';
 import { FIXED, SOURCE_TIMEOUT_MS, type RateSource } from '../../lightning/rates/rate.ts';
 import type { Dialer } from '../tcp/dialer.ts';
+import { readBody, sendRequest } from '../tcp/http.ts';
 import { hostOf, readSource, type WebSource } from './source-text.ts';
 
 /** A list of all currencies has some tens of kilobytes. */
@@ -46,39 +45,22 @@ function valueAt(json: unknown, path: string): unknown {
 
 /** Follows no redirect, since the owner has chosen this server and no other. */
 async function fetchJson(url: URL, dialer: Dialer, signal: AbortSignal): Promise<unknown> {
-  const host = hostOf(url);
-  const isPlain = url.protocol === 'http:';
-  const socket = await dialer.dial({ host, port: Number(url.port || (isPlain ? 80 : 443)) }, { signal });
+  const headers = { host: url.host, accept: 'application/json', 'user-agent': 'Runnel' };
+  const { auth } = urlToHttpOptions(url);
+  const response = await sendRequest(url, { dialer, host: hostOf(url), signal, headers, auth });
+  const { socket, statusCode } = response;
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const request = {
-        protocol: 'http:',
-        headers: { host: url.host, accept: 'application/json', 'user-agent': 'Runnel' },
-        signal,
-        createConnection: () =>
-          isPlain ? socket : connectTls({ socket, host, ...(!isIP(host) && { servername: host }) }),
-      };
-      get(url, request, resolve)
-        .on('error', reject)
-        .on('close', () => reject(new Error('it closed the connection')));
-    });
-    if (response.statusCode !== 200) throw new Error(`it answers with status ${response.statusCode}`);
-    return await jsonOf(response);
+    if (statusCode !== 200) throw new Error(`it answers with status ${statusCode}`);
+    return jsonOf(await readBody(response, MAX_ANSWER_BYTES));
   } finally {
     socket.destroy();
   }
 }
 
-async function jsonOf(body: AsyncIterable<Buffer>): Promise<unknown> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of body) {
-    size += chunk.length;
-    if (size > MAX_ANSWER_BYTES) throw new Error(`its answer has more than ${MAX_ANSWER_BYTES} bytes`);
-    chunks.push(chunk);
-  }
+function jsonOf(body: Buffer | undefined): unknown {
+  if (body === undefined) throw new Error(`its answer has more than ${MAX_ANSWER_BYTES} bytes`);
   try {
-    return JSON.parse(new TextDecoder().decode(Buffer.concat(chunks)));
+    return JSON.parse(new TextDecoder().decode(body));
   } catch {
     throw new Error('its answer is no JSON');
   }

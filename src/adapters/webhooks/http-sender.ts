@@ -1,39 +1,29 @@
 /** Posts webhooks by HTTP, as Standard Webhooks 1.0 describes them. */
 import { createHmac } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { Agent, request, type ClientRequestArgs, type IncomingMessage } from 'node:http';
-import { isIP, type LookupFunction, type Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
+import type { IncomingMessage } from 'node:http';
+import { isIP, type LookupFunction } from 'node:net';
 // An app's test that fakes the global timers must not stop its mesh.
 import { clearTimeout, setTimeout } from 'node:timers';
-import { connect as connectTls } from 'node:tls';
 import { harmless } from '../../../protocols/harmless-text.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import type { AttemptResult, WebhookMessage, WebhookSender } from '../../features/webhooks/webhook-sender.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
 import { Dialer } from '../tcp/dialer.ts';
+import { DiallingAgent, readBody, sendRequest } from '../tcp/http.ts';
 
 /** "Request timeouts" recommends 15 to 30 seconds. */
 const TIMEOUT_MS = 15_000;
 /** Only the status counts. A short body is read so that the connection can serve again. */
 const MAX_BODY_BYTES = 65_536;
 const BODY_MS = 1_000;
+const MAX_INTERIM_ANSWERS = 16;
 /** This is shorter than servers keep an idle connection, so a request seldom meets one that is being closed. */
 const IDLE_MS = 1_500;
 
 export interface HttpSenderOptions {
   readonly dialer?: Dialer;
   readonly timeoutMs?: number;
-}
-
-type Dialling = ClientRequestArgs & { readonly dial?: () => Promise<Socket> };
-
-/** Keeps connections for the next requests, and lets each request say how a new one is made. */
-class DiallingAgent extends Agent {
-  override createConnection({ dial }: Dialling, done?: (error: Error | null, socket: Duplex) => void): undefined {
-    const fail = done as (error: Error) => void;
-    dial?.().then((socket) => done?.(null, socket), fail);
-  }
 }
 
 /** RFC 6761, section 6.3: nobody is asked for the addresses of `localhost`. */
@@ -47,10 +37,9 @@ export function httpSender({ dialer = new Dialer(), timeoutMs = TIMEOUT_MS }: Ht
   const [plain, secure] = [0, 1].map(() => new DiallingAgent({ keepAlive: true, timeout: IDLE_MS }));
   const local = new Dialer();
   return async ({ url, secret }, message, stopping) => {
-    const { protocol, hostname, host: authority, port: givenPort, pathname, search } = new URL(url);
-    const isTls = protocol === 'https:';
+    const target = new URL(url);
+    const { protocol, hostname, host: authority } = target;
     const host = hostname.replaceAll(/^\[|\]$/g, '');
-    const port = Number(givenPort || (isTls ? 443 : 80));
     // Tor reaches no loopback address, and a connection to one does not leave the machine.
     const way = host === 'localhost' || (isIP(host) !== 0 && isThisMachine(host)) ? local : dialer;
     const limitMs = way.timeFor(host, timeoutMs);
@@ -60,16 +49,19 @@ export function httpSender({ dialer = new Dialer(), timeoutMs = TIMEOUT_MS }: Ht
     const timer = setTimeout(abort, limitMs).unref();
     setMaxListeners(0, stopping);
     stopping.addEventListener('abort', abort);
-    const dial = async (): Promise<Socket> => {
-      const direct = { autoSelectFamily: true, ...(host === 'localhost' && { lookup: lookUpLocalhost }) };
-      const socket = await way.dial({ host, port }, { signal, direct });
-      return isTls ? connectTls({ socket, host, ...(!isIP(host) && { servername: host }) }) : socket;
-    };
     try {
       stopping.throwIfAborted();
-      const headers = { host: authority, ...headersOf(secret, message) };
-      const agent = isTls ? secure : plain;
-      const response = await post({ host, port, path: pathname + search, headers, agent, signal, dial }, message.body);
+      const response = await sendRequest(target, {
+        dialer: way,
+        host,
+        signal,
+        direct: { autoSelectFamily: true, ...(host === 'localhost' && { lookup: lookUpLocalhost }) },
+        agent: protocol === 'https:' ? secure : plain,
+        headers: { host: authority, ...headersOf(secret, message) },
+        body: message.body,
+        maxInterim: MAX_INTERIM_ANSWERS,
+        serverName: 'the receiver',
+      });
       await discardBody(response);
       return resultOf(response);
     } catch (error) {
@@ -94,28 +86,10 @@ function headersOf(secret: Uint8Array, { messageId, body }: WebhookMessage): Rec
   };
 }
 
-function post(options: Dialling, body: string): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    let interim = 0;
-    const sent = request({ method: 'POST', ...options }, resolve)
-      .on('error', reject)
-      .on('information', () => {
-        if (++interim > 16) sent.destroy(new Error('the receiver sends interim answers without end'));
-      })
-      // After status 101, Node.js gives neither a response nor an error.
-      .on('close', () => reject(new Error('the receiver closed the connection')));
-    sent.end(body);
-  });
-}
-
 async function discardBody(response: IncomingMessage): Promise<void> {
   const timer = setTimeout(() => response.destroy(), BODY_MS).unref();
-  let size = 0;
-  try {
-    for await (const chunk of response as AsyncIterable<Buffer>) if ((size += chunk.length) > MAX_BODY_BYTES) break;
-  } catch {
-    // The status stands, however the body ends.
-  }
+  // The status stands, however the body ends.
+  await readBody(response, MAX_BODY_BYTES).catch(() => {});
   clearTimeout(timer);
 }
 

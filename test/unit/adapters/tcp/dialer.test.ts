@@ -125,12 +125,11 @@ it("is the only way out for the adapters, apart from the owner's bitcoind, Postg
     /import \{[^}]*\b(?:connect|createConnection|get|request)\b[^}]*\} from 'node:(?:net|https?)'|node:(?:dgram|dns|http2)|\bfetch\(/;
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  // These speak HTTP over a socket that they get from the dialer.
-  const overDialer = ['lightning-address/web-client.ts', 'rates/sources.ts', 'webhooks/http-sender.ts'];
-  for (const name of overDialer)
-    for (const mark of ['.dial(', 'createConnection']) expect(textOf(name)).toContain(mark);
+  // This speaks HTTP over a socket that it gets from the dialer.
+  const overDialer = 'tcp/http.ts';
+  for (const mark of ['.dial(', 'createConnection']) expect(textOf(overDialer)).toContain(mark);
   // Three of these ask the system's resolvers. The tests of each show that it does not in Tor's strict mode.
-  expect(files.filter((name) => wayOut.test(textOf(name)) && !overDialer.includes(name)).toSorted()).toEqual([
+  expect(files.filter((name) => wayOut.test(textOf(name)) && name !== overDialer).toSorted()).toEqual([
     'bitcoin-p2p/tcp-transport.ts',
     'bitcoind/rpc.ts',
     'bitcoind/zmq.ts',
