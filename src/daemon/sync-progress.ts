@@ -2,6 +2,7 @@ import type { Sync } from '../api/contract/sync.ts';
 import { roughly } from '../common/ago.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import { Tasks } from '../common/runtime/tasks.ts';
 
 /** Says what a daemon does while it lacks blocks. */
 export interface SyncStep {
@@ -35,20 +36,20 @@ export class SyncProgress {
   /** The step that is being measured, with its first height and its samples, oldest first. */
   #run: { readonly doing: string; readonly fromHeight: number; samples: Sample[] } | undefined;
   #loggedAtMs = -Infinity;
-  #cancel: (() => void) | undefined;
+  readonly #tasks: Tasks;
 
   constructor(options: SyncProgressOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
   }
 
   /** Takes samples until `stop`. */
   start(): void {
-    this.#cancel = this.#options.clock.setTimer(LOOK_MS, () => void this.#look());
+    this.#tasks.repeat(LOOK_MS, () => this.#look());
   }
 
   stop(): void {
-    this.#cancel?.();
-    this.#cancel = undefined;
+    this.#tasks.stop();
   }
 
   /** Resolves with undefined if the daemon has all blocks. */
@@ -95,12 +96,11 @@ export class SyncProgress {
   async #look(): Promise<void> {
     const { clock, logger, daemon } = this.#options;
     const sync = await this.now();
-    if (this.#cancel === undefined) return;
+    if (this.#tasks.isStopped) return;
     // The connection to the chain logs why it waits.
     if (sync?.percent !== undefined && clock.now() - this.#loggedAtMs >= LOG_MS) {
       this.#loggedAtMs = clock.now();
       logger.info(`the ${daemon} ${sync.text}`);
     }
-    this.start();
   }
 }

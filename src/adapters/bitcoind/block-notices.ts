@@ -4,6 +4,7 @@ import { ChainRpcError } from '../../bitcoin/chain/errors.ts';
 import type { BlockNotices } from '../../bitcoin/chain/follower.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
+import { backoff, Tasks } from '../../common/runtime/tasks.ts';
 import { subscribe } from './zmq.ts';
 
 const TOPIC = 'hashblock';
@@ -48,15 +49,15 @@ class Listener {
   readonly #options: ZmqNoticesOptions;
   readonly #onBlock: () => void;
   readonly #onListening: (isListening: boolean) => void;
-  #stopped = false;
+  readonly #tasks: Tasks;
   #isListening = false;
   #problem: string | undefined;
   #retryMs = MIN_RETRY_MS;
   #unsubscribe: () => void = () => {};
-  #cancelTimer: () => void = () => {};
 
   constructor(options: ZmqNoticesOptions, onBlock: () => void, onListening: (isListening: boolean) => void) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#onBlock = onBlock;
     this.#onListening = onListening;
   }
@@ -71,13 +72,12 @@ class Listener {
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#cancelTimer();
+    this.#tasks.stop();
     this.#unsubscribe();
   }
 
   #listen(endpoint: Endpoint | string): void {
-    if (this.#stopped) return;
+    if (this.#tasks.isStopped) return;
     if (typeof endpoint === 'string') {
       this.#retryMs = MAX_RETRY_MS;
       this.#end(endpoint);
@@ -100,7 +100,7 @@ class Listener {
 
   /** Reports that no notices come for now, and tries again later. */
   #end(problem: string | undefined): void {
-    if (this.#stopped) return;
+    if (this.#tasks.isStopped) return;
     if (problem !== undefined && problem !== this.#problem) {
       this.#problem = problem;
       this.#options.onChange(problem);
@@ -109,8 +109,8 @@ class Listener {
       this.#isListening = false;
       this.#onListening(false);
     }
-    this.#cancelTimer = this.#options.clock.setTimer(this.#retryMs, () => this.begin());
-    this.#retryMs = Math.min(this.#retryMs * 2, MAX_RETRY_MS);
+    this.#tasks.after(this.#retryMs, () => this.begin());
+    this.#retryMs = backoff(this.#retryMs, MAX_RETRY_MS);
   }
 
   /** Returns the address to subscribe to, or the reason why there is none. */

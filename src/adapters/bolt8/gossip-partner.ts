@@ -5,6 +5,7 @@ import { isReadable } from '../../../protocols/gossip/readable.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, readMessage } from '../../../protocols/wire/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { messageOf, NetworkError } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
@@ -213,6 +214,6 @@ export class GossipPartner {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => this.#options.clock.setTimer(ROOM_INTERVAL_MS, resolve));
+    return sleep(this.#options.clock, ROOM_INTERVAL_MS);
   }
 }

@@ -5,6 +5,7 @@ import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL, gossipTopic } from '../../../pr
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
 import { Liars } from '../../lightning/network/liars.ts';
 import { defaultMeshLimits } from '../../lightning/network/limits.ts';
@@ -84,10 +85,9 @@ class Libp2pNetwork implements Network {
   readonly #privateKey: PrivateKey;
   readonly #limits: NetworkLimits;
   readonly #clock: Clock;
-  readonly #stopping = new AbortController();
+  readonly #tasks: Tasks;
   #running: Running | undefined;
   #started = false;
-  #cancelUpkeep = (): void => {};
   #syncStreams = 0;
   /** The address at which the peer of a connection says that it can be dialled. */
   readonly #said = new WeakMap<Connection, string>();
@@ -99,12 +99,13 @@ class Libp2pNetwork implements Network {
     this.nodeId = hexOf(this.#privateKey.publicKey.raw);
     this.#limits = { ...defaultMeshLimits, ...(options.dialer?.hasTor === true && TOR_LIMITS), ...options.limits };
     this.#clock = options.clock ?? systemClock;
+    this.#tasks = new Tasks(this.#clock);
     // The call is deferred, since handlers never run inside a call to the network.
     this.#liars = new Liars({
       clock: this.#clock,
       onDistrusted: (nodeId) => queueMicrotask(() => this.#onDistrusted(nodeId)),
     });
-    setMaxListeners(0, this.#stopping.signal);
+    setMaxListeners(0, this.#tasks.signal);
   }
 
   async start(handlers: NetworkHandlers): Promise<void> {
@@ -145,7 +146,7 @@ class Libp2pNetwork implements Network {
       isLinked: (nodeId) => links.connection(nodeId) !== undefined,
       // The peer's chart goes on trying if this fails.
       link: (nodeId, address) => void this.connect(nodeId, address).catch(() => {}),
-      stopping: this.#stopping.signal,
+      stopping: this.#tasks.signal,
     });
     await relays.serve();
     const links: LinkTable = new LinkTable({
@@ -193,7 +194,7 @@ class Libp2pNetwork implements Network {
       this.#running = undefined;
       throw listenError(listen, error);
     }
-    if (this.#stopping.signal.aborted) {
+    if (this.#tasks.isStopped) {
       await node.stop();
       throw new NetworkError('network_stopped', 'the network was stopped while it started');
     }
@@ -204,10 +205,9 @@ class Libp2pNetwork implements Network {
 
   async stop(): Promise<void> {
     const running = this.#running;
-    this.#stopping.abort();
+    this.#tasks.stop();
     if (running === undefined) return;
     this.#running = undefined;
-    this.#cancelUpkeep();
     await running.links.stop();
     await running.node.stop();
   }
@@ -314,7 +314,7 @@ class Libp2pNetwork implements Network {
     const { node, links } = running;
     for (const peer of this.#named) this.#dialNamed(running, peer);
     for (const nodeId of links.linked()) void restoreGossip(node, nodeId);
-    this.#cancelUpkeep = this.#clock.setTimer(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
+    this.#tasks.after(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
   }
 
   /** The nodes that the owner has named with their addresses. This node stays connected to them. */
@@ -361,7 +361,7 @@ class Libp2pNetwork implements Network {
 
   /** Runs an action that needs a connection. It ends when the time for a connect is over, or when the network stops. */
   async #inTime<T>(action: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const limit = deadline(this.#clock, this.#limits.connectTimeoutMs, this.#stopping.signal);
+    const limit = deadline(this.#clock, this.#limits.connectTimeoutMs, this.#tasks.signal);
     try {
       return await action(limit.signal);
     } finally {

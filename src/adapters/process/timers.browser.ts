@@ -16,13 +16,4 @@ export const repeat: typeof timers.repeat = (intervalMs, callback) => {
   return () => clearInterval(timer);
 };
 
-export const pause: typeof timers.pause = (delayMs, signal) =>
-  new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, signal?.aborted === true ? 0 : delayMs);
-    signal?.addEventListener('abort', end);
-  });
+export { foregroundClock as unfakedClock } from '../../common/runtime/clock.ts';

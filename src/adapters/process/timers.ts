@@ -1,6 +1,6 @@
 /** These timers go on while a test fakes the global ones. */
-import { clearInterval, setInterval } from 'node:timers';
-import { setTimeout } from 'node:timers/promises';
+import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers';
+import type { Clock } from '../../common/runtime/clock.ts';
 
 export { setImmediate } from 'node:timers';
 
@@ -10,6 +10,11 @@ export function repeat(intervalMs: number, callback: () => void): () => void {
   return () => clearInterval(timer);
 }
 
-/** Resolves after the delay, or as soon as the signal aborts. */
-export const pause = (delayMs: number, signal?: AbortSignal): Promise<void> =>
-  setTimeout(delayMs, undefined, { signal }).catch(() => {});
+/** Its timers keep the process alive. */
+export const unfakedClock: Clock = {
+  now: Date.now,
+  setTimer(delayMs, callback) {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  },
+};

@@ -5,6 +5,7 @@ import type { TorInfo } from '../../api/contract/node.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
 import { deadline } from '../tcp/deadline.ts';
@@ -41,7 +42,7 @@ export type TorStatus = Pick<TorInfo, 'state' | 'problem'>;
 export class TorWatch {
   readonly #options: TorWatchOptions;
   readonly #services: OnionService[] = [];
-  readonly #stopping = new AbortController();
+  readonly #tasks: Tasks;
   /** Tor forgets a service with the connection that added it, so the two are kept together. */
   #session: { readonly control: ControlConnection; readonly added: Set<OnionService> } | undefined;
   #status: TorStatus = { state: 'connecting' };
@@ -51,6 +52,7 @@ export class TorWatch {
 
   constructor(options: TorWatchOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
   }
 
   get status(): TorStatus {
@@ -69,22 +71,22 @@ export class TorWatch {
   }
 
   stop(): void {
-    this.#stopping.abort();
+    this.#tasks.stop();
     this.#session?.control.close();
     this.#wake();
   }
 
   async #run(alarms: Pick<Alarms, 'raise' | 'clear'>): Promise<void> {
-    while (!this.#stopping.signal.aborted) {
+    while (!this.#tasks.isStopped) {
       const { promise: woken, resolve } = withResolvers<void>();
       this.#wake = resolve;
       const status = await this.#check();
-      if (this.#stopping.signal.aborted) return;
+      if (this.#tasks.isStopped) return;
       this.#status = status;
       if (status.state === 'down')
         alarms.raise('tor_away', 'tor', { message: `Tor cannot be used: ${status.problem}` });
       else alarms.clear('tor_away', 'tor');
-      const cancel = this.#options.clock.setTimer(CHECK_MS, resolve);
+      const cancel = this.#tasks.after(CHECK_MS, resolve);
       await woken;
       cancel();
     }
@@ -94,7 +96,7 @@ export class TorWatch {
     const { socks, control, clock } = this.#options;
     const problems: string[] = [];
     const tried = async <T>(port: string, check: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> => {
-      const limit = deadline(clock, ANSWER_MS, this.#stopping.signal);
+      const limit = deadline(clock, ANSWER_MS, this.#tasks.signal);
       return check(limit.signal)
         .catch((error: unknown) => void problems.push(`its ${port} fails: ${messageOf(error)}`))
         .finally(() => limit.clear());

@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { answers, ask } from './answers.ts';
 import type { Chain, ChainRpc } from './chain.ts';
 import {
@@ -42,7 +43,7 @@ export async function requireBackend(check: BackendCheck): Promise<void> {
       onWaiting(what);
       said = { kind, atMs: clock.now() };
     }
-    await pause(clock, RETRY_MS, signal);
+    await sleep(clock, RETRY_MS, signal);
   };
   for (;;) {
     signal?.throwIfAborted();
@@ -100,7 +101,8 @@ export function persistentChain(
         return answer;
       } catch (error) {
         if (!mayPass(error)) throw error;
-        await pause(clock, RETRY_MS, signal);
+        await sleep(clock, RETRY_MS, signal);
+        signal.throwIfAborted();
       }
     }
   };
@@ -113,18 +115,3 @@ export function persistentChain(
  */
 const mayPass = (error: unknown): error is Error =>
   error instanceof ChainUnavailableError || error instanceof ChainAnswerError;
-
-function pause(clock: Clock, delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted === true) return reject(signal.reason as Error);
-    const onAbort = (): void => {
-      cancel();
-      reject(signal?.reason as Error);
-    };
-    const cancel = clock.setTimer(delayMs, () => {
-      signal?.removeEventListener('abort', onAbort);
-      resolve();
-    });
-    signal?.addEventListener('abort', onAbort, { once: true });
-  });
-}

@@ -1,5 +1,6 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { backoff, Tasks } from '../../common/runtime/tasks.ts';
 import { answers, ask, fetchBlock } from './answers.ts';
 import type { Block, BlockRef, ChainEvent, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainBehindError, ChainRpcError, ReorgTooDeepError, UnknownBlockError } from './errors.ts';
@@ -71,7 +72,7 @@ class Follower {
   readonly #onError: (error: Error) => void;
   /** The last block that the handler was given. */
   #current: BlockRef | undefined;
-  #stopped = false;
+  readonly #tasks: Tasks;
   #problem: Error | undefined;
   #failures = 0;
   #isPolling = false;
@@ -80,7 +81,6 @@ class Follower {
   /** True if the current poll began before a `refresh`, so that its outcome says nothing about the present. */
   #isOutdated = false;
   #isNotified = false;
-  #cancelTimer: () => void = () => {};
   #endNotices: () => void = () => {};
 
   constructor(
@@ -90,6 +90,7 @@ class Follower {
     onError: (error: Error) => void,
   ) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#current = from;
     this.#onEvent = onEvent;
     this.#onError = onError;
@@ -110,8 +111,7 @@ class Follower {
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#cancelTimer();
+    this.#tasks.stop();
     this.#endNotices();
   }
 
@@ -123,12 +123,12 @@ class Follower {
 
   /** Gives the handler all blocks up to the tip, then sets the timer for the next poll. */
   #poll(): void {
-    if (this.#stopped) return;
+    if (this.#tasks.isStopped) return;
     if (this.#isPolling) {
       this.#isDue = true;
       return;
     }
-    this.#cancelTimer();
+    this.#tasks.cancel('poll');
     this.#isPolling = true;
     this.#isDue = false;
     this.#isOutdated = false;
@@ -140,26 +140,26 @@ class Follower {
 
   #schedule(problem: Error | undefined): void {
     this.#isPolling = false;
-    if (this.#stopped) return;
+    if (this.#tasks.isStopped) return;
     if (problem instanceof FollowingEnded) {
       this.stop();
       this.#onError(problem.reason);
       return;
     }
     if (this.#isOutdated) return this.#poll();
-    const { clock, pollIntervalMs, onAvailability, onCaughtUp } = this.#options;
+    const { pollIntervalMs, onAvailability, onCaughtUp } = this.#options;
     const before = this.#problem;
     this.#problem = problem;
     this.#failures = problem === undefined ? 0 : this.#failures + 1;
     if (before?.constructor !== problem?.constructor) onAvailability(problem);
     if (problem === undefined) onCaughtUp();
     // `onCaughtUp` may have begun the next poll, by a `refresh`.
-    if (this.#stopped || this.#isPolling) return;
+    if (this.#tasks.isStopped || this.#isPolling) return;
     if (this.#isDue && problem === undefined) return this.#poll();
     const longestMs = Math.max(MAX_INTERVAL_MS, pollIntervalMs);
-    const backoffMs = Math.min(pollIntervalMs * 2 ** Math.min(this.#failures, 16), longestMs);
+    const backoffMs = backoff(pollIntervalMs, longestMs, Math.min(this.#failures, 16));
     const delayMs = this.#isNotified && problem === undefined ? longestMs : backoffMs;
-    this.#cancelTimer = clock.setTimer(delayMs, () => this.#poll());
+    this.#tasks.after(delayMs, () => this.#poll(), 'poll');
   }
 
   async #catchUp(): Promise<void> {
@@ -172,7 +172,7 @@ class Follower {
     }
     if (best === this.#current.hash) return;
     let header = await this.#rewind();
-    while (header?.nextblockhash !== undefined && !this.#stopped) {
+    while (header?.nextblockhash !== undefined && !this.#tasks.isStopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
       // The header is that of the block's parent, which has two confirmations if the block is the tip.
       await this.#tell({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
@@ -183,7 +183,7 @@ class Follower {
 
   /** Disconnects blocks until the last one that the handler was given is on the best chain. Returns its header. */
   async #rewind() {
-    if (this.#current === undefined || this.#stopped) return undefined;
+    if (this.#current === undefined || this.#tasks.isStopped) return undefined;
     const left: BlockRef[] = [];
     let header = await this.#currentHeader(this.#current);
     while (header.confirmations < 0 && header.previousblockhash !== undefined) {
@@ -202,7 +202,7 @@ class Follower {
 
   /** Gives an event to the handler. `current` is the last block of the handler's chain after that. */
   async #tell(event: ChainEvent, current: BlockRef): Promise<void> {
-    if (this.#stopped) return;
+    if (this.#tasks.isStopped) return;
     try {
       await this.#onEvent(event);
     } catch (error) {

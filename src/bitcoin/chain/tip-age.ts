@@ -1,5 +1,6 @@
 import { localTime } from '../../common/local-time.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { answers, ask } from './answers.ts';
 import type { ChainRpc } from './chain.ts';
 
@@ -39,11 +40,11 @@ export class TipAge {
   #said: string | undefined;
   #hasStarted = false;
   #isEager = false;
-  #isStopped = false;
-  #cancelTimer: () => void = () => {};
+  readonly #tasks: Tasks;
 
   constructor(options: TipAgeOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#tipTimeMs = options.clock.now();
   }
 
@@ -54,8 +55,7 @@ export class TipAge {
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancelTimer();
+    this.#tasks.stop();
   }
 
   /** Checks the tip now, and then often until it is not old. It does nothing before `start`. */
@@ -76,7 +76,7 @@ export class TipAge {
   }
 
   async #look(): Promise<void> {
-    const { rpc, clock, onChange } = this.#options;
+    const { rpc, onChange } = this.#options;
     try {
       const { time } = await ask(rpc, answers.blockTime, 'getblockchaininfo');
       const { connections } = await ask(rpc, answers.connections, 'getnetworkinfo');
@@ -86,15 +86,14 @@ export class TipAge {
       // The follower of the chain reports a backend that is away. The last known tip grows old meanwhile.
       this.#connections = undefined;
     }
-    if (this.#isStopped) return;
+    if (this.#tasks.isStopped) return;
     const problem = this.isOld
       ? `the last block is of ${localTime(this.#tipTimeMs)}, and ${this.#reason()}`
       : undefined;
     if (problem !== this.#said) onChange(problem);
     this.#said = problem;
     this.#isEager &&= problem !== undefined;
-    this.#cancelTimer();
-    this.#cancelTimer = clock.setTimer(this.#isEager ? EAGER_INTERVAL_MS : LOOK_INTERVAL_MS, () => void this.#look());
+    this.#tasks.after(this.#isEager ? EAGER_INTERVAL_MS : LOOK_INTERVAL_MS, () => void this.#look(), 'look');
   }
 
   #reason(): string {

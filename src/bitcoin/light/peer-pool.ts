@@ -2,6 +2,7 @@ import type { BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import { backoff, Tasks } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { AddressBook, addressesIn, addressText, groupOf } from './address-book.ts';
 import type { AddressDemands, NamedAddress } from './address-book.ts';
@@ -54,11 +55,11 @@ export class PeerPool {
   readonly #peers = new Map<string, Peer>();
   readonly #retries = new Map<string, { readonly atMs: number; readonly delayMs: number; readonly isBan: boolean }>();
   #seedsDueMs = 0;
-  #isStopped = false;
-  #cancelTimer: () => void = () => {};
+  readonly #tasks: Tasks;
 
   constructor(options: PeerPoolOptions, events: PeerEvents) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#events = events;
     this.#book = new AddressBook(options.database);
   }
@@ -78,8 +79,7 @@ export class PeerPool {
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancelTimer();
+    this.#tasks.stop();
     for (const peer of this.#peers.values()) peer.end('this node stops');
   }
 
@@ -100,7 +100,7 @@ export class PeerPool {
 
   #upkeep(): void {
     const { clock, peers } = this.#options;
-    this.#cancelTimer = clock.setTimer(UPKEEP_MS, () => this.#upkeep());
+    this.#tasks.after(UPKEEP_MS, () => this.#upkeep());
     for (const address of peers) if (this.#isDue(address)) this.#dial(address);
     if (peers.length > 0) return;
     if (this.ready.length < FEW_PEERS && clock.now() >= this.#seedsDueMs) this.#askSeeds();
@@ -154,7 +154,7 @@ export class PeerPool {
     const { mayDial = () => true, network } = this.#options;
     // Another port could be that of any service, to which a peer wants us to send bytes.
     const usable = addresses.filter(({ host, port }) => port === network.port && mayDial(host));
-    if (!this.#isStopped) this.#book.add(usable, source);
+    if (!this.#tasks.isStopped) this.#book.add(usable, source);
   }
 
   #dial(address: BitcoinAddress): void {
@@ -190,12 +190,12 @@ export class PeerPool {
       },
       onEnd: (_, reason, hasLied) => {
         this.#peers.delete(peer.name);
-        if (this.#isStopped) return;
+        if (this.#tasks.isStopped) return;
         this.lastProblem = `${peer.name}: ${reason}`;
         logger[hasLied ? 'warn' : 'debug']({ peer: peer.name, reason }, 'a Bitcoin peer is gone');
         const hasLasted = readyAtMs !== undefined && clock.now() - readyAtMs > LAST_RETRY_MS;
         const beforeMs = hasLasted ? 0 : (this.#retries.get(peer.name)?.delayMs ?? 0);
-        const delayMs = Math.min(Math.max(beforeMs * 2, FIRST_RETRY_MS), LAST_RETRY_MS);
+        const delayMs = Math.max(backoff(beforeMs, LAST_RETRY_MS), FIRST_RETRY_MS);
         this.#retries.set(peer.name, { delayMs, isBan: hasLied, atMs: clock.now() + (hasLied ? BAN_MS : delayMs) });
         // While no peer answers, the fault may be this machine's, and the addresses are kept.
         if (!isNamed && hasLied) this.#book.forget(address);

@@ -4,6 +4,7 @@ import { TransactionScanner } from '../../../protocols/bitcoin/transaction-layou
 import { displayHash } from '../../../protocols/hex.ts';
 import { MAX_SATOSHIS, type DisplayTxid } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { Block } from '../chain/chain.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
@@ -162,7 +163,7 @@ export class Relay {
         // A node answers in order, so its pong comes after the transactions.
         return peer.ping();
       });
-      const late = new Promise<void>((resolve) => this.#clock.setTimer(LIKELY_MS, resolve));
+      const late = sleep(this.#clock, LIKELY_MS);
       await Promise.race([Promise.all(answers), late]);
     }
     const shown = new Set(watched.flatMap(({ spends }) => [...spends.values()]));

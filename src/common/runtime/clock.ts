@@ -19,5 +19,14 @@ export const systemClock: Clock = {
   },
 };
 
+/** The system's clock for a caller that awaits the timer, which therefore keeps the process alive. */
+export const foregroundClock: Clock = {
+  now: () => Date.now(),
+  setTimer(delayMs, callback) {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  },
+};
+
 /** Returns `size` random bytes: from a cryptographic source in a node, from a seeded generator in the simulation. */
 export type RandomBytes = (size: number) => Uint8Array;

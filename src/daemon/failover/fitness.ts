@@ -2,10 +2,11 @@
 import { HttpChainRpc } from '../../adapters/bitcoind/rpc.ts';
 import { checkBackend } from '../../bitcoin/chain/backend.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { NODE_MIGRATIONS } from '../../features/all/node.ts';
 import type { Fitness } from '../../features/failover/failover.ts';
-import { messageOf, pause } from '../../features/failover/host.ts';
+import { messageOf } from '../../features/failover/host.ts';
 import { rpcOptions, wantedChain } from '../chain-connection.ts';
 import type { Config } from '../config/config.ts';
 import type { RunningNode } from '../facade.ts';
@@ -44,7 +45,7 @@ export async function watchStart(
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
   onStuck: () => Promise<unknown>,
 ): Promise<void> {
-  for (let last: string | undefined; !signal.aborted; await pause(clock, STUCK_MS, signal)) {
+  for (let last: string | undefined; !signal.aborted; await sleep(clock, STUCK_MS, signal)) {
     const doing = await node.startup();
     if (doing === undefined) return;
     if (doing === last) await onStuck();

@@ -1,4 +1,5 @@
 import { isWorkWaiting } from '../../common/runtime/other-work.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { MeshError } from '../testing/mesh-error.ts';
 import type { MeshClock } from '../testing/simulated/clock.ts';
 import { settled } from '../testing/virtual-clock.ts';
@@ -96,7 +97,7 @@ export class Timeline {
     const latestMs = this.#clock.now() + PATIENCE_MS;
     for (let lack = await missing(); lack !== undefined; lack = await missing()) {
       if (this.#clock.now() > latestMs) throw new MeshError('timeout', `waited in vain until ${what}: ${lack}`);
-      await new Promise<void>((resolve) => void this.#clock.forWaiting.setTimer(POLL_MS, resolve));
+      await sleep(this.#clock.forWaiting, POLL_MS);
     }
   };
 

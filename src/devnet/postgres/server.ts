@@ -8,6 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { foregroundClock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { freePorts } from '../cluster/ports.ts';
 import { findPostgres, NoPostgresError, runProgram, SERVER_USER, type PostgresProgram } from './programs.ts';
 
@@ -136,7 +138,7 @@ export class PostgresServer {
   async #until(sql: string, what: string): Promise<void> {
     for (let attempt = 0; attempt < 600; attempt++) {
       if ((await this.query(sql)).length > 0) return;
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await sleep(foregroundClock, 50);
     }
     throw new RunnelError('process_failed', `PostgreSQL did not ${what} within 30 s: see ${join(this.folder, 'log')}`);
   }

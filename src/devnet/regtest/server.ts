@@ -5,6 +5,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { EmbeddedChain } from './embedded-chain.ts';
 import { handleBody } from './rpc/http-body.ts';
 
@@ -67,7 +68,7 @@ export async function startChainServer(options: ChainServerOptions): Promise<Cha
     if (request.method !== 'POST') return reply(response, 405, 'JSONRPC server handles only POST requests');
     const { authorization } = request.headers;
     if (authorization === undefined || !timingSafeEqual(digest(authorization), expected)) {
-      if (authorization !== undefined) await delay(clock, WRONG_PASSWORD_DELAY_MS);
+      if (authorization !== undefined) await sleep(clock, WRONG_PASSWORD_DELAY_MS);
       response.setHeader('WWW-Authenticate', 'Basic realm="jsonrpc"');
       return reply(response, 401, '');
     }
@@ -137,12 +138,6 @@ export function listen(server: Server, port: number): Promise<void> {
       reject(cause.code === 'EADDRINUSE' ? new ChainPortInUseError(port, cause) : cause);
     });
     server.listen(port, '127.0.0.1', resolve);
-  });
-}
-
-function delay(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimer(ms, resolve);
   });
 }
 

@@ -32,9 +32,10 @@ export class Buyer {
   readonly #parts: BuyerParts;
   readonly #providers: Providers;
   readonly #topUp: TopUp;
-  readonly #timers = new Map<string, () => void>();
+  /** The names of the work that is waiting or running. */
+  readonly #busy = new Set<string>();
   #wanted = new Set<NodeId>();
-  #isRunning = false;
+  #hasStarted = false;
   #hasWritten = false;
 
   constructor(parts: BuyerParts) {
@@ -54,14 +55,8 @@ export class Buyer {
 
   /** Must be called once the node has joined its networks. */
   start(): void {
-    this.#isRunning = true;
+    this.#hasStarted = true;
     this.#review();
-  }
-
-  stop(): void {
-    this.#isRunning = false;
-    this.inbound.stop();
-    for (const cancel of this.#timers.values()) cancel();
   }
 
   /** Tells whether the node must stay connected to a provider, which could not open its channel otherwise. */
@@ -84,7 +79,7 @@ export class Buyer {
 
   /** Brings connections, alarms and timers in line with the purchases on disk. */
   #review(): void {
-    if (!this.#isRunning) return;
+    if (!this.#hasStarted || this.#parts.tasks.isStopped) return;
     const { peers, release, clock, dispatcher } = this.#parts;
     const all = this.purchases.all();
     const pending = all.filter(isPending);
@@ -122,18 +117,16 @@ export class Buyer {
 
   /** Runs `work` after a delay, unless work of that name is waiting or running. */
   #later(name: string, delayMs: number, work: () => Promise<void>): void {
-    if (this.#timers.has(name)) return;
-    const { clock, logger } = this.#parts;
+    if (this.#busy.has(name)) return;
+    const { tasks, logger } = this.#parts;
     const run = async (): Promise<void> => {
       await work().catch((error: unknown) => {
-        if (this.#isRunning) logger.warn({ err: error }, 'the purchases of liquidity were not looked at');
+        if (!tasks.isStopped) logger.warn({ err: error }, 'the purchases of liquidity were not looked at');
       });
-      this.#timers.delete(name);
+      this.#busy.delete(name);
       this.#review();
     };
-    this.#timers.set(
-      name,
-      clock.setTimer(delayMs, () => void run()),
-    );
+    this.#busy.add(name);
+    tasks.after(delayMs, () => void run());
   }
 }

@@ -34,7 +34,6 @@ export const buying = feature({
       turn: buyer,
       afterPeers: () => buyer.start(),
       needsPeer: (nodeId) => buyer.needs(nodeId),
-      stop: () => buyer.stop(),
     };
   },
 });

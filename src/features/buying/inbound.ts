@@ -44,10 +44,6 @@ export class Inbound {
     this.#alarm = new UnpayableAlarm(parts);
   }
 
-  stop(): void {
-    this.#alarm.stop();
-  }
-
   async receivable(): Promise<Receivable> {
     const { nowMsat, soonMsat, leastMsat } = this.#rooms.find();
     const maxMsat = minOf(nowMsat, this.#parts.reserve.receivableMsat(nowMsat));

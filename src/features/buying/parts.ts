@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { LspsLink } from '../../lightning/lsps/lsps-link.ts';
 import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { RiskAccount } from '../../lightning/risk/risk-account.ts';
@@ -22,6 +23,7 @@ export interface BuyerParts
   readonly alarms: Own<typeof contract>['alarms'];
   readonly settings: BuyingSettings;
   readonly dispatcher: Dispatcher;
+  readonly tasks: Tasks;
   readonly payments: PaymentHub;
   readonly lsps: LspsLink;
   readonly risk: Pick<RiskAccount, 'purchaseFault' | 'receivableMsat'>;

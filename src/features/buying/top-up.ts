@@ -1,6 +1,7 @@
 import { DELIVERY_BLOCKS } from '../../../machines/liquidity/purchase.machine.ts';
 import { isPending } from '../../../machines/liquidity/purchase.ts';
 import { maxOf, minOf, toMsat, toSatCeil } from '../../../protocols/units.ts';
+import { backoff } from '../../common/runtime/tasks.ts';
 import { reasonOf } from './errors.ts';
 import type { Orders } from './orders.ts';
 import type { BuyerParts } from './parts.ts';
@@ -79,7 +80,7 @@ export class TopUp {
       await this.#orders.place({ amountSat, isAutomatic: true, isNeeded });
     } catch (error) {
       if (!isNeeded()) return;
-      this.#nextMs = clock.now() + Math.min(FIRST_PAUSE_MS * 2 ** this.#failures++, PAUSE_MS);
+      this.#nextMs = clock.now() + backoff(FIRST_PAUSE_MS, PAUSE_MS, this.#failures++);
       raise(reasonOf(error));
     }
   }

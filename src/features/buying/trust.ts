@@ -12,6 +12,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { openingFeeMsat } from '../../../protocols/lsps/lsps2.ts';
 import { maxOf, minOf, sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { JitGate } from '../../lightning/payments/jit-gate.ts';
@@ -205,9 +206,7 @@ export class Trust implements JitGate {
     const startMs = clock.now();
     let isThere = await look();
     while (!isThere && channel.isFunded && clock.now() - startMs < FUNDING_PATIENCE_MS) {
-      await new Promise<void>((resolve) =>
-        clock.setTimer(Math.min(5 + Math.floor((clock.now() - startMs) / 4), 500), resolve),
-      );
+      await sleep(clock, Math.min(5 + Math.floor((clock.now() - startMs) / 4), 500));
       isThere = await look();
     }
     if (isThere !== channel.isFunded)

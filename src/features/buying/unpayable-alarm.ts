@@ -18,11 +18,10 @@ interface Missed {
 
 /** Tells the owner that payers were asked for money which the node could not receive. */
 export class UnpayableAlarm {
-  readonly #parts: Pick<BuyerParts, 'alarms' | 'clock' | 'logger'>;
+  readonly #parts: Pick<BuyerParts, 'alarms' | 'clock' | 'logger' | 'tasks'>;
   /** The smallest such request is kept, so that a visitor's huge one does not hide what ordinary buyers meet. */
   #missed: (Missed & { readonly firstMs: number; readonly lastMs: number }) | undefined;
-  #cancel: (() => void) | undefined;
-  #isStopped = false;
+  #isChecking = false;
 
   constructor(parts: BuyerParts) {
     this.#parts = parts;
@@ -37,19 +36,15 @@ export class UnpayableAlarm {
     this.#checkLater();
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
-  }
-
   #checkLater(): void {
-    const { clock, logger } = this.#parts;
-    if (this.#isStopped) return;
-    this.#cancel ??= clock.setTimer(CHECK_MS, async () => {
+    const { tasks, logger } = this.#parts;
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    tasks.after(CHECK_MS, async () => {
       await this.#check().catch((error: unknown) => {
-        if (!this.#isStopped) logger.warn({ err: error }, 'the inbound liquidity was not looked at');
+        if (!tasks.isStopped) logger.warn({ err: error }, 'the inbound liquidity was not looked at');
       });
-      this.#cancel = undefined;
+      this.#isChecking = false;
       if (this.#missed !== undefined) this.#checkLater();
     });
   }

@@ -1,6 +1,7 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { broadcastBooked, type BroadcastParts } from '../../api/answers/closing/broadcast-booked.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { backoff, type Tasks } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Own } from '../../node/feature.ts';
 import type { NodeOptions } from '../../node/node-options.ts';
@@ -10,7 +11,8 @@ import { MovePlanner, sourceName, type Plan, type PlannerParts, type Step } from
 import type { ColdRule } from './settings.ts';
 
 export interface MoverParts extends PlannerParts, BroadcastParts {
-  readonly options: Pick<NodeOptions, 'clock' | 'logger'>;
+  readonly options: Pick<NodeOptions, 'logger'>;
+  readonly tasks: Tasks;
   readonly chain: Chain;
   readonly alarms: Own<typeof contract>['alarms'];
   readonly follower: { readonly isCurrent: boolean };
@@ -39,12 +41,12 @@ export class ColdMover {
   readonly #pauses = new Map<number | undefined, Pause>();
   /** Too much has been hot, or on its way, since this height. */
   #sinceHeight: number | undefined;
-  #cancelTimer: () => void = () => {};
   #round: Promise<void> | undefined;
-  #isStopped = false;
+  readonly #tasks: Tasks;
 
   constructor(parts: MoverParts, rule: ColdRule | undefined) {
     this.#parts = parts;
+    this.#tasks = parts.tasks.child();
     this.#planner = rule && new MovePlanner(parts, rule, (channel) => this.#pauseOf(channel));
   }
 
@@ -56,10 +58,9 @@ export class ColdMover {
   /** Must be called when the node has processed all blocks. It then looks again each minute. */
   look(): void {
     const planner = this.#planner;
-    if (planner === undefined || this.#isStopped) return;
+    if (planner === undefined || this.#tasks.isStopped) return;
     const { options, follower } = this.#parts;
-    this.#cancelTimer();
-    this.#cancelTimer = options.clock.setTimer(LOOK_INTERVAL_MS, () => this.look());
+    this.#tasks.after(LOOK_INTERVAL_MS, () => this.look(), 'look');
     if (!follower.isCurrent || this.#round !== undefined) return;
     this.#round = this.#follow(planner)
       .catch((error: unknown) => {
@@ -70,18 +71,13 @@ export class ColdMover {
       .finally(() => (this.#round = undefined));
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancelTimer();
-  }
-
   get #height(): number {
     return this.#parts.wallet.tipHeight() ?? 0;
   }
 
   async #follow(planner: MovePlanner): Promise<void> {
     const { step, waitsFor } = await planner.plan();
-    if (this.#isStopped) return;
+    if (this.#tasks.isStopped) return;
     this.#watch(planner, waitsFor);
     if (step === undefined) return;
     const { logger } = this.#parts.options;
@@ -93,7 +89,7 @@ export class ColdMover {
       logger.info({ feeratePerKw }, `${what} from ${sourceName(channel)} to cold storage`);
     } catch (error) {
       const failures = (this.#pauses.get(channel?.index)?.failures ?? 0) + 1;
-      const untilHeight = this.#height + Math.min(FIRST_PAUSE_BLOCKS * 2 ** (failures - 1), LONGEST_PAUSE_BLOCKS);
+      const untilHeight = this.#height + backoff(FIRST_PAUSE_BLOCKS, LONGEST_PAUSE_BLOCKS, failures - 1);
       const reason = error instanceof Error ? error.message : String(error);
       this.#pauses.set(channel?.index, { failures, untilHeight, reason });
       const level = error instanceof RunnelError ? 'warn' : 'error';

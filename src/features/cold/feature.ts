@@ -32,10 +32,6 @@ export const cold = feature({
         void fundings.look();
         mover.look();
       },
-      stop() {
-        mover.stop();
-        fundings.stop();
-      },
     };
   },
 });

@@ -24,6 +24,7 @@ import {
 } from '../../bitcoin/cold/funding-psbt.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import { PATIENCE_BLOCKS } from '../../lightning/chain/unconfirmed.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../lightning/channels/entry-words.ts';
@@ -35,6 +36,7 @@ import { paysChannels, sharesCoins, type OutsideFunding, type OutsideStore } fro
 export interface OutsideParts {
   readonly options: Pick<NodeOptions, 'chain' | 'logger' | 'channelPolicy'>;
   readonly outsideStore: OutsideStore;
+  readonly tasks: Tasks;
   readonly opener: Pick<ChannelOpener, 'open'>;
   readonly channels: Pick<ChannelManager, 'get'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn' | 'submit'>;
@@ -59,7 +61,6 @@ export class OutsideFundings {
   readonly #waitingSince = new Map<DisplayTxid, number>();
   /** Work on stored batches runs in order, so that a cancellation cannot cross a broadcast. */
   #queue: Promise<unknown> = Promise.resolve();
-  #isStopped = false;
 
   constructor(parts: OutsideParts) {
     this.#parts = parts;
@@ -73,10 +74,6 @@ export class OutsideFundings {
       if (made !== undefined && displayTxid(made.txid) === funding.txid) await this.#step(funding, { type: 'opened' });
       else this.#store.remove(funding.txid);
     }
-  }
-
-  stop(): void {
-    this.#isStopped = true;
   }
 
   all(): OutsideFunding[] {
@@ -106,7 +103,7 @@ export class OutsideFundings {
       return this.#get(txid);
     } catch (error) {
       // If the node stops, the channels may be on disk all the same. The next start decides.
-      if (!this.#isStopped) this.#store.remove(txid);
+      if (!this.#parts.tasks.isStopped) this.#store.remove(txid);
       throw error;
     } finally {
       this.#drafts.delete(draft);
@@ -148,7 +145,7 @@ export class OutsideFundings {
   /** Compares the batches with chain and channels. Must be called when all blocks are processed. Never rejects. */
   async look(): Promise<void> {
     const { follower, options } = this.#parts;
-    if (!follower.isCurrent || this.#isStopped) return;
+    if (!follower.isCurrent || this.#parts.tasks.isStopped) return;
     const look = async (txid: DisplayTxid): Promise<void> => {
       await this.#review(txid);
       await this.#repeat(txid);

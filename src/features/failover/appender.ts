@@ -1,5 +1,6 @@
 import { Gate } from '../../common/runtime/gate.ts';
-import { messageOf, pause, type Host } from './host.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
+import { messageOf, type Host } from './host.ts';
 import type { Head, Mark } from './log-store.ts';
 import type { RecordSink } from './logged-database.ts';
 import type { SealedRecord } from './record.ts';
@@ -121,7 +122,7 @@ export class Appender implements RecordSink {
         if (this.#queue.length === 0 && this.#lease === 'held') await new Promise<void>((wake) => (this.#wake = wake));
       } else {
         await this.#findBase().catch((error: unknown) => this.#failed(error));
-        await pause(clock, leaseMs / LEASE_TICKS / 2, this.ended);
+        await sleep(clock, leaseMs / LEASE_TICKS / 2, this.ended);
       }
     }
   }
@@ -148,7 +149,7 @@ export class Appender implements RecordSink {
   async #count(): Promise<void> {
     const { clock, leaseMs } = this.#host;
     while (!this.ended.aborted) {
-      await pause(clock, leaseMs / LEASE_TICKS, this.ended);
+      await sleep(clock, leaseMs / LEASE_TICKS, this.ended);
       this.#silentTicks += 1;
       if (this.#silentTicks >= BEAT_TICKS) this.#wake();
       if (this.#silentTicks >= PATIENCE_TICKS) this.#stop(this.#problem);

@@ -2,10 +2,11 @@ import { createActor, type ActorRefFrom } from 'xstate';
 import { roleMachine, type RoleEvent } from '../../../machines/failover/role.machine.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DISPUTED, hasLeft, MISSING, rolledBack } from './advice.ts';
 import { Follower, type Refusal, type Standing } from './follower.ts';
-import { pause, unlessAborted, type Host } from './host.ts';
+import { unlessAborted, type Host } from './host.ts';
 import { LogError, type Head, type LogView } from './log-store.ts';
 import { Term, type RunNode } from './term.ts';
 import type { WorkingCopy } from './working-copy.ts';
@@ -118,7 +119,7 @@ export class Failover {
           if (!(error instanceof LogError)) throw error;
           return this.#wait('unusable', error.message);
         });
-        if (delayMs > 0) await pause(this.#host.clock, delayMs, signal);
+        if (delayMs > 0) await sleep(this.#host.clock, delayMs, signal);
       }
     } finally {
       this.#follower.stop();
@@ -139,7 +140,7 @@ export class Failover {
     }
     this.#term.resign();
     for (let waitedMs = 0; waitedMs < 4 * leaseMs && !signal.aborted; waitedMs += LOOK_INTERVAL_MS) {
-      await pause(clock, LOOK_INTERVAL_MS, signal);
+      await sleep(clock, LOOK_INTERVAL_MS, signal);
       const head = this.#view?.head;
       if (head === undefined || head.epoch === before?.epoch) continue;
       if (this.#follower.copy?.isWriter(head.writer) !== true) return head.leader;

@@ -34,20 +34,6 @@ export interface Host extends Secrets {
   readonly snapshotAfterBytes?: number;
 }
 
-/** Resolves after the delay, or when the signal is aborted. */
-export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const cancel = clock.setTimer(delayMs, end);
-    signal.addEventListener('abort', end);
-  });
-}
-
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Settles like `work`, but rejects with the signal's reason as soon as that is aborted. */

@@ -1,10 +1,11 @@
 /** Moves a stopped node from SQLite alone to a log, and back. */
 import { hexOf } from '../../../protocols/hex.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
 import { hasLeft, TWO_STATES } from './advice.ts';
 import { Follower, type Standing } from './follower.ts';
-import { pause, type Host } from './host.ts';
+import type { Host } from './host.ts';
 import { LogError, type LogView } from './log-store.ts';
 import { HASH_BYTES } from './record.ts';
 import { makeSnapshot, type Progress } from './snapshots.ts';
@@ -53,7 +54,7 @@ export async function moveToLog(
     );
   }
   // The new log is refused below if a leader has written meanwhile.
-  if (head?.lease === 'held') await pause(clock, leaseMs, never);
+  if (head?.lease === 'held') await sleep(clock, leaseMs);
   // The position lies beyond the old log, so that each working copy of that is restored from the snapshot.
   const known = [copy?.tip.position, head?.tip.position, head?.rollback?.position, notedAt(database, 'left')];
   const position = Math.max(...known.map((each) => each ?? 0)) + 1;
@@ -82,7 +83,7 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
   if (seen.lease === 'left' && !isOwn) throw conflict(hasLeft(seen));
   const leads = conflict(`${seen.leader} leads: stop the standbys and then the leader, and repeat the command`);
   // The claim below fails if a leader has written meanwhile.
-  if (seen.lease === 'held' && !isOwn) await pause(clock, leaseMs, never);
+  if (seen.lease === 'held' && !isOwn) await sleep(clock, leaseMs);
   if ((await store.look()).head?.beat !== seen.beat) throw leads;
   let standing: Standing = 'behind';
   while (standing === 'behind') standing = await follower.step(seen, never);

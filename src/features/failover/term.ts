@@ -1,9 +1,10 @@
 import type { Gate } from '../../common/runtime/gate.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
 import { notReplayed } from './advice.ts';
 import { Appender, RELEASED, type Tenure } from './appender.ts';
-import { messageOf, pause, unlessAborted, type Host } from './host.ts';
+import { messageOf, unlessAborted, type Host } from './host.ts';
 import { isLogDamaged, TablesDifferError, type Head, type LogView, type Snapshot } from './log-store.ts';
 import { LoggedDatabase } from './logged-database.ts';
 import { digestByLog, makeSnapshot } from './snapshots.ts';
@@ -91,7 +92,7 @@ export class Term {
       if (view !== undefined) onLook(view);
       if (isIdle && view?.head !== undefined && isDue(view.head))
         this.#snapshotting = this.#snapshot(view.head.snapshot).finally(() => (this.#snapshotting = undefined));
-      await pause(clock, LOOK_INTERVAL_MS, signal);
+      await sleep(clock, LOOK_INTERVAL_MS, signal);
     }
   }
 
@@ -120,7 +121,7 @@ export class Term {
     } catch (error) {
       if (error instanceof TablesDifferError) this.problem = notReplayed(error.message);
       if (!signal.aborted) logger.warn(`no snapshot could be made, so the log grows: ${messageOf(error)}`);
-      await pause(clock, SNAPSHOT_RETRY_MS, signal);
+      await sleep(clock, SNAPSHOT_RETRY_MS, signal);
     }
   }
 }

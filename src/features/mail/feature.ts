@@ -10,7 +10,7 @@ export const mail = feature({
   contract,
   migrations: { mail: mailMigrations },
   create(node) {
-    const { messenger, tokens } = node;
+    const { messenger, tokens, tasks } = node;
     const { database, clock, randomBytes, logger, events } = node.options;
     const isInUse = (topic: string): boolean =>
       topic === DEFAULT_TOPIC || tokens.list().some(({ topics }) => topics?.includes(topic));
@@ -18,11 +18,12 @@ export const mail = feature({
       messenger,
       inbox: new Inbox(database, isInUse),
       clock,
+      tasks,
       randomBytes,
       logger,
       onLetter: ({ number, topic, body }) =>
         events.publish({ type: 'message', timeMs: clock.now(), number, topic, bytes: body.length }),
     });
-    return { mail, api: mailApi(node, mail), stop: () => mail.stop() };
+    return { mail, api: mailApi(node, mail) };
   },
 });

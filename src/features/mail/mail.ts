@@ -10,6 +10,7 @@ import {
 } from '../../../protocols/mail/letter.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import type { Destination, Purpose, Received, SendOptions, Sent } from '../../lightning/onion-messages/types.ts';
@@ -19,6 +20,7 @@ export interface MailOptions {
   readonly messenger: Pick<Messenger, 'send' | 'ask' | 'reply' | 'handle' | 'pathsToSelf'>;
   readonly inbox: Inbox;
   readonly clock: Clock;
+  readonly tasks: Tasks;
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
   /** Hears of each new letter, once it is on disk. */
@@ -58,7 +60,6 @@ export class Mail {
   readonly #options: MailOptions;
   /** Gathers letters until its timer writes them. `stored` tells whether that worked. */
   #batch: { readonly letters: Arrived[]; readonly stored: Promise<boolean> } | undefined;
-  #cancelTimer: () => void = () => {};
 
   constructor(options: MailOptions) {
     this.#options = options;
@@ -89,11 +90,6 @@ export class Mail {
     return { topic, paths: messenger.pathsToSelf(purpose, { count, hops: 2, dummyHops: 1 }) };
   }
 
-  /** Letters that are not on disk yet are dropped. Their senders have no receipt. */
-  stop(): void {
-    this.#cancelTimer();
-  }
-
   async #receive(message: Received): Promise<void> {
     const { content, purpose, replyPath, hiddenBehind } = message;
     const letter = readLetter(content.value);
@@ -119,9 +115,8 @@ export class Mail {
   #store(letter: Arrived): Promise<boolean> {
     if (this.#batch === undefined) {
       const letters: Arrived[] = [];
-      const due = new Promise<void>(
-        (resolve) => (this.#cancelTimer = this.#options.clock.setTimer(GATHER_MS, resolve)),
-      );
+      // A stop drops the letters that are not on disk yet. Their senders have no receipt.
+      const due = new Promise<void>((resolve) => this.#options.tasks.after(GATHER_MS, resolve));
       this.#batch = { letters, stored: due.then(() => this.#write(letters)) };
     }
     this.#batch.letters.push(letter);

@@ -1,6 +1,7 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 
 /** Each job costs some milliseconds of cryptography on the thread that also runs the channels. */
 export const JOBS = { burst: 200, perSecond: 20 } as const;
@@ -43,8 +44,7 @@ export class WorkQueue {
     // A map's iterator also visits the entries that are added meanwhile.
     for (const [lane, jobs] of this.#lanes) {
       await letOthersWork();
-      while (!this.#rate.take(''))
-        await new Promise<void>((resolve) => void this.#clock.setTimer(1_000 / JOBS.perSecond, resolve));
+      while (!this.#rate.take('')) await sleep(this.#clock, 1_000 / JOBS.perSecond);
       if (this.#signal.aborted) return;
       const job = jobs.shift();
       this.#lanes.delete(lane);

@@ -1,5 +1,6 @@
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { backoff, Tasks } from '../../common/runtime/tasks.ts';
 import type { FeedEntry, MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import type { Own } from '../../node/feature.ts';
 import type * as contract from './contract.ts';
@@ -35,8 +36,6 @@ const ALARM_AFTER_MS = 600_000;
 /** This keeps the turn of a replay short. Further deliveries keep their times. */
 const MAX_RESET = 5_000;
 
-const backoffMs = (failures: number, maxMs: number): number => Math.min(FIRST_DELAY_MS * 2 ** failures, maxMs);
-
 /** Standard Webhooks, "Delivery success and failure": these statuses ask the sender to slow down. */
 const isDown = ({ status }: AttemptResult): boolean => status === undefined || [429, 502, 503, 504].includes(status);
 
@@ -46,7 +45,7 @@ const isDown = ({ status }: AttemptResult): boolean => status === undefined || [
  */
 export class DeliveryQueue {
   readonly #options: DeliveryOptions;
-  readonly #stopping = new AbortController();
+  readonly #tasks: Tasks;
   readonly #webhook: Pick<Webhook, 'id' | 'url' | 'secret'>;
   types: Webhook['types'];
   /** The cursor on disk lags behind this one by events of other types, which are not worth a write. */
@@ -61,6 +60,7 @@ export class DeliveryQueue {
 
   constructor(webhook: Webhook, options: DeliveryOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#webhook = webhook;
     this.types = webhook.types;
     this.#cursor = webhook.cursor;
@@ -82,7 +82,7 @@ export class DeliveryQueue {
   /** Delivers until `stop`, and begins with what waits. It never rejects. */
   async run(): Promise<void> {
     const { clock, logger } = this.#options;
-    const { signal } = this.#stopping;
+    const { signal } = this.#tasks;
     // If this write fails, the deliveries keep their times.
     await this.replay({}).catch(() => {});
     while (!signal.aborted) {
@@ -93,7 +93,7 @@ export class DeliveryQueue {
       } catch (error) {
         if (signal.aborted) return;
         logger.warn({ err: error, webhook: this.#webhook.id }, 'a round of webhooks failed, and will be repeated');
-        const pauseMs = backoffMs(this.#downRounds++, MAX_PAUSE_MS);
+        const pauseMs = backoff(FIRST_DELAY_MS, MAX_PAUSE_MS, this.#downRounds++);
         this.#pausedUntilMs = clock.now() + pauseMs;
         await this.#sleep(pauseMs);
       }
@@ -122,11 +122,11 @@ export class DeliveryQueue {
 
   /** Posts a message once. */
   send(message: WebhookMessage): Promise<AttemptResult> {
-    return this.#options.send(this.#webhook, message, this.#stopping.signal);
+    return this.#options.send(this.#webhook, message, this.#tasks.signal);
   }
 
   stop(): void {
-    this.#stopping.abort();
+    this.#tasks.stop();
     this.#wake();
   }
 
@@ -146,7 +146,7 @@ export class DeliveryQueue {
         unsubscribe?.();
         resolve();
       };
-      const cancel = clock.setTimer(Math.min(delayMs, pauseMs > 0 ? pauseMs : MAX_DELAY_MS), this.#wake);
+      const cancel = this.#tasks.after(Math.min(delayMs, pauseMs > 0 ? pauseMs : MAX_DELAY_MS), this.#wake);
       const unsubscribe = pauseMs > 0 ? undefined : feed.subscribe(this.#wake);
     });
   }
@@ -182,14 +182,14 @@ export class DeliveryQueue {
     const { store, clock } = this.#options;
     const { id } = this.#webhook;
     if (error === undefined) store.acknowledged(id, eventId, clock.now());
-    else store.failed(id, eventId, error, clock.now() + backoffMs(failures, MAX_DELAY_MS));
+    else store.failed(id, eventId, error, clock.now() + backoff(FIRST_DELAY_MS, MAX_DELAY_MS, failures));
   }
 
   /** A receiver that rejects some events may take the next ones, so only one that is down gets growing pauses. */
   #pauseAfter(results: readonly AttemptResult[]): void {
     const isAllDown = results.every(isDown);
     const hasFailed = results.every(({ error }) => error !== undefined);
-    const ownMs = hasFailed ? backoffMs(isAllDown ? this.#downRounds : 0, MAX_PAUSE_MS) : 0;
+    const ownMs = hasFailed ? backoff(FIRST_DELAY_MS, MAX_PAUSE_MS, isAllDown ? this.#downRounds : 0) : 0;
     const askedMs = results.filter(isDown).map(({ retryAfterMs = 0 }) => Math.min(retryAfterMs, MAX_DELAY_MS));
     const pauseMs = Math.max(ownMs, ...askedMs);
     this.#downRounds = isAllDown ? this.#downRounds + 1 : 0;

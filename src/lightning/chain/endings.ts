@@ -14,6 +14,7 @@ import { isPenalty } from '../../bitcoin/sweep/worth.ts';
 import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import { isOwnRevoked } from '../channels/lifecycle.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -112,14 +113,14 @@ export class Endings {
   readonly #options: EndingsOptions;
   #upstreamExpiries: UpstreamExpiries = () => undefined;
   #isScheduled = false;
-  #isStopped = false;
+  readonly #tasks: Tasks;
   /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
   #looks = 0;
   #lastAnswered = 0;
-  #cancelLook: () => void = () => {};
 
   constructor(options: EndingsOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
   }
 
   start(upstreamExpiries: UpstreamExpiries): void {
@@ -134,23 +135,22 @@ export class Endings {
 
   /** Must be called after each block and at the start. */
   update(): void {
-    if (this.#isScheduled || this.#isStopped || !this.#options.isCurrent()) return;
+    if (this.#isScheduled || this.#tasks.isStopped || !this.#options.isCurrent()) return;
     this.#isScheduled = true;
     this.#options.schedule(() => {
       this.#isScheduled = false;
-      if (this.#isStopped) return;
+      if (this.#tasks.isStopped) return;
       for (const channel of this.#options.channels.all()) this.#warn(channel);
       void this.#look();
     });
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancelLook();
+    this.#tasks.stop();
   }
 
   async #look(): Promise<void> {
-    const { chain, clock, logger, sweeper, submit, isCurrent } = this.#options;
+    const { chain, logger, sweeper, submit, isCurrent } = this.#options;
     const look = ++this.#looks;
     const watched = this.#ending().flatMap(watchedInMempool);
     let mempool = new MempoolView();
@@ -164,7 +164,7 @@ export class Endings {
           `the mempool could not be read, so a peer can pin claims${chain.light ? '' : ': allow gettxspendingprevout in bitcoind'}`,
         );
     }
-    if (this.#isStopped) return;
+    if (this.#tasks.isStopped) return;
     for (const channel of this.#ending()) {
       for (const { row, paymentPreimage } of mempool.peerClaims(channel))
         if (row.paymentPreimage === undefined) submit(channel.index, { type: 'preimageSeen', paymentPreimage });
@@ -173,11 +173,11 @@ export class Endings {
     this.#lastAnswered = look;
     const request = this.#request(mempool);
     void sweeper.update(request);
-    this.#cancelLook();
+    this.#tasks.cancel('look');
     const waiting = [...request.claims.map(({ claim }) => claim), ...request.bumps.map(({ bump }) => bump)];
     const hasOpenOffer = this.#ending().some(({ data }) => data.outputs.some(isOpenOffer));
     if (hasOpenOffer || waiting.some(({ deadline }) => deadline !== undefined))
-      this.#cancelLook = clock.setTimer(LOOK_INTERVAL_MS, () => this.update());
+      this.#tasks.after(LOOK_INTERVAL_MS, () => this.update(), 'look');
   }
 
   #ending(): LiveChannel[] {

@@ -10,6 +10,7 @@ import {
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { SleepWatch } from '../../common/runtime/sleep-watch.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { Discovery } from '../discovery/discovery.ts';
 import type { LightningOptions } from '../options.ts';
@@ -86,7 +87,7 @@ export class Waking {
       const { status, value } = this.#actor.getSnapshot();
       if (status !== 'active' || value.cause === 'start' || value.phase === 'awake' || waitedMs >= READING_MS)
         return false;
-      await new Promise<void>((resolve) => void this.#options.clock.setTimer(CALL_LOOK_MS, resolve));
+      await sleep(this.#options.clock, CALL_LOOK_MS);
     }
     return true;
   }

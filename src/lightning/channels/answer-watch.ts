@@ -1,6 +1,7 @@
 import { awaitedAnswers } from '../../../machines/channel/connection/awaited-answers.ts';
 import { promptAnswers, type PromptAnswer } from '../../../machines/channel/events.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { backoff } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 /** A peer has this long for an answer. lnd and eclair also give it a minute, LDK one to two. */
@@ -76,7 +77,7 @@ export class AnswerWatch {
     if (due === undefined) return;
     wait.last = due;
     wait.cancelTimer = clock.setTimer(wait.patienceMs, () => {
-      wait.patienceMs = Math.min(2 * wait.patienceMs, LONGEST_PATIENCE_MS);
+      wait.patienceMs = backoff(wait.patienceMs, LONGEST_PATIENCE_MS);
       overdue(index, message);
     });
   }

@@ -3,6 +3,7 @@ import { promptAnswers } from '../../../machines/channel/events.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { backoff } from '../../common/runtime/tasks.ts';
 import { nameOf } from '../chain/endings.ts';
 import type { ChannelManager } from './channel-manager.ts';
 import type { LiveChannel } from './live-channel.ts';
@@ -143,7 +144,7 @@ export class HangUps {
 }
 
 const leastLinkMs = (count: number): number =>
-  count <= FREE_HANG_UPS ? 0 : Math.min(FIRST_LINK_MS * 2 ** (count - FREE_HANG_UPS - 1), LONGEST_LINK_MS);
+  count <= FREE_HANG_UPS ? 0 : backoff(FIRST_LINK_MS, LONGEST_LINK_MS, count - FREE_HANG_UPS - 1);
 
 const isOnline = ({ value }: LiveChannel): boolean => value.connection === 'online';
 

@@ -1,17 +1,13 @@
 import { createActor, type Actor } from 'xstate';
 import { discoveryMachine, GOSSIP_PEERS } from '../../../machines/discovery/discovery.machine.ts';
-import type {
-  Census,
-  DiscoveryEffect,
-  DiscoveryEvent,
-  DiscoveryTimer,
-} from '../../../machines/discovery/discovery.machine.ts';
+import type { Census, DiscoveryEffect, DiscoveryEvent } from '../../../machines/discovery/discovery.machine.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import { groupOf } from '../../bitcoin/light/address-book.ts';
 import type { Logger } from '../../common/logging.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import { messageOf, NetworkError } from '../network/errors.ts';
 import type { Network } from '../network/network.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
@@ -51,13 +47,13 @@ export class Discovery {
   readonly #candidates: Candidates;
   readonly #actor: Actor<typeof discoveryMachine>;
   readonly #effects: DiscoveryEffect[] = [];
-  readonly #timers = new Map<DiscoveryTimer, () => void>();
   /** The nodes that are being dialled or are linked, the oldest first. */
   readonly #found = new Map<NodeId, Found>();
-  readonly #stopping = new AbortController();
+  readonly #tasks: Tasks;
 
   constructor(options: DiscoveryOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#candidates = new Candidates(options);
     const emit = (effect: DiscoveryEffect): void => void this.#effects.push(effect);
     this.#actor = createActor(discoveryMachine, { input: { emit } }).start();
@@ -82,13 +78,12 @@ export class Discovery {
   }
 
   stop(): void {
-    this.#stopping.abort();
-    for (const cancel of this.#timers.values()) cancel();
+    this.#tasks.stop();
     this.#actor.stop();
   }
 
   #send(type: DiscoveryEvent['type']): void {
-    if (this.#stopping.signal.aborted) return;
+    if (this.#tasks.isStopped) return;
     this.#review();
     this.#actor.send({ type, ...this.#census() });
     for (const effect of this.#effects.splice(0)) this.#perform(effect);
@@ -121,7 +116,7 @@ export class Discovery {
   }
 
   #perform(effect: DiscoveryEffect): void {
-    const { sources, clock, isNeeded } = this.#options;
+    const { sources, isNeeded } = this.#options;
     switch (effect.type) {
       case 'askSeeds':
         void Promise.all(sources.seeds.map((seed) => this.#ask(seed))).then(() => this.#send('answered'));
@@ -140,17 +135,13 @@ export class Discovery {
         this.#candidates.endRests();
         return;
       case 'setTimer':
-        this.#timers.get(effect.timer)?.();
-        this.#timers.set(
-          effect.timer,
-          clock.setTimer(effect.delayMs, () => this.#send(effect.timer)),
-        );
+        this.#tasks.after(effect.delayMs, () => this.#send(effect.timer), effect.timer);
     }
   }
 
   async #ask(seed: string): Promise<void> {
     const { sources, logger } = this.#options;
-    const { signal } = this.#stopping;
+    const { signal } = this.#tasks;
     try {
       this.#candidates.seedAnswered(seed, await sources.askSeed(seed, signal));
     } catch (error) {
@@ -178,7 +169,7 @@ export class Discovery {
 
   async #dial(candidate: Candidate): Promise<void> {
     const { network, peers, sources, logger } = this.#options;
-    const { signal } = this.#stopping;
+    const { signal } = this.#tasks;
     const { nodeId } = candidate;
     const found: Found = { candidate, isDialling: true };
     this.#found.set(nodeId, found);

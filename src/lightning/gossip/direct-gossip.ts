@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { GossipLimits } from './limits.ts';
 
@@ -124,7 +125,7 @@ export class DirectGossip {
     for (let next = queue.items[0]; next !== undefined; next = queue.items[0]) {
       const judge = this.#diverted.get(peer) ?? (mayForward(peer) ? next.judge : undefined);
       if (judge === undefined) {
-        await new Promise<void>((resolve) => void clock.setTimer(LOOK_MS, resolve));
+        await sleep(clock, LOOK_MS);
         continue;
       }
       await judge(next.message);

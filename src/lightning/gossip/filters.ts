@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { NetworkError } from '../network/errors.ts';
 import type { Network } from '../network/network.ts';
 import type { DirectGossip } from './direct-gossip.ts';
@@ -138,7 +139,7 @@ export class OwedFilter {
   }
 
   async #tick(): Promise<void> {
-    await new Promise<void>((resolve) => void this.#options.clock.setTimer(TICK_MS, resolve));
+    await sleep(this.#options.clock, TICK_MS);
     if (!this.#isLinked()) throw new NetworkError('stream_failed', 'sync failed: the link ended');
   }
 }

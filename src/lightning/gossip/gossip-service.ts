@@ -5,6 +5,7 @@ import { MESSAGE_TYPE_NUMBERS } from '../../../protocols/wire/messages.ts';
 import type { Block, BlockRef, Chain } from '../../bitcoin/chain/chain.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { GossipVerdict, Network } from '../network/network.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
@@ -97,14 +98,14 @@ export class GossipService {
   readonly #direct: DirectGossip;
   readonly #scheduler: SyncScheduler;
   readonly #unfounded: RateLimiter;
-  readonly #timers = new Set<() => void>();
   #lastPublished: Promise<void> = Promise.resolve();
-  #isStopped = false;
+  readonly #tasks: Tasks;
 
   constructor(options: GossipServiceOptions) {
     const limits = { ...defaultGossipLimits, ...options.limits };
     const { onProblem, isChosen = () => false } = options;
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.store = new GossipStore({ ...options, limits, onStorageError: onProblem });
     this.#funding = new FundingCheck({ ...options, limits });
     this.#validator = new GossipValidator({
@@ -153,7 +154,7 @@ export class GossipService {
       filters: this.#filters,
       progress,
       onFound: (messages) => {
-        if (!this.#isStopped) void this.#passOn(messages);
+        if (!this.#tasks.isStopped) void this.#passOn(messages);
         this.#scheduler.hurry(options.graph.channelCount);
       },
     });
@@ -173,12 +174,10 @@ export class GossipService {
 
   /** Writes everything that is not on disk yet, and ends all attempts to publish. */
   stop(): void {
-    this.#isStopped = true;
+    this.#tasks.stop();
     this.#scheduler.stop();
     this.#filters.stop();
     this.#direct.stop();
-    for (const cancel of this.#timers) cancel();
-    this.#timers.clear();
     this.#options.signatures.stop();
     this.store.stop();
   }
@@ -279,13 +278,13 @@ export class GossipService {
 
   async #judge(message: Uint8Array, provenance: Provenance, isLightning: boolean): Promise<GossipVerdict> {
     const { onProblem } = this.#options;
-    if (this.#isStopped) return 'ignore';
+    if (this.#tasks.isStopped) return 'ignore';
     this.tally.broadcastBytes += message.length;
     try {
       const outcome = await this.#validator.validate(message, provenance);
       const isUnfounded = outcome.reason === 'no_output' || outcome.reason === 'wrong_output';
       if (isUnfounded && !this.#unfounded.take(provenance.from)) return 'reject';
-      if (outcome.released.length > 0) this.#after(PASS_ON_DELAY_MS, () => void this.#passOn(outcome.released));
+      if (outcome.released.length > 0) this.#tasks.after(PASS_ON_DELAY_MS, () => void this.#passOn(outcome.released));
       if (isLightning) {
         if (outcome.verdict === 'accept' && typeOf(message) === MESSAGE_TYPE_NUMBERS.channel_announcement)
           this.#unfounded.giveBack(provenance.from, FOUNDED_CREDIT);
@@ -304,11 +303,11 @@ export class GossipService {
 
   async #publish(message: Uint8Array): Promise<void> {
     const { self, onProblem } = this.#options;
-    if (this.#isStopped) return;
+    if (this.#tasks.isStopped) return;
     try {
       const outcome = await this.#validator.validate(message, { from: self, solicited: true });
       if (outcome.verdict !== 'accept') {
-        if (outcome.verdict === 'later' && !this.#isStopped) this.#after(RETRY_MS, () => this.publish(message));
+        if (outcome.verdict === 'later') this.#tasks.after(RETRY_MS, () => this.publish(message));
         return;
       }
       await this.#passOn([message]);
@@ -333,14 +332,6 @@ export class GossipService {
         { cause: error },
       );
     }
-  }
-
-  #after(delayMs: number, action: () => void): void {
-    const cancel = this.#options.clock.setTimer(delayMs, () => {
-      this.#timers.delete(cancel);
-      action();
-    });
-    this.#timers.add(cancel);
   }
 
   #mayPassOn(message: Uint8Array): boolean {

@@ -2,6 +2,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import { backoff, Tasks } from '../../common/runtime/tasks.ts';
 import type { GossipLimits } from './limits.ts';
 import { MANY_CHANNELS, WIDE_SHARE } from './sync-progress.ts';
 import type { SyncReport } from './sync.ts';
@@ -30,7 +31,6 @@ interface Turn {
   intervalMs: number;
   /** The end of the pause, or undefined during a sync. */
   dueMs?: number | undefined;
-  cancelTimer: () => void;
 }
 
 /**
@@ -47,10 +47,11 @@ export class SyncScheduler {
   readonly #connected = new Map<NodeId, Link>();
   readonly #turns = new Map<NodeId, Turn>();
   readonly #firstSyncs: RateLimiter;
-  #isStopped = false;
+  readonly #tasks: Tasks;
 
   constructor(options: SyncSchedulerOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
     this.#firstSyncs = new RateLimiter(options.clock, options.limits.firstSyncs, 2);
   }
 
@@ -61,7 +62,7 @@ export class SyncScheduler {
   peerConnected(peer: NodeId, isLightning: boolean): void {
     this.#connected.set(peer, { isSyncing: false, hasFailed: false });
     this.#fill();
-    if (!isLightning || this.#isStopped || this.#turns.has(peer)) return;
+    if (!isLightning || this.#tasks.isStopped || this.#turns.has(peer)) return;
     if (this.#firstSyncs.take(this.#options.isChosen(peer) ? 'chosen' : 'others'))
       void this.#attempt(peer).then(() => this.#fill());
   }
@@ -78,7 +79,7 @@ export class SyncScheduler {
 
   peerDisconnected(peer: NodeId): void {
     this.#connected.delete(peer);
-    this.#turns.get(peer)?.cancelTimer();
+    this.#tasks.cancel(peer);
     this.#turns.delete(peer);
     this.#fill();
   }
@@ -94,18 +95,17 @@ export class SyncScheduler {
   }
 
   stop(): void {
-    this.#isStopped = true;
-    for (const { cancelTimer } of this.#turns.values()) cancelTimer();
+    this.#tasks.stop();
     this.#turns.clear();
   }
 
   /** Starts syncs with more peers while there is room. */
   #fill(): void {
     const { limits } = this.#options;
-    while (!this.#isStopped && this.#turns.size < limits.maxSyncPeers) {
+    while (!this.#tasks.isStopped && this.#turns.size < limits.maxSyncPeers) {
       const peer = this.#next();
       if (peer === undefined) return;
-      void this.#sync(peer, { intervalMs: limits.minSyncIntervalMs, cancelTimer: () => {} });
+      void this.#sync(peer, { intervalMs: limits.minSyncIntervalMs });
     }
   }
 
@@ -116,10 +116,8 @@ export class SyncScheduler {
   }
 
   #pause(peer: NodeId, turn: Turn, pauseMs: number): void {
-    const { clock } = this.#options;
-    turn.cancelTimer();
-    turn.dueMs = clock.now() + pauseMs;
-    turn.cancelTimer = clock.setTimer(pauseMs, () => this.#handOn(peer, turn));
+    turn.dueMs = this.#options.clock.now() + pauseMs;
+    this.#tasks.after(pauseMs, () => this.#handOn(peer, turn), peer);
   }
 
   /** Gives the turn to the next peer, which may be the same one again. */
@@ -140,7 +138,7 @@ export class SyncScheduler {
     // After a failed sync the next peer does not wait long.
     const isSoon = report === undefined && this.#next() !== undefined;
     this.#pause(peer, turn, isSoon ? limits.minSyncIntervalMs : turn.intervalMs);
-    if (!isSoon) turn.intervalMs = Math.min(2 * turn.intervalMs, limits.maxSyncIntervalMs);
+    if (!isSoon) turn.intervalMs = backoff(turn.intervalMs, limits.maxSyncIntervalMs);
   }
 
   /** Syncs with a peer, which goes to the end of the queue. Returns undefined if the sync fails. */
@@ -159,7 +157,7 @@ export class SyncScheduler {
       if (!(error instanceof RunnelError)) throw error;
       link.hasFailed = true;
       // A peer that disconnected meanwhile need not answer, so the error is not reported.
-      if (!this.#isStopped && this.#connected.get(peer) === link) onProblem(error);
+      if (!this.#tasks.isStopped && this.#connected.get(peer) === link) onProblem(error);
       return undefined;
     } finally {
       link.isSyncing = false;

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { NetworkError } from '../network/errors.ts';
 import type { Network } from '../network/network.ts';
 import type { Disputes } from './disputes.ts';
@@ -180,7 +181,7 @@ export class GossipSync {
 
   /** A large offer must not keep channels and payments waiting. */
   #letOthersRun(): Promise<void> {
-    return new Promise((resolve) => void this.#options.clock.setTimer(0, resolve));
+    return sleep(this.#options.clock, 0);
   }
 
   /**

@@ -6,6 +6,7 @@ import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Dialler } from './dialler.ts';
 import { noDestination, OnionMessageError } from './errors.ts';
 import { ANSWER_RATE } from './limits.ts';
@@ -90,7 +91,7 @@ export class Messenger {
     const { awaitsPeers, clock } = this.#options;
     const isAborted = this.#stopping.signal.aborted || options.signal?.aborted === true;
     if (isAborted || awaitsPeers?.() !== true) return this.#questions.ask(to, content, options);
-    const paused = new Promise<void>((resolve) => void clock.setTimer(LINK_LOOK_MS, resolve));
+    const paused = sleep(clock, LINK_LOOK_MS);
     return paused.then(() => this.ask(to, content, options));
   }
 

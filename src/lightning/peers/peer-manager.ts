@@ -10,6 +10,7 @@ import {
   WireError,
   type Message,
 } from '../../../protocols/wire/messages.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LinkInfo } from '../network/network.ts';
 import type { PeerLog } from './peer-log.ts';
 import { Peer, type PeerHandlers, type PeerInfo, type PeerOptions } from './peer.ts';
@@ -29,10 +30,11 @@ export class PeerManager {
   readonly #peers = new Map<NodeId, Peer>();
   /** Each peer's chart is told of this, also that of a new peer. */
   #isSuspended = false;
-  #stopping = false;
+  readonly #tasks: Tasks;
 
   constructor(options: PeerManagerOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
   }
 
   /**
@@ -185,7 +187,7 @@ export class PeerManager {
   /** Allows connections, and dials each wanted peer now, however long it would have waited. */
   resume(): void {
     this.#isSuspended = false;
-    const isStillDue = (): boolean => !this.#isSuspended && !this.#stopping;
+    const isStillDue = (): boolean => !this.#isSuspended && !this.#tasks.isStopped;
     for (const peer of this.#peers.values()) void peer.resume(isStillDue).then(() => this.#forgetIfIdle(peer));
   }
 
@@ -205,7 +207,7 @@ export class PeerManager {
   // The network's handlers call the methods from here on.
 
   linkUp(nodeId: NodeId, info: LinkInfo): void {
-    if (this.#stopping) return;
+    if (this.#tasks.isStopped) return;
     // A stranger must leave nothing behind.
     if (this.#isSuspended && !this.#peers.has(nodeId)) void this.disconnect(nodeId, 'this node reads the chain first');
     else this.#peer(nodeId).linkUp(info);
@@ -246,8 +248,7 @@ export class PeerManager {
   }
 
   stop(): void {
-    this.#stopping = true;
-    for (const peer of this.#peers.values()) peer.stopTimer();
+    this.#tasks.stop();
   }
 
   /**
@@ -270,7 +271,7 @@ export class PeerManager {
     const peer = new Peer(nodeId, this.#options, {
       handlers: this.#handlers,
       disconnect: (id, reason) => this.disconnect(id, reason),
-      isStopping: () => this.#stopping,
+      tasks: this.#tasks,
     });
     this.#peers.set(nodeId, peer);
     if (this.#isSuspended) peer.suspend();

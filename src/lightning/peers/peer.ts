@@ -5,6 +5,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { LinkInfo, Network } from '../network/network.ts';
 import { Callers } from './callers.ts';
 import { PeerError } from './errors.ts';
@@ -36,8 +37,7 @@ export interface PeerOwner {
   readonly handlers: PeerHandlers;
   /** Ends the connection. Resolves when it has ended, also if that failed. */
   readonly disconnect: (nodeId: NodeId, reason: string) => Promise<void>;
-  /** Returns whether the node stops. Then its peers set no more timers. */
-  readonly isStopping: () => boolean;
+  readonly tasks: Tasks;
 }
 
 export interface PeerInfo {
@@ -233,10 +233,6 @@ export class Peer {
     this.#send({ type: 'message', message, bytes });
   }
 
-  stopTimer(): void {
-    this.#cancelTimer();
-  }
-
   /** Ends the peer's chart. It gets no more events. */
   forget(): void {
     this.#isForgotten = true;
@@ -253,8 +249,8 @@ export class Peer {
   }
 
   #perform(effect: PeerEffect): void {
-    const { network, clock } = this.#options;
-    const { handlers, disconnect, isStopping } = this.#owner;
+    const { network } = this.#options;
+    const { handlers, disconnect, tasks } = this.#owner;
     const { nodeId } = this;
     switch (effect.type) {
       case 'send':
@@ -278,9 +274,7 @@ export class Peer {
         return;
       case 'setTimer':
         this.#cancelTimer();
-        this.#cancelTimer = isStopping()
-          ? () => {}
-          : clock.setTimer(effect.delayMs, () => this.#send({ type: 'timer' }));
+        this.#cancelTimer = tasks.after(effect.delayMs, () => this.#send({ type: 'timer' }));
         return;
     }
   }

@@ -10,6 +10,7 @@ import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import { StreamError } from './errors.ts';
 import { lacksTotal, opened, recovered, stepPayee } from './payee-steps.ts';
@@ -116,7 +117,7 @@ export class StreamAccepter {
           : undefined,
       );
       if (accepted !== undefined) return accepted;
-      await new Promise<void>((resolve) => void clock.setTimer(RETRY_MS, resolve));
+      await sleep(clock, RETRY_MS);
     }
     throw new StreamError('chain_moving', 'the node is processing new blocks: offer the channel again in a moment');
   }

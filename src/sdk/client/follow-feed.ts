@@ -1,5 +1,6 @@
-import { pause } from '../../adapters/process/timers.ts';
+import { unfakedClock } from '../../adapters/process/timers.ts';
 import { ApiError } from '../../api/errors.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Methods } from './client-methods.ts';
 import type { AnyFeedType, FeedEvent, FeedType } from './feed-types.ts';
 
@@ -46,7 +47,7 @@ export function withFollow(methods: Methods, defaultRetries = 300): Methods & { 
       } catch (error) {
         if (isAborted()) return;
         if (!mayPass(error) || ++failures > retries) throw error;
-        await pause(RETRY_MS, signal);
+        await sleep(unfakedClock, RETRY_MS, signal);
       }
     }
   }

@@ -1,6 +1,7 @@
 /** Brings calls to whichever daemon leads, and waits through a takeover. */
-import { pause } from '../../adapters/process/timers.ts';
+import { unfakedClock } from '../../adapters/process/timers.ts';
 import { ApiError } from '../../api/errors.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { LeaderWatch, type Leader } from './leader-watch.ts';
 import { outcomeOf, type CallKind } from './repeating.ts';
 import type { ClientOptions } from './transport.ts';
@@ -56,7 +57,7 @@ export class LeaderCalls {
         deadlineMs ??= performance.now() + this.#takeoverMs;
       }
       if (performance.now() >= deadlineMs) throw doubt?.error ?? this.#noLeader(refusal);
-      await pause(RETRY_MS, signal);
+      await sleep(unfakedClock, RETRY_MS, signal);
     }
   }
 

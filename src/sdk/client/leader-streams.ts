@@ -1,7 +1,8 @@
 /** Keeps the streams of events and of calls open at whichever daemon leads. */
-import { pause } from '../../adapters/process/timers.ts';
+import { unfakedClock } from '../../adapters/process/timers.ts';
 import { ConnectionError } from '../../api/errors.ts';
 import type { EventType } from '../../api/events.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { callsOf, openCallSocket, type OpenCalls } from './calls-client.ts';
 import { EventQueue } from './event-queue.ts';
 import { listenToEvents } from './event-subscription.ts';
@@ -42,7 +43,7 @@ export async function subscribeAtLeader(
   const keepOpen = async (first: Promise<void>): Promise<never> => {
     for (let lost = first; ;) {
       await lost;
-      await pause(REOPEN_MS, closing.signal);
+      await sleep(unfakedClock, REOPEN_MS, closing.signal);
       ({ lost } = await leaders.run('read', listen, closing.signal));
       onResumed?.();
     }

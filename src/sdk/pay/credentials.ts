@@ -8,6 +8,8 @@ import {
   type PaymentChallenge,
   type Receipt,
 } from '../../../protocols/http402/payment-scheme.ts';
+import { foregroundClock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Purchase } from './credit.ts';
 import { plain, UNCACHED, type RepeatableRequest } from './request.ts';
 import type { Terms } from './terms.ts';
@@ -70,7 +72,7 @@ export async function show(
   };
   let lastError: unknown;
   for (const waitMs of WAITS_MS) {
-    await new Promise((resolve) => setTimeout(resolve, waitMs));
+    await sleep(foregroundClock, waitMs);
     try {
       let response = await send();
       if (isHead && !isOfPaywall(response) && (request !== undefined || response.status < 500)) {

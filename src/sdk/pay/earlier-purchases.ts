@@ -1,4 +1,6 @@
 import { minOf } from '../../../protocols/units.ts';
+import { foregroundClock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import type { Purchase } from './credit.ts';
 import type { NodePurchase, PayerNode } from './node.ts';
 import type { Order } from './settle.ts';
@@ -30,7 +32,7 @@ export async function earlierPurchases({ host, origin }: URL, node: PayerNode): 
   };
   let found = await list();
   if (found.some(isUnused)) {
-    await new Promise((resolve) => setTimeout(resolve, USED_WITHIN_MS));
+    await sleep(foregroundClock, USED_WITHIN_MS);
     found = await list();
   }
   const purchases: EarlierPurchases['purchases'][number][] = [];

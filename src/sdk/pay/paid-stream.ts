@@ -1,6 +1,8 @@
 import type { Receipt } from '../../../protocols/http402/payment-scheme.ts';
 import { MAX_MSAT, maxOf, minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { foregroundClock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { PayError } from './errors.ts';
 import type { Flow } from './flow.ts';
 import type { Price } from './offer.ts';
@@ -225,7 +227,7 @@ export class PaidStream implements Payment {
       // After any other error, such as a lost connection, it is tried again.
       if (error instanceof PayError && error.code !== 'payment_unknown') this.#refusal = error;
     }
-    if (paidMsat === 0n) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    if (paidMsat === 0n) await sleep(foregroundClock, RETRY_MS);
     if (this.#ended === undefined) this.#count(0n);
     this.#topUpMsat = undefined;
   }

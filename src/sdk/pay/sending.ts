@@ -1,3 +1,5 @@
+import { foregroundClock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
 import { PayError, type PaidInvoice } from './errors.ts';
 import { plain, type RepeatableRequest } from './request.ts';
 import type { Terms } from './terms.ts';
@@ -41,7 +43,7 @@ export async function sendPaid(
       const mayRepeat = hasKey || method === 'GET' || method === 'HEAD';
       if (!mayRepeat || repeats >= REPEATS_OF_LOST) throw answerLost(request, paid, cause);
     }
-    await until(new Promise((resolve) => setTimeout(resolve, waitMs)), signal);
+    await until(sleep(foregroundClock, waitMs ?? 0), signal);
   }
 }
 

@@ -1,4 +1,6 @@
 import type { Msat } from '../../../protocols/units.ts';
+import { foregroundClock } from '../../common/runtime/clock.ts';
+import { backoff, sleep } from '../../common/runtime/tasks.ts';
 import type { Place } from './credentials.ts';
 import { PayError, type PayErrorCode } from './errors.ts';
 import type { NodePayment, PayInput } from './node.ts';
@@ -35,7 +37,7 @@ export async function settle(order: Order, isDoubtful: boolean, terms: Terms): P
   const endsAtMs = Date.now() + terms.timeoutMs;
   let hasBegun = isDoubtful;
   let lastError: unknown;
-  for (let waitMs = FIRST_WAIT_MS; Date.now() < endsAtMs; waitMs = Math.min(2 * waitMs, LONGEST_WAIT_MS)) {
+  for (let waitMs = FIRST_WAIT_MS; Date.now() < endsAtMs; waitMs = backoff(waitMs, LONGEST_WAIT_MS)) {
     const leftMs = endsAtMs - Date.now();
     const signal = AbortSignal.timeout(leftMs);
     try {
@@ -54,7 +56,7 @@ export async function settle(order: Order, isDoubtful: boolean, terms: Terms): P
       else if (isRefusal(error)) throw refusedBy(error);
       else hasBegun = true;
     }
-    await new Promise((resolve) => setTimeout(resolve, Math.min(waitMs, leftMs)));
+    await sleep(foregroundClock, Math.min(waitMs, leftMs));
   }
   throw new PayError('payment_unknown', `the payment ${paymentHash} has not ended yet`, {
     hint: `try again: the payer then asks the node first. \`runnel payment ${paymentHash}\` shows how it ends`,

@@ -4,6 +4,7 @@ import { encodeReserve, grantsUnlimited, HOP_PROTOCOL } from '../../../../protoc
 import type { NodeId } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { backoff } from '../../../common/runtime/tasks.ts';
 import { deadline } from '../../tcp/deadline.ts';
 import { knownAddresses } from '../dial-peer.ts';
 import { isDirect, isPublic, withoutPeer, type Relay } from '../multiaddrs.ts';
@@ -147,7 +148,7 @@ export class Reservations {
       if (isNew) onChange(nodeId, true);
       return;
     }
-    const waitMs = Math.min(2 * (this.#refusals.get(connection)?.waitMs ?? FIRST_WAIT_MS / 2), LONGEST_WAIT_MS);
+    const waitMs = backoff(this.#refusals.get(connection)?.waitMs ?? FIRST_WAIT_MS / 2, LONGEST_WAIT_MS);
     this.#refusals.set(connection, { waitMs, untilMs: clock.now() + waitMs, wasKept });
     this.#lose(nodeId);
     this.#seek(this.#node.getConnections());

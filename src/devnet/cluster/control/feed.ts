@@ -1,6 +1,7 @@
 /** Listens to the events of one node whenever the node is up. */
 import type { NodeEvent } from '../../../api/events.ts';
 import { systemClock } from '../../../common/runtime/clock.ts';
+import { sleep } from '../../../common/runtime/tasks.ts';
 import type { ControlledDaemon } from './controlled-node.ts';
 
 const RECONNECT_MS = 200;
@@ -34,6 +35,6 @@ export async function followEvents(
       if (!signal.aborted) feed.onBreak(error);
     }
     // If the signal is aborted meanwhile, the loop ends.
-    await new Promise<void>((resolve) => void systemClock.setTimer(RECONNECT_MS, resolve));
+    await sleep(systemClock, RECONNECT_MS);
   }
 }

@@ -4,6 +4,7 @@ import { ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
 import type { BlockNotices } from '../../../bitcoin/chain/follower.ts';
 import { RpcChain } from '../../../bitcoin/chain/rpc-chain.ts';
 import type { Logger } from '../../../common/logging.ts';
+import { sleep } from '../../../common/runtime/tasks.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { BitcoinPeers } from '../network/bitcoin-peers.ts';
 import type { Seeded } from '../seeded.ts';
@@ -307,9 +308,7 @@ export abstract class MeshProgram<Running> {
           void answer.then(describe, String).then((text) => this.answered(transactions, text));
         const { chainLagMs } = this;
         if (chainLagMs === 0) return answer;
-        return answer.finally(
-          () => new Promise<void>((resolve) => void this.world.clock.setTimer(chainLagMs, resolve)),
-        );
+        return answer.finally(() => sleep(this.world.clock, chainLagMs));
       },
     };
   }

@@ -1,5 +1,6 @@
 import { SESSION_FEERATES_PER_KW } from '../../../../machines/tower/revoked-state.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import { checkDelayMs, CHECK_AGAIN_MS } from '../check-times.ts';
 import type { LinkOptions } from '../cover-options.ts';
@@ -27,13 +28,13 @@ export class LndLink implements TowerLink {
   readonly #revoked: RevokedStates;
   readonly #runners: readonly SessionRunner[];
   readonly #closed: ClosedSessions;
-  #cancelCheck: () => void = () => {};
-  #isStopped = false;
+  readonly #tasks: Tasks;
 
   constructor(options: LinkOptions, revoked: RevokedStates) {
     const { database, tower, channels, store } = options;
     const states = revoked.store;
     this.#revoked = revoked;
+    this.#tasks = new Tasks(options.clock);
     const sessions = new SessionStore(database, states, tower.id, channels.all());
     this.#options = { ...options, states, sessions, onLoss: () => this.#noteLoss() };
     this.#runners = SESSION_FEERATES_PER_KW.map(
@@ -121,8 +122,7 @@ export class LndLink implements TowerLink {
 
   #stopSending(): void {
     for (const runner of this.#runners) runner.stop();
-    this.#cancelCheck();
-    this.#isStopped = true;
+    this.#tasks.stop();
   }
 
   /** A state that was held counts as due only since its release. So its age alone does not show a tower that is behind. */
@@ -155,7 +155,7 @@ export class LndLink implements TowerLink {
     } catch (error) {
       logger.warn({ err: error }, `the check of the tower ${tower.name} was not stored`);
     }
-    if (!this.#isStopped) this.#planCheck(this.#checkDelayMs(check));
+    this.#planCheck(this.#checkDelayMs(check));
     onStatus();
     return check;
   }
@@ -166,11 +166,11 @@ export class LndLink implements TowerLink {
   }
 
   #planCheck(delayMs: number): void {
-    this.#cancelCheck();
-    this.#cancelCheck = this.#options.clock.setTimer(delayMs, () => {
+    const check = (): void => {
       // This plan holds if the check does not reach the tower.
       this.#planCheck(CHECK_AGAIN_MS);
       void this.check();
-    });
+    };
+    this.#tasks.after(delayMs, check, 'check');
   }
 }

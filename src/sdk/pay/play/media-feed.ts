@@ -1,3 +1,6 @@
+import { foregroundClock } from '../../../common/runtime/clock.ts';
+import { sleep } from '../../../common/runtime/tasks.ts';
+
 /** What is used of an `<audio>` or `<video>` element. */
 export interface AudioElement {
   src: string;
@@ -69,7 +72,7 @@ export class MediaFeed {
     if (currentTime > 2 * BEHIND_S) await this.#update(buffer, () => buffer.remove(0, currentTime - BEHIND_S));
     await this.#update(buffer, () => buffer.appendBuffer(bytes));
     while (this.#aheadSeconds() > AHEAD_S && !this.#audio.paused) {
-      await new Promise((resolve) => setTimeout(resolve, CHECK_MS));
+      await sleep(foregroundClock, CHECK_MS);
     }
   }
 

@@ -1,5 +1,6 @@
 import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { CreditAccount } from '../credit/credit-account.ts';
 import type { RefundAttempt, RefundStore } from '../store.ts';
 import type { Seller } from './seller.ts';
@@ -27,18 +28,19 @@ export class Refunds {
   readonly #options: RefundsOptions;
   /** Refunds that are under way, by the id of their credit. */
   readonly #underWay = new Map<string, Promise<RefundOutcome>>();
-  readonly #stopping = new AbortController();
-  #stopTimer = (): void => {};
+  readonly #tasks: Tasks;
 
   constructor(options: RefundsOptions) {
     this.#options = options;
-    this.#resumeOften();
+    this.#tasks = new Tasks(options.clock);
+    const resume = (): void => void this.resume().catch(options.onProblem);
+    resume();
+    this.#tasks.repeat(RETRY_MS, resume);
   }
 
   /** Ends all requests to the node. The next process asks it how they ended. */
   stop(): void {
-    this.#stopTimer();
-    this.#stopping.abort();
+    this.#tasks.stop();
   }
 
   /** Pays back what no request needs. A payer who repeats the return invoice hears how that refund ended. */
@@ -64,11 +66,6 @@ export class Refunds {
     await Promise.all(attempts.map((attempt) => this.#once(attempt.account, () => this.#payBack(attempt, false))));
   }
 
-  #resumeOften(): void {
-    this.resume().catch(this.#options.onProblem);
-    this.#stopTimer = this.#options.clock.setTimer(RETRY_MS, () => this.#resumeOften());
-  }
-
   #once({ id }: CreditAccount, run: () => Promise<RefundOutcome>): Promise<RefundOutcome> {
     const running =
       this.#underWay.get(id) ??
@@ -84,7 +81,7 @@ export class Refunds {
 
   async #payBack(attempt: RefundAttempt, isFirst: boolean): Promise<RefundOutcome> {
     const { seller, records } = this.#options;
-    const { signal } = this.#stopping;
+    const { signal } = this.#tasks;
     if (attempt.isOverdue()) return {};
     const result = await seller.payBack(attempt.refund, signal);
     if (signal.aborted) return {};

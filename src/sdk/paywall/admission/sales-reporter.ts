@@ -1,4 +1,5 @@
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import { MAX_REPORT_ROWS, type SalesStore } from '../store.ts';
 import type { Seller } from './seller.ts';
 
@@ -18,27 +19,20 @@ export interface SalesReporterOptions {
 /** Tells the node every few seconds what was sold. While the node is away, sales wait on disk. */
 export class SalesReporter {
   readonly #options: SalesReporterOptions;
-  #stopTimer = (): void => {};
+  readonly #tasks: Tasks;
   #sending = Promise.resolve();
 
   constructor(options: SalesReporterOptions) {
     this.#options = options;
-    this.#wait();
+    this.#tasks = new Tasks(options.clock);
+    this.#tasks.repeat(INTERVAL_MS, () => (this.#sending = this.send().catch(options.onProblem)));
   }
 
   /** Reports the last sales, if the node can be reached. */
   async stop(): Promise<void> {
+    this.#tasks.stop();
     await this.#sending;
-    this.#stopTimer();
     await this.send().catch(this.#options.onProblem);
-  }
-
-  #wait(): void {
-    this.#stopTimer = this.#options.clock.setTimer(INTERVAL_MS, () => {
-      this.#sending = this.send()
-        .catch(this.#options.onProblem)
-        .then(() => this.#wait());
-    });
   }
 
   /** Reports what was sold until now, if the node can be reached. Rejects if the store refuses. */

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Voucher } from '../../../../machines/stream/terms.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { Account } from '../credit/account.ts';
 import { KEPT_MS } from '../credit/kept-answers.ts';
 import { PaywallError } from '../errors.ts';
@@ -71,19 +72,18 @@ interface Stake {
  */
 export class Batches {
   readonly #connection: Connection;
-  readonly #clock: Clock;
+  readonly #tasks: Tasks;
   readonly #instance = randomUUID();
   readonly #stakes = new Map<string, Stake>();
   readonly #waiting = new Map<Stake, Questions[]>();
   #sent: ReadonlyMap<Stake, Questions> = new Map();
   #running: Promise<void> | undefined;
   #ticks = 0;
-  #stopTimer: (() => void) | undefined;
-  #isClosed = false;
+  #isTickDue = false;
 
   constructor(connection: Connection, clock: Clock) {
     this.#connection = connection;
-    this.#clock = clock;
+    this.#tasks = new Tasks(clock);
   }
 
   /** Brings the account up to date, after all that was asked before. Resolves with false if there is no such account. */
@@ -150,8 +150,7 @@ export class Batches {
 
   /** What requests still hold after this expires by itself. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#stopTimer?.();
+    this.#tasks.stop();
     await this.idle();
   }
 
@@ -182,15 +181,16 @@ export class Batches {
   }
 
   #tickSoon(): void {
-    if (this.#isClosed) return;
-    this.#stopTimer ??= this.#clock.setTimer(TICK_MS, () => {
+    if (this.#isTickDue) return;
+    this.#isTickDue = true;
+    this.#tasks.after(TICK_MS, () => {
       const renews = ++this.#ticks % TICKS_PER_RENEWAL === 0;
       for (const stake of this.#stakes.values()) {
         this.#forgetIfDone(stake);
         const isDue = stake.watchers > 0 || (renews && (stake.heldMsat > 0n || stake.runs.size > 0));
         if (isDue) this.#next(stake.account).renews ||= renews;
       }
-      this.#stopTimer = undefined;
+      this.#isTickDue = false;
       if (this.#stakes.size > 0) this.#tickSoon();
     });
   }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoff } from '../../../common/runtime/tasks.ts';
 import type { Account } from '../credit/account.ts';
 import { keptOf, KEPT_MS, MAX_ANSWERS } from '../credit/kept-answers.ts';
 import type { AnswerStore, KeyedDebit, PaidBefore, RequestKey } from '../store.ts';
@@ -30,7 +31,7 @@ export class PostgresAnswers implements AnswerStore {
   async claim(account: Account, key: RequestKey, stop: () => void): Promise<PaidBefore | undefined> {
     const json = { key: Buffer.from(key.key).toString('hex'), run: randomUUID() };
     let outcome = await this.#batches.claim(account, json);
-    for (let waitMs = FIRST_WAIT_MS; outcome === 'busy'; waitMs = Math.min(2 * waitMs, LONGEST_WAIT_MS)) {
+    for (let waitMs = FIRST_WAIT_MS; outcome === 'busy'; waitMs = backoff(waitMs, LONGEST_WAIT_MS)) {
       await sleep(waitMs);
       outcome = await this.#batches.claim(account, json);
     }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Msat } from '../../../../protocols/units.ts';
 import { TLS_ADVICE, tlsSettingsOf } from '../../../adapters/postgres/tls-settings.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import { PaywallError } from '../errors.ts';
 import { MAX_REPORT_ROWS, type QuoteStore, type SalesStore, type Store } from '../store.ts';
 import { Batches } from './batches.ts';
@@ -40,12 +41,8 @@ export async function openPostgresStore({ url, name, clock, onProblem }: Postgre
   const answers = new PostgresAnswers(connection, batches);
   const ledger = new PostgresLedger(connection, batches, answers);
   const prune = (): Promise<void> => ledger.prune().then(() => answers.prune());
-  const pruneLater = (): (() => void) =>
-    clock.setTimer(PRUNE_EVERY_MS, () => {
-      prune().catch(onProblem);
-      stopPruning = pruneLater();
-    });
-  let stopPruning = pruneLater();
+  const tasks = new Tasks(clock);
+  tasks.repeat(PRUNE_EVERY_MS, () => void prune().catch(onProblem));
   return {
     ledger,
     answers,
@@ -55,7 +52,7 @@ export async function openPostgresStore({ url, name, clock, onProblem }: Postgre
     quotes: quotesIn(connection),
     prune,
     async close() {
-      stopPruning();
+      tasks.stop();
       await batches.close();
       await connection.close();
     },

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoff } from '../../../common/runtime/tasks.ts';
 import type { Admission } from '../admission/cashier.ts';
 import { admitWithoutLedger } from '../admission/without-ledger.ts';
 import { PaywallError } from '../errors.ts';
@@ -78,7 +79,7 @@ export class SharedCashier {
 
   /** Looks for the leader, also while no request waits: only a leader tells the node what stream channels have paid. */
   async #find(): Promise<LeaderLink | undefined> {
-    for (let waitMs = FIRST_WAIT_MS; this.#role.type !== 'closed'; waitMs = Math.min(2 * waitMs, LONGEST_WAIT_MS)) {
+    for (let waitMs = FIRST_WAIT_MS; this.#role.type !== 'closed'; waitMs = backoff(waitMs, LONGEST_WAIT_MS)) {
       try {
         const leader = this.#role.type === 'follower' ? tryToLead(this.#options) : undefined;
         if (leader !== undefined) this.#role = { type: 'leader', leader };

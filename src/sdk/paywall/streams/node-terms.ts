@@ -1,5 +1,6 @@
 import { ApiError } from '../../../api/errors.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { Output } from '../../../features/all/contract.ts';
 import type { Seller } from '../admission/seller.ts';
 
@@ -11,15 +12,14 @@ export type StreamOffer = Output<'streamterms'>;
 /** Knows on which terms the node takes stream channels, without asking it at each request. */
 export class NodeTerms {
   readonly #seller: Seller;
-  readonly #clock: Clock;
+  readonly #tasks: Tasks;
   #latest: StreamOffer | undefined;
-  #stopTimer = (): void => {};
   /** Resolves once the node has been asked for the first time. */
   readonly ready: Promise<void>;
 
   constructor(seller: Seller, clock: Clock) {
     this.#seller = seller;
-    this.#clock = clock;
+    this.#tasks = new Tasks(clock);
     this.ready = this.#ask();
   }
 
@@ -29,13 +29,10 @@ export class NodeTerms {
   }
 
   stop(): void {
-    this.#stopTimer();
-    this.#stopTimer = () => {};
+    this.#tasks.stop();
   }
 
   async #ask(): Promise<void> {
-    let isStopped = false;
-    this.#stopTimer = () => void (isStopped = true);
     try {
       this.#latest = await this.#seller.call((client, signal) => client.streamterms({}, signal));
     } catch (error) {
@@ -43,6 +40,6 @@ export class NodeTerms {
       const isAway = !(error instanceof ApiError) || error.kind === 'unavailable' || error.kind === 'internal';
       if (!isAway) this.#latest = undefined;
     }
-    if (!isStopped) this.#stopTimer = this.#clock.setTimer(INTERVAL_MS, () => void this.#ask());
+    this.#tasks.after(INTERVAL_MS, () => void this.#ask());
   }
 }

@@ -2,6 +2,7 @@ import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { Seller } from '../admission/seller.ts';
 import type { StreamAccount } from '../credit/stream-account.ts';
 import type { Reported, StreamStore } from '../store.ts';
@@ -29,19 +30,20 @@ export interface StreamReporterOptions {
 export class StreamReporter {
   readonly #options: StreamReporterOptions;
   readonly #due = new Set<StreamAccount>();
-  #stopTimer: (() => void) | undefined;
-  #stopRepeating = (): void => {};
   #repeating = Promise.resolve();
   #sending: Promise<boolean> | undefined;
   /** True if the node did not answer the last report. */
   #isAway = false;
-  #isStopping = false;
+  readonly #tasks: Tasks;
   /** True once the node has shown that it keeps what was spent. An older one would refuse a report that says it. */
   #keepsSpent = false;
 
   constructor(options: StreamReporterOptions) {
     this.#options = options;
-    this.#reportOften();
+    this.#tasks = new Tasks(options.clock);
+    const report = (): void => void (this.#repeating = this.reportDue().catch(options.onProblem));
+    report();
+    this.#tasks.repeat(options.accounts.dueEveryMs, report);
   }
 
   /** Takes the node's word on a channel that is new here. The node knows more of it if this folder is an old copy. */
@@ -90,26 +92,14 @@ export class StreamReporter {
 
   /** Reports the last totals, if the node can be reached. */
   async stop(): Promise<void> {
-    this.#isStopping = true;
-    this.#stopRepeating();
-    this.#stopTimer?.();
+    this.#tasks.stop();
     await this.#repeating;
     await this.#sending;
     while (this.#due.size > 0 && (await this.#send()));
   }
 
-  #reportOften(): void {
-    const { accounts, clock, onProblem } = this.#options;
-    this.#repeating = this.reportDue().catch(onProblem);
-    this.#stopRepeating = clock.setTimer(accounts.dueEveryMs, () => this.#reportOften());
-  }
-
   #wait(): void {
-    if (this.#isStopping) return;
-    this.#stopTimer ??= this.#options.clock.setTimer(INTERVAL_MS, () => {
-      this.#stopTimer = undefined;
-      void this.#send();
-    });
+    if (this.#tasks.timeOf('send') === undefined) this.#tasks.after(INTERVAL_MS, () => void this.#send(), 'send');
   }
 
   /** Resolves with false if the node does not answer. What it did not hear is sent again. */
@@ -157,7 +147,7 @@ export class StreamReporter {
         account.state !== 'asked' &&
         !lacksSpent(stream, account);
       if (isDone) done.push({ account, spentMsat: account.spentMsat });
-      else if (!this.#isStopping) this.#due.add(account);
+      else if (!this.#tasks.isStopped) this.#due.add(account);
     }
     await accounts.reported(done);
     return true;

@@ -3,6 +3,8 @@
  * they have missed the events in between.
  */
 import { effect, signal } from '@preact/signals';
+import { systemClock } from '../../../common/runtime/clock.ts';
+import { backoff, Tasks } from '../../../common/runtime/tasks.ts';
 import { ApiFailure } from './failure.ts';
 import { send } from './request.ts';
 import { token } from './session.ts';
@@ -61,9 +63,8 @@ export function keepConnected(source: EventSource): void {
 
 function connect({ stream, probe }: EventSource, withToken: string): () => void {
   let socket: WebSocket | undefined;
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  const tasks = new Tasks(systemClock);
   let wait = FIRST_WAIT_MS;
-  let ended = false;
 
   const open = (): void => {
     socket = new WebSocket(`${location.protocol.replace('http', 'ws')}//${location.host}${stream}`, [
@@ -79,23 +80,22 @@ function connect({ stream, probe }: EventSource, withToken: string): () => void 
     socket.addEventListener('close', later);
   };
   const later = (): void => {
-    if (ended) return;
+    if (tasks.isStopped) return;
     connection.value = 'lost';
     // A random part of the delay keeps all tabs of a node from connecting at the same moment.
-    timer = setTimeout(attempt, wait * (0.75 + Math.random() / 2));
-    wait = Math.min(wait * 2, LONGEST_WAIT_MS);
+    tasks.after(wait * (0.75 + Math.random() / 2), attempt, 'retry');
+    wait = backoff(wait, LONGEST_WAIT_MS);
   };
   const attempt = (): void => {
-    timer = undefined;
     send('GET', probe).then(
-      () => ended || open(),
+      () => tasks.isStopped || open(),
       // The server knows a token with limits that may not read this path, and sends it the events that it may hear.
-      (error) => ended || (error instanceof ApiFailure && error.code === 'right_missing' ? open() : later()),
+      (error) => tasks.isStopped || (error instanceof ApiFailure && error.code === 'right_missing' ? open() : later()),
     );
   };
   const hurry = (): void => {
-    if (document.hidden || timer === undefined) return;
-    clearTimeout(timer);
+    if (document.hidden || tasks.timeOf('retry') === undefined) return;
+    tasks.cancel('retry');
     attempt();
   };
 
@@ -104,8 +104,7 @@ function connect({ stream, probe }: EventSource, withToken: string): () => void 
   window.addEventListener('online', hurry);
   attempt();
   return () => {
-    ended = true;
-    clearTimeout(timer);
+    tasks.stop();
     document.removeEventListener('visibilitychange', hurry);
     window.removeEventListener('online', hurry);
     socket?.close();

@@ -1,5 +1,7 @@
 /** Loads data again whenever it may have changed, but not more often than useful. */
 import { signal, type ReadonlySignal } from '@preact/signals';
+import { systemClock } from '../../../common/runtime/clock.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
 import { ApiFailure } from './failure.ts';
 
 const LEAST_WAIT_MS = 400;
@@ -8,10 +10,9 @@ export class Loader<Data> {
   readonly #load: (abort: AbortSignal) => Promise<Data>;
   readonly #data = signal<Data | undefined>(undefined);
   readonly #failure = signal<ApiFailure | undefined>(undefined);
+  readonly #tasks = new Tasks(systemClock);
   #abort: AbortController | undefined;
-  #timer: ReturnType<typeof setTimeout> | undefined;
   #isStale = false;
-  #ended = false;
 
   constructor(load: (abort: AbortSignal) => Promise<Data>) {
     this.#load = load;
@@ -34,38 +35,32 @@ export class Loader<Data> {
    */
   invalidate(): void {
     this.#isStale = true;
-    if (this.#abort === undefined && this.#timer === undefined) this.#start();
+    if (this.#abort === undefined && this.#tasks.timeOf('rest') === undefined) this.#start();
   }
 
   end(): void {
-    this.#ended = true;
-    clearTimeout(this.#timer);
+    this.#tasks.stop();
     this.#abort?.abort();
   }
 
   #start(): void {
     this.#isStale = false;
-    this.#timer = undefined;
     const abort = new AbortController();
     this.#abort = abort;
     void this.#attempt(abort.signal).then(() => {
       this.#abort = undefined;
-      if (this.#ended) return;
-      this.#timer = setTimeout(() => {
-        this.#timer = undefined;
-        if (this.#isStale) this.#start();
-      }, LEAST_WAIT_MS);
+      this.#tasks.after(LEAST_WAIT_MS, () => this.#isStale && this.#start(), 'rest');
     });
   }
 
   async #attempt(abort: AbortSignal): Promise<void> {
     try {
       const data = await this.#load(abort);
-      if (this.#ended) return;
+      if (this.#tasks.isStopped) return;
       this.#data.value = data;
       this.#failure.value = undefined;
     } catch (error) {
-      if (this.#ended) return;
+      if (this.#tasks.isStopped) return;
       this.#failure.value = error instanceof ApiFailure ? error : new ApiFailure('page_error', String(error));
     }
   }

@@ -4,6 +4,8 @@
  */
 import { signal, type ReadonlySignal } from '@preact/signals';
 import type { Counted, Exchange, Place } from '../../../../api/journal/survey.ts';
+import { foregroundClock } from '../../../../common/runtime/clock.ts';
+import { sleep } from '../../../../common/runtime/tasks.ts';
 import { ApiFailure } from '../../api/failure.ts';
 import type { Output } from '../../api/types.ts';
 import type { Moment } from './shown.ts';
@@ -62,7 +64,7 @@ export class Moments {
   async #load(sequence: number, abort: AbortSignal): Promise<void> {
     const isMoving = this.#numLoading++ > 0;
     try {
-      if (isMoving) await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
+      if (isMoving) await sleep(foregroundClock, SETTLE_MS);
       if (abort.aborted) return;
       const moment = await this.reader.moment(sequence, abort);
       this.#kept.set(sequence, moment);
