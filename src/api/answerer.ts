@@ -53,7 +53,7 @@ export class Answerer<Table extends Methods> {
     const call = this.#api[name] as (input: unknown, caller: Token | undefined, hangup: Hangup) => Promise<unknown>;
     if ((input as { waitSeconds?: number }).waitSeconds !== undefined)
       return outputJson(spec.output, await this.#longPoll(hangup, (own) => call(input, caller, own)));
-    const look = awaited[name];
+    const look = spec.waitsFor && lookAt[spec.waitsFor];
     const { timeoutSeconds = PAY_TIMEOUT_SECONDS } = input as { timeoutSeconds?: number };
     const output = await (look === undefined
       ? call(input, caller, hangup)
@@ -90,21 +90,12 @@ export class Answerer<Table extends Methods> {
   }
 }
 
-/**
- * These methods answer only when the payment or probe that they start has ended. The functions look up its present
- * state.
- */
-const awaited: Partial<Record<string, (api: Api, paymentHash: string) => Promise<Underway>>> = {
-  pay: lookAtPayment,
-  keysend: lookAtPayment,
+/** Looks up the present state of what a method waits for. */
+const lookAt = {
+  payment: (api: Api, paymentHash: string): Promise<Underway> => api.payment({ paymentHash }),
   refund: lookAtRefund,
-  rebalance: lookAtPayment,
   probe: lookAtProbe,
 };
-
-function lookAtPayment(api: Api, paymentHash: string): Promise<Underway> {
-  return api.payment({ paymentHash });
-}
 
 async function lookAtRefund(api: Api, returnHash: string): Promise<Output<'refund'>> {
   const payment = await api.payment({ paymentHash: returnHash });

@@ -1,3 +1,7 @@
+/**
+ * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
+ * interface that the node implements all derive from this table.
+ */
 import type { z } from 'zod';
 import { backupMethods } from './contract/backup.ts';
 import { channelsMethods } from './contract/channels.ts';
@@ -44,10 +48,6 @@ import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
 import { towersMethods } from './contract/towers.ts';
 import { walletMethods } from './contract/wallet.ts';
-/**
- * Lists all methods of the API. The server's routes, the OpenAPI description, the typed client, the CLI's verbs and the
- * interface that the node implements all derive from this table.
- */
 import type { Answers } from './method.ts';
 import type { Token } from './tokens/token.ts';
 
@@ -111,7 +111,7 @@ export type Output<Name extends keyof CoreContract> = z.output<CoreContract[Name
  * `RunnelError`, or with an `ApiError` (src/api/errors.ts) if the HTTP status or the hint matters. Any other error is a
  * bug, and the server answers it as an internal error.
  *
- * `pay`, `keysend`, `refund`, `rebalance` and `probe` may resolve as soon as the payment or probe is on disk and in
+ * A method with `waitsFor` may resolve as soon as the payment or probe is on disk and in
  * flight. The server holds the request until a `payment` or `probe` event reports the end. The daemon around the node
  * answers `stop`, `debuglevel` and `doctor`, and completes `getinfo`.
  */

@@ -85,8 +85,7 @@ const known: readonly {
   },
   { code: /^(token_expired|token_revoked)$/, kind: 'unauthorized', hint: 'ask the owner of the node for a new token' },
   { code: /^tower_unknown$/, kind: 'notFound', hint: '`runnel towers` shows the towers of this node' },
-  { code: /^invitation_unknown$/, kind: 'notFound', hint: '`runnel tower guests` shows all invitations' },
-  { code: /^(tower_exists|invitation_exists|invitation_has_breach)$/, kind: 'conflict' },
+  { code: /^tower_exists$/, kind: 'conflict' },
   {
     code: /^tower_unreachable$/,
     kind: 'unavailable',
@@ -227,18 +226,6 @@ const known: readonly {
     hint: 'if the new rate is right, accept it with `runnel acceptrate <currency>`',
   },
   { code: /^rate_out_of_bounds$/, kind: 'unavailable', hint: 'if the rate is right, change the setting rates.bounds' },
-  {
-    code: /^liquidity_unavailable$/,
-    kind: 'conflict',
-    hint: 'nothing was paid; `runnel liquidity quotes <sat>` shows what providers offer',
-  },
-  {
-    code: /^liquidity_too_expensive$/,
-    kind: 'conflict',
-    hint: 'nothing was paid; to pay that much, name it with --max-price <sat>',
-  },
-  { code: /^liquidity_busy$/, kind: 'conflict', hint: '`runnel liquidity list` shows the orders' },
-  { code: /^liquidity_invalid$/, kind: 'invalid' },
   { code: /^rate_exceeded$/, hint: 'nothing was paid; to pay that much anyway, name it with --amount <sat>' },
   { code: /^offer_unknown$/, kind: 'notFound', hint: '`runnel offers` shows the offers of this node' },
   { code: /^payout_unknown$/, kind: 'notFound', hint: '`runnel payouts` shows the payouts of this node' },
@@ -320,9 +307,6 @@ const known: readonly {
   { code: /^message_peer_busy$/, kind: 'unavailable', hint: 'try again in a moment' },
   { code: /^(message_too_large|message_bad_path)$/, kind: 'invalid' },
   { code: /^backup_of_another_network$/, hint: 'choose the network of the backup with --network' },
-  { code: /^psbt_unknown$/, kind: 'notFound', hint: '`runnel psbt list` shows the openings' },
-  { code: /^psbt_cancelled$/, kind: 'conflict', hint: 'begin again with `runnel psbt open`' },
-  { code: /^psbt_published$/, kind: 'conflict' },
   { code: /^invalid_policy$/, kind: 'invalid', hint: 'name both --min-ppm and --max-ppm, and the lower fee first' },
   { code: /^invalid_/, kind: 'invalid' },
 ];

@@ -33,6 +33,36 @@ export interface CliSpec<Input extends z.ZodObject, Output extends z.ZodType> {
   readonly example: string;
 }
 
+/** GET and DELETE take their input from path and query, POST from path and body. */
+type Route = {
+  /** The path begins with `/v1/` and has `{field}` for each field of the input that is part of it. */
+  readonly path: `/v1/${string}`;
+  /** The size limit of the body, for a method that needs a larger one than others. */
+  readonly bodyLimitBytes?: number;
+} & (
+  | { readonly method: 'GET' }
+  | {
+      readonly method: 'POST' | 'DELETE';
+      /** The method changes nothing, so a client may repeat it. It is no GET since its input is large or private. */
+      readonly onlyReads: boolean;
+      /** A node that is not up yet refuses the method. Revoking a leaked secret must not wait for that. */
+      readonly needsChain: boolean;
+    }
+);
+
+export const onlyReads = ({ http }: Pick<MethodSpec, 'http'>): boolean => http.method === 'GET' || http.onlyReads;
+export const needsChain = ({ http }: Pick<MethodSpec, 'http'>): boolean => http.method !== 'GET' && http.needsChain;
+
+/** A method that spends or promises money says this to a user whose answer was lost. */
+export interface Spending {
+  /** Completes "it is not known whether". */
+  readonly done: string;
+  /** The command that shows whether it was done. A method without one pays only once, however often it is repeated. */
+  readonly shownBy?: string;
+  /** What the node has begun goes on after its next start. */
+  readonly survivesStop?: true;
+}
+
 /**
  * Describes one method of the API. Its server route, its part of the OpenAPI description, the client's method, the
  * CLI's verb (the method's name) and the function that the node must implement (`NodeApi`) are all derived from this.
@@ -43,19 +73,17 @@ export interface MethodSpec<Input extends z.ZodObject = z.ZodObject, Output exte
   readonly summary: string;
   /** Further facts that a caller must know, in paragraphs. */
   readonly description?: string;
-  readonly http: {
-    /** GET and DELETE take their input from path and query, POST from path and body. */
-    readonly method: 'GET' | 'POST' | 'DELETE';
-    /** The path begins with `/v1/` and has `{field}` for each field of the input that is part of it. */
-    readonly path: `/v1/${string}`;
-    /** The size limit of the body, for a method that needs a larger one than others. */
-    readonly bodyLimitBytes?: number;
-  };
+  readonly http: Route;
   /**
    * The rights that allow the method to a token with limits. `all` keeps it from all such tokens: choose this for
    * whatever changes the node, moves money on chain, or is new and in doubt.
    */
   readonly needs: Needs;
+  /** The server holds the answer until the payment, refund or probe that the method starts has ended. */
+  readonly waitsFor?: 'payment' | 'refund' | 'probe';
+  readonly spends?: Spending;
+  /** What the method would do that a node in a browser cannot, such as 'send webhooks'. */
+  readonly notInPlayground?: string;
   readonly input: Input;
   readonly output: Output;
   /** The verb. A method that only programs use has none: see `methodForPrograms`. */
@@ -73,7 +101,7 @@ export interface VerbSpec<
 }
 
 /** A table of methods, by their names. */
-export type Methods = Readonly<Record<string, Pick<MethodSpec, 'input' | 'output' | 'needs'>>>;
+export type Methods = Readonly<Record<string, Pick<MethodSpec, 'input' | 'output' | 'needs' | 'waitsFor'>>>;
 
 /**
  * One function for each method of a table. `caller` is the token with limits that asks. It is undefined for the token

@@ -1,7 +1,9 @@
 /** Reads the channels that `runnel open --many` is to open. */
 import { InvalidArgumentError } from 'commander';
+import type { Given } from './command.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { readNamedFile } from './files.ts';
+import { satFromText } from './verbs.ts';
 
 /** A comment follows an amount. A `#` before it belongs to the alias. */
 const COMMENT = /(?<=[\s=,;]"?[0-9][^#]{0,64})\s#.*$/;
@@ -12,6 +14,11 @@ const QUOTED = /"(?:[^"]|"")*"/g;
 /** Somebody who gives only this has forgotten the amount, and means no file. */
 const NODE_ID = /^0[23][0-9a-f]{64}$/i;
 const HEADING = /^[^0-9]*(?:amount|capacity|size|value|sat|btc)[^0-9]*$/i;
+
+export const withChannels = (given: Given): Given => ({
+  ...given,
+  channels: readChannels(given.channels as string[], satFromText),
+});
 
 /**
  * Returns the channels that the words `<node id>=<amount>` name, or the lines `<node id> <amount>` of a file, which may

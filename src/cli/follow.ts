@@ -33,12 +33,12 @@ export async function showing<T>(progress: Progress, text: string, wait: () => P
  * Starts a payment and shows its attempts until the node answers. `paymentHash` is undefined if it is not known
  * beforehand.
  */
-export async function followPayment(
+export async function followPayment<Payment>(
   client: Client,
   progress: Progress,
   paymentHash: string | undefined,
-  pay: () => Promise<Output<'payment'>>,
-): Promise<Output<'payment'>> {
+  pay: () => Promise<Payment>,
+): Promise<Payment> {
   const events = paymentHash === undefined ? undefined : await client.events(['payment']);
   progress.show('paying …');
   const watch = async (): Promise<void> => {

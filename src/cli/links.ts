@@ -2,11 +2,9 @@
 import { toSatFloor } from '../../protocols/units.ts';
 import { formatMsat } from '../common/amounts.ts';
 import { termsOfLink, type Way } from '../common/input/link-terms.ts';
-import type { VerbName } from '../features/all/contract.ts';
+import type { Given } from './command.ts';
 
-type Given = Record<string, unknown>;
-
-interface LinkUse {
+export interface LinkUse {
   /** The field that may hold a link. */
   readonly field: string;
   readonly way: Way;
@@ -14,33 +12,16 @@ interface LinkUse {
   readonly instead?: string;
 }
 
-const PAYS_ADDRESS: LinkUse = { field: 'address', way: 'chain' };
-const CLOSES: LinkUse = {
+export const PAYS_ADDRESS: LinkUse = { field: 'address', way: 'chain' };
+/** Each verb that opens a channel has `closeTo`. */
+export const CLOSES: LinkUse = {
   field: 'closeTo',
   way: 'chain',
   instead: 'but a close pays our whole balance to its address',
 };
 
-const USES: Partial<Record<VerbName, LinkUse>> = {
-  pay: { field: 'invoice', way: 'lightning' },
-  probe: { field: 'target', way: 'lightning' },
-  fetchinvoice: { field: 'offer', way: 'offer' },
-  decode: { field: 'invoice', way: 'lightning', instead: 'which `runnel pay` takes, since its code names no amount' },
-  refund: {
-    field: 'invoice',
-    way: 'lightning',
-    instead: 'but a refund pays all that is left, or what --amount allows',
-  },
-  withdraw: PAYS_ADDRESS,
-  spliceOut: PAYS_ADDRESS,
-  estimatefee: PAYS_ADDRESS,
-  close: { ...CLOSES, field: 'address' },
-};
-
 /** Returns the input with the link's amount, unless the user has named one. Throws `InputError`. */
-export function withLink(name: VerbName, given: Given, warn: (warning: string) => void): Given {
-  // Each verb that opens a channel has `closeTo`.
-  const { field, way, instead } = USES[name] ?? CLOSES;
+export function withLink(given: Given, warn: (warning: string) => void, { field, way, instead } = CLOSES): Given {
   const text = given[field];
   if (typeof text !== 'string') return given;
   const key = way === 'chain' ? 'amountSat' : 'amountMsat';

@@ -10,10 +10,10 @@ import { addConnectionOptions, findNode, type ConnectionFlags } from './connecti
 import { exitStatus, reportFailure, type ExitStatus } from './exit.ts';
 import { withGuessRead } from './guesses.ts';
 import { addHelp } from './help-command.ts';
-import { createLocalVerbs } from './local/local-verbs.ts';
 import { createProgramVerbs, handOverOptions } from './local/program-verbs.ts';
 import { ReadingCheck } from './reading-check.ts';
-import { createVerbs, inGroups, type VerbCall } from './verbs.ts';
+import { commandOf, createVerbs, inGroups } from './topics.ts';
+import type { VerbCall } from './verbs.ts';
 
 /** The environment and the outputs of a command line. */
 export interface Surroundings {
@@ -59,8 +59,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
   const confirm = (warnings: readonly string[], isConfirmed = false): Promise<void> =>
     check.confirm(warnings, { json: wantsJson(args), isConfirmed });
   const run = async (call: VerbCall): Promise<void> => {
-    // Whoever decodes a link wants to see what it says, however wrong that is.
-    await confirm(call.warnings, call.isConfirmed || call.name === 'decode');
+    await confirm(call.warnings, call.isConfirmed || commandOf(call.name).neverAsks);
     // The client is loaded only when it is needed, so that help answers at once.
     const { runVerb } = await import('./run.ts');
     await runVerb(call, settings());
@@ -93,9 +92,9 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     .showHelpAfterError('(add --help to see all arguments and options)')
     .exitOverride();
   addConnectionOptions(program);
-  const localVerbs = createLocalVerbs((verb, call) => verb.run({ ...call, ...settings(), confirm }));
+  const verbs = createVerbs(run, (verb, call) => verb.run({ ...call, ...settings(), confirm }));
   const programVerbs = createProgramVerbs(surroundings, confirm);
-  for (const verb of inGroups([...createVerbs(run), ...localVerbs, ...programVerbs])) {
+  for (const verb of inGroups([...verbs, ...programVerbs])) {
     program.addCommand(verb.copyInheritedSettings(program));
     for (const inner of verb.commands) inner.copyInheritedSettings(program);
   }

@@ -1,94 +1,80 @@
-/**
- * Groups the verbs of `runnel` by what people want to do. Help and documentation show them in this order, and
- * `runnel help <word>` shows one group.
- */
-export const topics: readonly (readonly [topic: string, verbs: readonly string[], word: string])[] = [
-  [
-    'To start',
-    ['init', 'daemon', 'cluster', 'playground', 'chain', 'demo checkout', 'demo shop', 'demo radio'],
-    'start',
-  ],
-  [
-    'The node',
-    ['getinfo', 'overview', 'doctor', 'search', 'dashboard', 'debuglevel', 'stop', 'passphrase', 'service'],
-    'node',
-  ],
-  [
-    'The wallet',
-    ['newaddress', 'balance', 'utxos', 'transactions', 'withdraw', 'consolidate', 'bumpfee', 'estimatefee', 'labeltx'],
-    'wallet',
-  ],
-  ['Peers', ['connect', 'disconnect', 'peers'], 'peers'],
-  ['Channels', ['open', 'open --many', 'channels', 'channel', 'setpolicy', 'quiesce', 'close', 'pending'], 'channels'],
-  ['Resizing a channel', ['splice in', 'splice out'], 'splicing'],
-  ['Cold funds', ['psbt open', 'psbt send', 'psbt list', 'psbt show', 'psbt cancel', 'cold'], 'cold'],
-  ['Inbound liquidity', ['liquidity quotes', 'liquidity buy', 'liquidity list', 'liquidity sales'], 'liquidity'],
-  [
-    'Being paid',
-    ['invoice', 'invoices', 'order', 'holdinvoice', 'settleinvoice', 'cancelinvoice', 'refund'],
-    'receiving',
-  ],
-  ['Prices in other currencies', ['rate', 'acceptrate'], 'prices'],
-  [
-    'Paying',
-    ['decode', 'pay', 'keysend', 'payments', 'payment', 'label', 'rebalance', 'tip', 'tips', 'canceltips'],
-    'paying',
-  ],
-  [
-    'Offers and payouts',
-    ['offer', 'offers', 'disableoffer', 'fetchinvoice', 'payout', 'payouts', 'cancelpayout', 'sendinvoice'],
-    'offers',
-  ],
-  [
-    'Buying and selling by HTTP',
-    [
-      'fetch',
-      'proxy',
-      'paywall import',
-      'purchases',
-      'sales',
-      'streams',
-      'stream open',
-      'stream pay',
-      'stream close',
-      'stream purse',
-      'stream proof',
-    ],
-    'http',
-  ],
-  ['Wallet apps', ['nwc create', 'nwc list', 'nwc revoke'], 'apps'],
-  ['Links, QR codes and addresses', ['receive', 'qr', 'dnsrecord'], 'links'],
-  [
-    'Events about money',
-    ['feed', 'webhook create', 'webhook list', 'webhook test', 'webhook replay', 'webhook delete'],
-    'events',
-  ],
-  ['Routes and fees', ['route', 'probe', 'probes', 'graph', 'forwards'], 'routes'],
-  ['Private messages', ['message', 'inbox', 'reply', 'clearinbox', 'mailaddress'], 'messages'],
-  ['Signed messages', ['signmessage', 'verifymessage', 'payerproof'], 'signing'],
-  ['Failover', ['move-to-postgres', 'handover', 'confirmstate', 'move-to-sqlite'], 'failover'],
-  ['Backups', ['backup export', 'backup verify', 'backup peers'], 'backups'],
-  [
-    'Watchtowers',
-    [
-      'towers',
-      'tower add',
-      'tower check',
-      'tower remove',
-      'tower invite',
-      'tower renew',
-      'tower guests',
-      'tower uninvite',
-    ],
-    'towers',
-  ],
-  ['Access', ['token create', 'token list', 'token show', 'token revoke'], 'access'],
-  [
-    'Journals and audits',
-    ['journal', 'moment', 'sequence', 'audit export', 'audit verify', 'audit compare', 'audit view', 'audit report'],
-    'audits',
-  ],
-  ['Testing', ['simulate'], 'testing'],
-  ['Statecharts', ['statechart'], 'charts'],
-  ['The shell', ['completion'], 'shell'],
+/** Joins the commands of the core and of all features. Help and documentation show them in this order. */
+import { Command } from 'commander';
+import { joined } from '../common/joined.ts';
+import { contract, verbNames, type VerbName } from '../features/all/contract.ts';
+import * as features from '../features/commands.ts';
+import type { Commands, MethodCommand, Topic } from './command.ts';
+import { coreCommands } from './commands/core.ts';
+import { createLocalVerb, type LocalCall, type LocalVerb } from './local/local-verbs.ts';
+import { createVerb, type Verb, type VerbCall } from './verbs.ts';
+
+type Entry = MethodCommand | LocalVerb | 'program';
+
+const declared = [...coreCommands, ...Object.values(features)];
+const lists: readonly Commands<Readonly<Record<string, Entry>>>[] = declared;
+
+/** The compiler asks here for the command of each method. Its place is `commands.ts` in the method's feature. */
+const entries: Readonly<Record<VerbName, Entry>> = joined(
+  'command',
+  declared.map((each) => each.entries),
+);
+
+export const commandOf = (name: VerbName): MethodCommand => entries[name] as MethodCommand;
+
+/** Renders the answer of a method for people. The answer must come from that method. */
+export const render = (name: VerbName, output: unknown): string => commandOf(name).text(output);
+
+const isLocal = (entry: Entry): entry is LocalVerb => entry !== 'program' && 'words' in entry;
+
+const wordsOf = ([name, entry]: [string, Entry]): string =>
+  entry === 'program' ? name : isLocal(entry) ? entry.words : (contract[name as VerbName].cli.verb ?? name);
+
+const ordered: Topic[] = [];
+for (const { topic } of lists) {
+  if (typeof topic === 'string') continue;
+  const before = ordered.findIndex(({ word }) => word === topic.after);
+  ordered.splice(before < 0 ? ordered.length : before + 1, 0, topic);
+}
+
+export const topics = ordered.map((topic): readonly [title: string, verbs: readonly string[], word: string] => {
+  const own = [topic, topic.word].flatMap((named) => lists.filter((each) => each.topic === named));
+  return [topic.title, own.flatMap((each) => Object.entries(each.entries).map(wordsOf)), topic.word];
+});
+
+const groupSummaries = joined(
+  'group of commands',
+  lists.map(({ groups = {} }) => groups),
+);
+
+/** Makes all verbs but those that start a program. The functions get what the user asked for. */
+export const createVerbs = (
+  run: (call: VerbCall) => Promise<void>,
+  runLocal: (verb: LocalVerb, call: LocalCall) => Promise<void>,
+): Verb[] => [
+  ...verbNames.map((name) => createVerb(name, commandOf(name), run)),
+  ...Object.values(entries).flatMap((entry) => (isLocal(entry) ? createLocalVerb(entry, runLocal) : [])),
 ];
+
+/** Puts each verb below its topic, and verbs of two words into their group. */
+export function inGroups(verbs: readonly Verb[]): Command[] {
+  const groups = new Map<string, Command>();
+  const commands = new Map(verbs.map(({ words, command }) => [words, command]));
+  const unlisted = [...commands.keys()].filter((words) => !topics.some(([, listed]) => listed.includes(words)));
+  if (unlisted.length > 0) throw new TypeError(`no topic of the help has ${unlisted.join(', ')}`);
+  return topics.flatMap(([topic, listed]) =>
+    listed.flatMap((words) => {
+      const command = commands.get(words);
+      if (command === undefined) throw new TypeError(`runnel has no command ${words}`);
+      const [group = words, word] = words.split(' ');
+      if (word === undefined || word.startsWith('--')) return [command.name(words).helpGroup(`${topic}:`)];
+      const known = groups.get(group);
+      if (known !== undefined) {
+        known.addCommand(command.name(word));
+        return [];
+      }
+      const made = new Command(group).addCommand(command.name(word)).helpGroup(`${topic}:`);
+      groups.set(group, made.summary(groupSummaries[group] ?? group).description(`${groupSummaries[group] ?? group}.`));
+      return [made];
+    }),
+  );
+}

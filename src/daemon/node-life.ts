@@ -1,5 +1,6 @@
 import type { Sync } from '../api/contract/sync.ts';
 import { ApiError } from '../api/errors.ts';
+import { needsChain } from '../api/method.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
@@ -15,19 +16,6 @@ const PATIENCE_MS = 10_000;
  * ended.
  */
 const LAST_CALLS_MS = 5_000;
-
-/** These methods are no GET and still need no chain. A leaked token must not have to wait for one. */
-const withoutChain: ReadonlySet<MethodName> = new Set([
-  'createtoken',
-  'revoketoken',
-  'revokenwc',
-  'signmessage',
-  'verifymessage',
-  'createwebhook',
-  'testwebhook',
-  'replaywebhook',
-  'deletewebhook',
-]);
 
 export interface NodeLifeOptions {
   /** Says what the node does until it is up, and afterwards which blocks it lacks. */
@@ -108,9 +96,7 @@ export class NodeLife {
     return new Proxy(api, {
       get: (target, name: MethodName, receiver) => {
         if (this.#phase === 'stopping') return this.#refuseStopping;
-        if (this.#phase === 'starting' && contract[name].http.method !== 'GET' && !withoutChain.has(name)) {
-          return this.#refuseStarting;
-        }
+        if (this.#phase === 'starting' && needsChain(contract[name])) return this.#refuseStarting;
         return Reflect.get(target, name, receiver) as unknown;
       },
     });

@@ -2,10 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { describeApi } from '../../src/api/openapi.ts';
-import { createLocalVerbs } from '../../src/cli/local/local-verbs.ts';
 import { createProgramVerbs } from '../../src/cli/local/program-verbs.ts';
 import { createDaemonCommand } from '../../src/cli/runneld-flags.ts';
-import { createVerbs } from '../../src/cli/verbs.ts';
+import { createVerbs } from '../../src/cli/topics.ts';
 import { configKeys } from '../../src/daemon/config/keys.ts';
 /**
  * Programs keep working: no export, command, flag, setting, route or JSON field that `test/released/surface.txt` has may
@@ -86,8 +85,10 @@ async function exportEntry([name, { types }]: [string, { types: string }]): Prom
 
 async function present(): Promise<Entry[]> {
   const commands = [
-    ...createVerbs(async () => {}),
-    ...createLocalVerbs(async () => {}),
+    ...createVerbs(
+      async () => {},
+      async () => {},
+    ),
     ...createProgramVerbs({ environment: {}, out() {} }),
   ];
   return [

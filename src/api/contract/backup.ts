@@ -56,7 +56,13 @@ export const backupMethods = {
   verifybackup: method({
     summary: 'Check a static channel backup, and list the channels in it',
     description: 'Changes nothing. Fails if the backup is damaged, or belongs to another seed, network or version.',
-    http: { method: 'POST', path: '/v1/backup/verify', bodyLimitBytes: MAX_BACKUP_BYTES + 65_536 },
+    http: {
+      method: 'POST',
+      path: '/v1/backup/verify',
+      bodyLimitBytes: MAX_BACKUP_BYTES + 65_536,
+      onlyReads: true,
+      needsChain: true,
+    },
     needs: ['read'],
     input: z.strictObject({ backup }),
     output: z.object({

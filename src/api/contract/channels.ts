@@ -180,7 +180,8 @@ export const channelsMethods = {
       'The amount moves from the on-chain wallet into the channel, ' +
       'and stays yours. The command returns once the funding transaction is broadcast. The channel can be used after ' +
       `some confirmations, usually 3, and --wait returns only then.\n\n${payeeRule}`,
-    http: { method: 'POST', path: '/v1/channels' },
+    http: { method: 'POST', path: '/v1/channels', onlyReads: false, needsChain: true },
+    spends: { done: 'the channel was funded', shownBy: '`runnel channels`' },
     needs: 'all',
     input: z.strictObject({
       nodeId: nodeRef,
@@ -271,7 +272,7 @@ export const channelsMethods = {
       'With --follow-balance the proportional fee moves between --min-ppm and --max-ppm: the less of the channel ' +
       'is on our side, the higher the fee. --ppm sets a fixed fee again. In the API, `followBalance: false` ' +
       'without a new fee fixes the present one.',
-    http: { method: 'POST', path: '/v1/policy' },
+    http: { method: 'POST', path: '/v1/policy', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z
       .strictObject({
@@ -342,7 +343,7 @@ export const channelsMethods = {
       'A channel that is closing already: with --feerate, `close` raises the fee. While both sides still ' +
       'negotiate, it makes a new offer, if this node can pay the fee. While the closing transaction waits for a ' +
       'block, it works like `bumpfee`.',
-    http: { method: 'POST', path: '/v1/channels/{channel}/close' },
+    http: { method: 'POST', path: '/v1/channels/{channel}/close', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z
       .strictObject({

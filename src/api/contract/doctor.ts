@@ -36,6 +36,7 @@ export const doctorMethods = {
     summary: 'Check chain, clock, peers, reachability, fee reserve, backup, towers, disk and liquidity',
     description: 'A daemon answers this also while it syncs, and if it is only a tower. It asks no public service.',
     http: { method: 'GET', path: '/v1/doctor' },
+    notInPlayground: "examine a node's machine",
     needs: ['read'],
     input: z.strictObject({}),
     output: z.object({ checks: z.array(check) }),

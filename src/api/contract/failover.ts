@@ -39,7 +39,7 @@ export const failoverMethods = {
   handover: method({
     summary: 'Let a standby lead, and make this daemon a standby',
     description: 'The answer comes when the standby has taken over. Peers see a reconnection, and payments go on.',
-    http: { method: 'POST', path: '/v1/handover' },
+    http: { method: 'POST', path: '/v1/handover', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({}),
     output: z.object({ leader: machineName.meta({ description: 'The machine that leads now' }) }),
@@ -51,7 +51,7 @@ export const failoverMethods = {
     description:
       'Use it after the alarm state_unconfirmed, and only if you know that no copy was put back and that no commit was lost. A peer ' +
       'can take the whole channel if this node broadcasts an old commitment.',
-    http: { method: 'POST', path: '/v1/confirmstate' },
+    http: { method: 'POST', path: '/v1/confirmstate', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       channel: channelRef.optional().meta({ description: 'The channel to confirm (default: all that are in doubt)' }),

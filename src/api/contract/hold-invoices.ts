@@ -14,7 +14,7 @@ export const holdInvoicesMethods = {
       'height.\n\n' +
       'With a payment hash of yours, the node cannot take the payment before you give it the preimage. Without one, ' +
       'the node makes the preimage and keeps it back.',
-    http: { method: 'POST', path: '/v1/invoices/hold' },
+    http: { method: 'POST', path: '/v1/invoices/hold', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       ...invoiceTerms,
@@ -44,7 +44,7 @@ export const holdInvoicesMethods = {
     summary: 'Take the payment that a hold invoice holds',
     description:
       'Settling twice is the same as once. A token with limits needs the preimage for an invoice that it has not made.',
-    http: { method: 'POST', path: '/v1/invoices/{paymentHash}/settle' },
+    http: { method: 'POST', path: '/v1/invoices/{paymentHash}/settle', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       paymentHash: paymentRef,
@@ -72,7 +72,7 @@ export const holdInvoicesMethods = {
     description:
       'Parts of a payment that have arrived go back to the payer. An invoice that is paid cannot be canceled. ' +
       'Canceling one twice, or one that has expired, changes nothing.',
-    http: { method: 'POST', path: '/v1/invoices/{paymentHash}/cancel' },
+    http: { method: 'POST', path: '/v1/invoices/{paymentHash}/cancel', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({ paymentHash: paymentRef }),
     output: invoice,

@@ -1,5 +1,5 @@
-import { z } from 'zod';
 /** Methods that make and list invoices. */
+import { z } from 'zod';
 import {
   blockHeight,
   channelRef,
@@ -136,7 +136,7 @@ export const invoiceTerms = {
 export const invoicesMethods = {
   invoice: method({
     summary: 'Make an invoice, so that others can pay this node',
-    http: { method: 'POST', path: '/v1/invoices' },
+    http: { method: 'POST', path: '/v1/invoices', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       ...invoiceTerms,

@@ -24,7 +24,7 @@ export const keepHtlcsMethods = {
     description:
       'The node neither takes nor forwards such an HTLC. It fails it when the terms end, and 6 blocks before its ' +
       'expiry at the latest. New terms replace the old ones, and a restart ends them.',
-    http: { method: 'POST', path: '/v1/regtest/keep-htlcs' },
+    http: { method: 'POST', path: '/v1/regtest/keep-htlcs', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject(keepTerms),
     output: z.object({

@@ -19,7 +19,7 @@ const labelNow = label.optional().meta({ description: 'Absent if it was removed'
 export const labelsMethods = {
   label: method({
     summary: 'Give an invoice or a payment a name that only you see, or remove it',
-    http: { method: 'POST', path: '/v1/labels' },
+    http: { method: 'POST', path: '/v1/labels', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       paymentHash: paymentRef,
@@ -31,7 +31,7 @@ export const labelsMethods = {
   }),
   labeltx: method({
     summary: 'Give an on-chain transaction a name that only you see, or remove it',
-    http: { method: 'POST', path: '/v1/wallet/transactions/{txid}/label' },
+    http: { method: 'POST', path: '/v1/wallet/transactions/{txid}/label', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ txid: txidRef, label: newLabel }),
     output: z.object({ txid, label: labelNow }),

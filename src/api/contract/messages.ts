@@ -28,7 +28,7 @@ export const messagesMethods = {
   signmessage: method({
     summary: "Sign a text with the node's key, to prove who wrote it",
     description: 'lnd, Core Lightning and others can check the signature.',
-    http: { method: 'POST', path: '/v1/messages/sign' },
+    http: { method: 'POST', path: '/v1/messages/sign', onlyReads: true, needsChain: false },
     needs: 'all',
     input: z.strictObject({ message }),
     output: z.object({ signature }),
@@ -40,7 +40,7 @@ export const messagesMethods = {
     description:
       'Without a node id, the signature counts as valid if a node that this one knows from gossip made it. ' +
       'On the command line, the exit status is 1 if the signature is not valid.',
-    http: { method: 'POST', path: '/v1/messages/verify' },
+    http: { method: 'POST', path: '/v1/messages/verify', onlyReads: true, needsChain: false },
     needs: ['read'],
     input: z.strictObject({
       message,

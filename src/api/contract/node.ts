@@ -135,7 +135,8 @@ export const nodeMethods = {
   }),
   debuglevel: method({
     summary: 'Show the log level, or change it until the node restarts',
-    http: { method: 'POST', path: '/v1/debuglevel' },
+    http: { method: 'POST', path: '/v1/debuglevel', onlyReads: false, needsChain: true },
+    notInPlayground: 'write a log',
     needs: 'all',
     input: z.strictObject({
       level: logLevel.optional().meta({ description: 'New log level; without it, the present one is shown' }),
@@ -147,7 +148,8 @@ export const nodeMethods = {
   stop: method({
     summary: 'Stop the node; its channels stay open',
     description: 'The node first writes everything to disk. The answer comes shortly before the process ends.',
-    http: { method: 'POST', path: '/v1/stop' },
+    http: { method: 'POST', path: '/v1/stop', onlyReads: false, needsChain: true },
+    notInPlayground: 'end a node by its own API',
     needs: 'all',
     input: z.strictObject({}),
     output: z.object({ startup }),

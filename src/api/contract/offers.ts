@@ -121,7 +121,7 @@ export const offersMethods = {
     description:
       'Each payer asks this node for an invoice of its own, so the node must be online. An offer with an amount needs ' +
       'a description. On the command line, the amount `any` lets the payer choose.',
-    http: { method: 'POST', path: '/v1/offers' },
+    http: { method: 'POST', path: '/v1/offers', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       amountMsat: msat.optional().meta({ description: 'Price of one item; without it, the payer chooses' }),
@@ -161,7 +161,7 @@ export const offersMethods = {
   disableoffer: method({
     summary: 'Take no more payments for an offer',
     description: 'Its unpaid invoices are canceled. A token with limits disables only offers that it made.',
-    http: { method: 'POST', path: '/v1/offers/disable' },
+    http: { method: 'POST', path: '/v1/offers/disable', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({ offerId: codeRef('offer') }),
     output: offer,
@@ -171,7 +171,7 @@ export const offersMethods = {
   fetchinvoice: method({
     summary: 'Ask for the invoice of an offer, without paying it',
     description: 'The invoice shows what an offer in another currency costs now. `runnel pay <invoice>` pays it.',
-    http: { method: 'POST', path: '/v1/offers/fetch-invoice' },
+    http: { method: 'POST', path: '/v1/offers/fetch-invoice', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
       offer: code(['offer']).meta({ description: 'Offer: lno1…' }),
@@ -213,7 +213,8 @@ export const offersMethods = {
     description:
       'The code is an invoice request without an offer (lnr1…), which other nodes call a refund. This node pays the ' +
       'first invoice that comes for it. Whoever has the code can take the money, so give it to the payee alone.',
-    http: { method: 'POST', path: '/v1/payouts' },
+    http: { method: 'POST', path: '/v1/payouts', onlyReads: false, needsChain: true },
+    spends: { done: 'the payout was made', shownBy: '`runnel payouts`' },
     needs: ['pay'],
     input: z.strictObject({
       amountMsat: msat.meta({ description: 'Amount that the payee receives' }),
@@ -255,7 +256,7 @@ export const offersMethods = {
   cancelpayout: method({
     summary: 'Withdraw a payout that is not paid',
     description: 'A payment that is in flight goes on. A token with limits cancels only payouts that it made.',
-    http: { method: 'POST', path: '/v1/payouts/cancel' },
+    http: { method: 'POST', path: '/v1/payouts/cancel', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({ payoutId: codeRef('request') }),
     output: payout,
@@ -265,7 +266,7 @@ export const offersMethods = {
   sendinvoice: method({
     summary: 'Take the money of a payout or refund (lnr1…) that somebody gave you',
     description: 'Sends an invoice to the maker of the code, and waits until it is paid.',
-    http: { method: 'POST', path: '/v1/invoices/send' },
+    http: { method: 'POST', path: '/v1/invoices/send', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       request: code(['request']).meta({ description: 'Invoice request without an offer: lnr1…' }),

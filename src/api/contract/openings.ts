@@ -49,7 +49,8 @@ export const openingsMethods = {
       'nothing is spent.\n\n' +
       `Each channel is <node id>=<amount>. Instead you can name a file with a channel on each line: <node id> <amount>. ` +
       `All peers must be connected. ${payeeRule}`,
-    http: { method: 'POST', path: '/v1/channels/batch' },
+    http: { method: 'POST', path: '/v1/channels/batch', onlyReads: false, needsChain: true },
+    spends: { done: 'the channels were funded', shownBy: '`runnel channels`' },
     needs: 'all',
     input: z.strictObject({
       channels: z

@@ -44,7 +44,7 @@ export const ordersMethods = {
       'With a label the call is safe to repeat: it returns the order of that label while that is open or paid, and ' +
       'makes a new one once it has expired or was canceled. An open order that cannot be paid as it is gets other route ' +
       'hints. The commands for invoices list, cancel and refund orders.',
-    http: { method: 'POST', path: '/v1/orders' },
+    http: { method: 'POST', path: '/v1/orders', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       amountMsat: msat.optional().meta({ description: 'Amount to ask for' }),

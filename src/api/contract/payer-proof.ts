@@ -30,7 +30,7 @@ export const payerProofMethods = {
     description:
       "The proof (lnp1…) always shows the payment hash, its preimage, the network, the payee's key, and the key with " +
       'which this node asked for the invoice. It hides all that you do not choose. `runnel decode` checks it.',
-    http: { method: 'POST', path: '/v1/payments/{paymentHash}/proof' },
+    http: { method: 'POST', path: '/v1/payments/{paymentHash}/proof', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
       paymentHash: paymentRef,

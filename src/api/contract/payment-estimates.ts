@@ -14,7 +14,7 @@ export const paymentEstimatesMethods = {
       'often that call is repeated.\n\n' +
       'The error is `no_route` if the node knows no route within the fee limit, and `already_paid` or ' +
       '`payment_in_flight` for an invoice that it has paid or is paying.',
-    http: { method: 'POST', path: '/v1/payments/estimate' },
+    http: { method: 'POST', path: '/v1/payments/estimate', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: paymentsMethods.pay.input.pick({
       invoice: true,

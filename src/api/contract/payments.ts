@@ -229,7 +229,9 @@ export const paymentsMethods = {
       'The same holds for a Lightning address or an LNURL. These need an amount, and the setting addresses.resolver.\n\n' +
       'If the time is up while a part is still in flight, the payment goes on. `runnel payment <payment hash>` ' +
       'shows how it ends.',
-    http: { method: 'POST', path: '/v1/payments' },
+    http: { method: 'POST', path: '/v1/payments', onlyReads: false, needsChain: true },
+    waitsFor: 'payment',
+    spends: { done: 'the payment was made' },
     needs: ['pay'],
     input: z.strictObject({
       invoice: code(['bolt11', 'bolt12Invoice', 'offer', 'address', 'lnurl']).meta({
@@ -258,7 +260,9 @@ export const paymentsMethods = {
   keysend: method({
     summary: 'Pay a node without an invoice',
     description: payeeRule,
-    http: { method: 'POST', path: '/v1/payments/keysend' },
+    http: { method: 'POST', path: '/v1/payments/keysend', onlyReads: false, needsChain: true },
+    waitsFor: 'payment',
+    spends: { done: 'the payment was made', shownBy: '`runnel payments`' },
     needs: ['pay'],
     input: z.strictObject({
       nodeId: nodeRef,

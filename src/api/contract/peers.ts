@@ -36,7 +36,7 @@ export const peersMethods = {
       'for use. The node reconnects by itself to peers that it has channels with. It also reconnects to a peer that ' +
       'you name here by its full id, even after a restart, until `runnel disconnect`.\n\n' +
       'Alias and first digits of an id are enough for peers and nodes with channels only.',
-    http: { method: 'POST', path: '/v1/peers' },
+    http: { method: 'POST', path: '/v1/peers', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ nodeId: nodeRef, address: peerAddress.optional() }),
     output: peer.extend({
@@ -64,7 +64,7 @@ export const peersMethods = {
       'A peer that has channels with this node needs --force or --stay, since its channels cannot be used ' +
       'meanwhile. With --force the node soon reconnects to such a peer. With --stay it keeps away from the peer, ' +
       'and refuses its connections, until `runnel connect` or a restart.',
-    http: { method: 'DELETE', path: '/v1/peers/{nodeId}' },
+    http: { method: 'DELETE', path: '/v1/peers/{nodeId}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       nodeId: nodeRef,

@@ -124,7 +124,8 @@ export const probesMethods = {
       'carries the whole amount in one part.\n\n' +
       'Waits for the outcome. If the time is up while a node still holds the HTLC, `runnel probes <payment hash>` ' +
       'shows how it ends. Nothing is paid in any case.',
-    http: { method: 'POST', path: '/v1/probes' },
+    http: { method: 'POST', path: '/v1/probes', onlyReads: false, needsChain: true },
+    waitsFor: 'probe',
     needs: ['pay'],
     input: z.strictObject({
       target,

@@ -134,7 +134,7 @@ export const purchasesMethods = {
       'All three numbers are totals, so the same call may be repeated. A call with fewer requests than the node knows ' +
       'is an older one, and changes nothing. They concern one payment: of what a server holds from several payments, ' +
       'the node counts at most the amount of this one.',
-    http: { method: 'POST', path: '/v1/purchases/{paymentHash}' },
+    http: { method: 'POST', path: '/v1/purchases/{paymentHash}', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
       paymentHash,
@@ -157,7 +157,7 @@ export const purchasesMethods = {
       'The node does not see what a program signs, so the program takes an allowance first. It may sign for 10 minutes ' +
       'from the first call, and the amount counts as a purchase until 24 hours after that. The amount is a total, so the ' +
       'same call may be repeated, and a lower one gives back what was not signed.',
-    http: { method: 'POST', path: '/v1/allowances' },
+    http: { method: 'POST', path: '/v1/allowances', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
       id: z

@@ -11,7 +11,7 @@ export const quiescenceMethods = {
       'Both sides finish their pending updates and send `stfu` (BOLT 2). Returns once the channel is quiescent. It ' +
       'then carries no payments until the connection ends: after a minute at the latest, or at once by ' +
       '`runnel disconnect --force`. The node reconnects by itself, and settles what was held back.',
-    http: { method: 'POST', path: '/v1/channels/{channel}/quiesce' },
+    http: { method: 'POST', path: '/v1/channels/{channel}/quiesce', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ channel: channelRef }),
     output: z.object({

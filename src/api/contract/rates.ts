@@ -65,7 +65,7 @@ export const ratesMethods = {
   acceptrate: method({
     summary: 'Accept an exchange rate that was refused because it jumped',
     description: 'The node asks its sources again and forgets the earlier rates. All other checks still apply.',
-    http: { method: 'POST', path: '/v1/rates/{currency}/accept' },
+    http: { method: 'POST', path: '/v1/rates/{currency}/accept', onlyReads: false, needsChain: true },
     needs: 'all',
     input,
     output: exchangeRate,

@@ -28,7 +28,7 @@ export const receivableMethods = {
     description:
       'Its amount, expiry and payment hash stay, so it is paid once at most, by either text. The answer has ' +
       '`unpayable` if no route helps now.',
-    http: { method: 'POST', path: '/v1/invoices/renew' },
+    http: { method: 'POST', path: '/v1/invoices/renew', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({ paymentHash: paymentRef }),
     output: newInvoice,

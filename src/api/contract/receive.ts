@@ -20,7 +20,7 @@ export const receiveMethods = {
     description:
       "The payer's wallet chooses one of the three (BIP 21 and 321). Paying one does not cancel the others. The offer " +
       'takes one payment, and expires with the invoice.',
-    http: { method: 'POST', path: '/v1/receive' },
+    http: { method: 'POST', path: '/v1/receive', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       amountMsat,
@@ -57,7 +57,7 @@ export const receiveMethods = {
     description:
       'Add the record to the zone of your domain, which must be signed with DNSSEC. The record holds an offer for any ' +
       'amount. Each call for the same address gives the same offer, until you disable that offer.',
-    http: { method: 'POST', path: '/v1/offers/dns-record' },
+    http: { method: 'POST', path: '/v1/offers/dns-record', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       address: code(['address'])

@@ -23,7 +23,9 @@ export const refundsMethods = {
       '`paidMsat`, which includes the price of a channel that the payment bought.\n\n' +
       'Repeating a refund with the same invoice of the payer pays once. A refund that failed may be tried again. A ' +
       'token with limits refunds only invoices that it made.',
-    http: { method: 'POST', path: '/v1/invoices/{paymentHash}/refund' },
+    http: { method: 'POST', path: '/v1/invoices/{paymentHash}/refund', onlyReads: false, needsChain: true },
+    waitsFor: 'refund',
+    spends: { done: 'the payment was made' },
     needs: ['refund'],
     input: z.strictObject({
       paymentHash: paymentRef,

@@ -126,7 +126,9 @@ export const routesMethods = {
     description:
       'Pays this node itself: the money leaves through one channel and comes back through another. Name --from, ' +
       '--to or both. The nodes in between charge their usual fees.',
-    http: { method: 'POST', path: '/v1/payments/rebalance' },
+    http: { method: 'POST', path: '/v1/payments/rebalance', onlyReads: false, needsChain: true },
+    waitsFor: 'payment',
+    spends: { done: 'the payment was made', shownBy: '`runnel payments`' },
     needs: ['pay'],
     input: z.strictObject({
       amountMsat: msat.meta({ description: 'Amount to move' }),

@@ -82,7 +82,7 @@ export const salesMethods = {
     description:
       'Each report has a larger `sequence` than the one before, such as the time in milliseconds, and waits for the ' +
       'answer to that one. So a report that is repeated counts once.',
-    http: { method: 'POST', path: '/v1/sales', bodyLimitBytes: 1_048_576 },
+    http: { method: 'POST', path: '/v1/sales', bodyLimitBytes: 1_048_576, onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       shop,

@@ -19,7 +19,7 @@ const match = z
 export const searchMethods = {
   search: method({
     summary: 'Find a payment, a transaction, a channel or a node',
-    http: { method: 'POST', path: '/v1/search' },
+    http: { method: 'POST', path: '/v1/search', onlyReads: true, needsChain: true },
     needs: ['read'],
     input: z.strictObject({
       query: z

@@ -45,7 +45,8 @@ export const splicesMethods = {
   spliceIn: method({
     summary: 'Add bitcoin from the on-chain wallet to an open channel',
     description: `The amount stays yours, and the wallet pays the fee on top of it. ${PENDING}`,
-    http: { method: 'POST', path: '/v1/channels/{channel}/splice-in' },
+    http: { method: 'POST', path: '/v1/channels/{channel}/splice-in', onlyReads: false, needsChain: true },
+    spends: { done: 'the channel was spliced', shownBy: '`runnel channel <channel>`', survivesStop: true },
     needs: 'all',
     input: z
       .strictObject({
@@ -70,7 +71,8 @@ export const splicesMethods = {
     description:
       'Our balance in the channel pays the amount and the fee, and must keep its reserve. On the command line, a ' +
       `\`bitcoin:\` link gives the amount unless you name one.\n\n${PENDING}`,
-    http: { method: 'POST', path: '/v1/channels/{channel}/splice-out' },
+    http: { method: 'POST', path: '/v1/channels/{channel}/splice-out', onlyReads: false, needsChain: true },
+    spends: { done: 'the channel was spliced', shownBy: '`runnel channel <channel>`', survivesStop: true },
     needs: 'all',
     input: z
       .strictObject({

@@ -121,7 +121,8 @@ export const streamsMethods = {
   openstream: methodForPrograms({
     summary: 'Open a stream channel to a node, so that each payment to it is only a signature',
     description: `The node asks the peer for its terms, and locks the coins for it alone. It can pay once they have the confirmations that the peer wants, usually 3. ${payeeRule}`,
-    http: { method: 'POST', path: '/v1/streams/open' },
+    http: { method: 'POST', path: '/v1/streams/open', onlyReads: false, needsChain: true },
+    spends: { done: 'the stream channel was funded', shownBy: '`runnel streams`' },
     needs: ['pay'],
     input: z.strictObject({
       nodeId: nodeRef,
@@ -139,7 +140,8 @@ export const streamsMethods = {
     description:
       'The answer comes when the other node has the payment on disk. If it does not come in time, do not pay again: the ' +
       'other node gets the payment when it is back, and the total in `runnel streams` includes it.',
-    http: { method: 'POST', path: '/v1/streams/{channel}/pay' },
+    http: { method: 'POST', path: '/v1/streams/{channel}/pay', onlyReads: false, needsChain: true },
+    spends: { done: 'the payment was made', shownBy: '`runnel streams`' },
     needs: ['pay'],
     input: z.strictObject({
       channel: streamRef,
@@ -174,7 +176,7 @@ export const streamsMethods = {
     description:
       'The payee takes what was paid, and the rest goes back to the payer. Only the payee can close. To a server, ' +
       '`runnel stream close` says so.',
-    http: { method: 'POST', path: '/v1/streams/{channel}/close' },
+    http: { method: 'POST', path: '/v1/streams/{channel}/close', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       channel: streamRef,
@@ -260,7 +262,7 @@ export const streamsMethods = {
     description:
       'Repeating the call changes nothing. While the funding is not deep enough, the state is `funding`. A channel that ' +
       'pays another shop, or that a peer has offered to the node, is refused.',
-    http: { method: 'POST', path: '/v1/streams/accept' },
+    http: { method: 'POST', path: '/v1/streams/accept', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       channel: outpoint,
@@ -303,7 +305,7 @@ export const streamsMethods = {
       'A lower total than the node knows changes nothing. `close` has the node close a channel with this total, which is ' +
       'then what the payer has spent. Channels that the node does not know, that have ended, or that a peer has offered ' +
       'to the node are left out of the answer and do not change.',
-    http: { method: 'POST', path: '/v1/streams/report' },
+    http: { method: 'POST', path: '/v1/streams/report', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       streams: z
@@ -329,7 +331,8 @@ export const streamsMethods = {
     description:
       'The coins can only go to this payee, as it is paid, and back to this node. If this node has a channel for the same ' +
       'key already, that one is returned. A token with a budget can lock no more than the budget.',
-    http: { method: 'POST', path: '/v1/streams/fund' },
+    http: { method: 'POST', path: '/v1/streams/fund', onlyReads: false, needsChain: true },
+    spends: { done: 'the stream channel was funded', shownBy: '`runnel streams`' },
     needs: ['pay'],
     input: z.strictObject({
       payee,

@@ -53,7 +53,8 @@ export const tipsMethods = {
       'fee, which comes off the whole amount first. The shares add up to the amount to the msat.\n\n' +
       'The node collects tips for a minute, and then makes one payment to each payee. If a payment fails, or a share is ' +
       'too small for the fee of its route, the node keeps the share and tries again. `runnel tips` shows such shares.',
-    http: { method: 'POST', path: '/v1/tips' },
+    http: { method: 'POST', path: '/v1/tips', onlyReads: false, needsChain: true },
+    spends: { done: 'the tip was noted', shownBy: '`runnel tips` or `runnel payments`' },
     needs: 'all',
     input: z.strictObject({
       amountMsat: msat.meta({ description: 'Amount for all payees together, at most 10 btc' }),
@@ -88,7 +89,7 @@ export const tipsMethods = {
   canceltips: method({
     summary: 'Forget the tips that wait for a node',
     description: 'A payment that is in flight goes on, and is not repeated if it fails.',
-    http: { method: 'DELETE', path: '/v1/tips/{nodeId}' },
+    http: { method: 'DELETE', path: '/v1/tips/{nodeId}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ nodeId: nodeRef }),
     output,

@@ -57,7 +57,7 @@ export const tokensMethods = {
       'A payment counts against the budget from its start, with the highest fee that it may cost. What it did not ' +
       'cost comes back when it ends. It counts until the period after its end is over: `--per day` means any 24 ' +
       'hours, not a calendar day.',
-    http: { method: 'POST', path: '/v1/tokens' },
+    http: { method: 'POST', path: '/v1/tokens', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z
       .strictObject({
@@ -135,7 +135,7 @@ export const tokensMethods = {
   revoketoken: method({
     summary: 'Revoke a token at once',
     description: 'Payments that it began go on.',
-    http: { method: 'DELETE', path: '/v1/tokens/{token}' },
+    http: { method: 'DELETE', path: '/v1/tokens/{token}', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({ token: z.string().min(1).max(64).meta({ description: 'Name or number of the token' }) }),
     output: token,

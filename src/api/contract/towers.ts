@@ -116,7 +116,8 @@ export const towersMethods = {
       "Without `--own` the tower may be anybody's, Runnel's or lnd's. It gets signed penalties that it cannot read or " +
       'change. It cannot cover states that were revoked before it was added, nor HTLCs.\n\n' +
       'The tower must answer now, or it is not added. If a tower has moved, add it again with its new host or port.',
-    http: { method: 'POST', path: '/v1/towers' },
+    http: { method: 'POST', path: '/v1/towers', onlyReads: false, needsChain: true },
+    notInPlayground: 'reach a tower',
     needs: 'all',
     input: z.strictObject({
       address: addressText.meta({
@@ -141,7 +142,7 @@ export const towersMethods = {
       'For each channel, an own tower signs the penalty of a made-up commitment, and the node runs it through the ' +
       "script. Nothing reaches the chain. Somebody else's tower can show only that it remembers the node's sessions. " +
       'The node does this by itself once a day.',
-    http: { method: 'POST', path: '/v1/towers/check' },
+    http: { method: 'POST', path: '/v1/towers/check', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ tower: towerRef.optional().meta({ description: 'Check only this tower' }) }),
     output: z.object({ checks: z.array(check.extend({ name: z.string(), own: z.boolean() })) }),
@@ -150,7 +151,7 @@ export const towersMethods = {
   }),
   removetower: method({
     summary: 'Stop using a tower, and have it delete what it holds of this node',
-    http: { method: 'POST', path: '/v1/towers/remove' },
+    http: { method: 'POST', path: '/v1/towers/remove', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ tower: towerRef }),
     output: z.object({

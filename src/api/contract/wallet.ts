@@ -105,7 +105,7 @@ export const walletMethods = {
     description:
       'After 10,000 addresses in a row that nobody has paid, the node gives these out again, the oldest first. So a ' +
       'restore from the seed finds every coin.',
-    http: { method: 'POST', path: '/v1/wallet/addresses' },
+    http: { method: 'POST', path: '/v1/wallet/addresses', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({}),
     output: z.object({
@@ -203,7 +203,8 @@ export const walletMethods = {
       'channel (100000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. After ' +
       '--all this reserve is change, and counts again once it has confirmed. On the command line, the amount may be ' +
       '`all`, and a `bitcoin:` link gives the amount unless you name one.',
-    http: { method: 'POST', path: '/v1/wallet/withdraw' },
+    http: { method: 'POST', path: '/v1/wallet/withdraw', onlyReads: false, needsChain: true },
+    spends: { done: 'the transaction was sent', shownBy: '`runnel transactions`' },
     needs: 'all',
     input: z
       .strictObject({
@@ -241,7 +242,7 @@ export const walletMethods = {
       'One transaction can spend at most 1,469 coins, and each costs a fee, so merge them while feerates are low. The ' +
       'smallest confirmed coins go first. Coins that are not worth their fee stay, and so do enough of the largest to ' +
       'pay fees when channels close. Everybody can see on the chain that the merged coins had one owner.',
-    http: { method: 'POST', path: '/v1/wallet/consolidate' },
+    http: { method: 'POST', path: '/v1/wallet/consolidate', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       belowSat: sat.optional().meta({ description: 'Merge only coins below this amount' }),
@@ -279,7 +280,7 @@ export const walletMethods = {
       'A cooperative close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
       'signs it. For other transactions that fund or close a channel the node makes a second transaction, which ' +
       'spends an output of the first and pays for both (CPFP).',
-    http: { method: 'POST', path: '/v1/wallet/bumpfee' },
+    http: { method: 'POST', path: '/v1/wallet/bumpfee', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       txid: txidRef.meta({

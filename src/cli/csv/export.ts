@@ -2,8 +2,7 @@
 import type { Client, Input } from '../../sdk/client/client.ts';
 import type { Progress } from '../follow.ts';
 import { CSV_START, csvLine } from './csv.ts';
-import { tables, type Table } from './tables.ts';
-import type { CsvVerb } from './verbs.ts';
+import { tables, type CsvVerb, type Table } from './tables.ts';
 
 /** One request asks for this many entries. */
 const PAGE = 1_000;

@@ -5,7 +5,9 @@ import { localTime } from '../../common/local-time.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
 import type { Client, Input, Output } from '../../sdk/client/client.ts';
 import type { CsvCell } from './csv.ts';
-import type { CsvVerb } from './verbs.ts';
+
+/** The verbs that can print CSV. Their answers hold the list under the verb's name. */
+export type CsvVerb = 'payments' | 'invoices' | 'forwards' | 'transactions' | 'purchases' | 'sales';
 
 type Columns<Row> = Readonly<Record<string, (entry: Row) => CsvCell>>;
 

@@ -1,27 +1,9 @@
-import { Argument, Command, Option } from 'commander';
+/** The CLI's verbs that are not methods of the API: they run in the CLI itself. */
+import { Command, type Argument, type Option } from 'commander';
 import type { ClientOptions } from '../../sdk/client/client.ts';
-import { completionVerb } from '../completion/completion.ts';
 import type { Surroundings } from '../main.ts';
 import type { Confirm } from '../reading-check.ts';
 import type { Verb } from '../verbs.ts';
-import { auditViewVerb } from './audit-page.ts';
-import { reportVerb } from './audit-report.ts';
-import { auditCompareVerb, auditVerifyVerb } from './audit.ts';
-import { dashboardVerb } from './dashboard.ts';
-import { doctorVerb } from './doctor.ts';
-import { fetchVerb } from './fetch.ts';
-import { initVerb } from './init.ts';
-/** The CLI's verbs that are not methods of the API: they run in the CLI itself. */
-import { moveToPostgresVerb, moveToSqliteVerb } from './move.ts';
-import { passphraseVerb } from './passphrase.ts';
-import { paywallImportVerb } from './paywall-import.ts';
-import { playgroundVerb } from './playground.ts';
-import { proxyVerb } from './proxy.ts';
-import { qrVerb } from './qr.ts';
-import { serviceVerb } from './service.ts';
-import { simulateVerb } from './simulate.ts';
-import { statechartVerb } from './statechart.ts';
-import { streamCloseVerb, streamOpenVerb } from './stream-verbs.ts';
 
 /** The arguments and options of a call. */
 export interface LocalCall {
@@ -58,41 +40,15 @@ export interface LocalVerb {
   ): Promise<void>;
 }
 
-const localVerbs: readonly LocalVerb[] = [
-  initVerb,
-  doctorVerb,
-  completionVerb,
-  statechartVerb,
-  simulateVerb,
-  playgroundVerb,
-  dashboardVerb,
-  fetchVerb,
-  proxyVerb,
-  paywallImportVerb,
-  qrVerb,
-  passphraseVerb,
-  serviceVerb,
-  moveToPostgresVerb,
-  moveToSqliteVerb,
-  streamOpenVerb,
-  streamCloseVerb,
-  auditVerifyVerb,
-  auditCompareVerb,
-  auditViewVerb,
-  reportVerb,
-];
-
-/** Makes a command for each of these verbs. `run` gets what the user asked for. */
-export function createLocalVerbs(run: (verb: LocalVerb, call: LocalCall) => Promise<void>): Verb[] {
-  return localVerbs.map((verb) => {
-    const description = [`${verb.summary}.`, verb.description].filter(Boolean).join('\n\n');
-    const command = new Command().summary(verb.summary).description(description);
-    command.addHelpText('after', `\nExample:\n  $ ${verb.example}`);
-    for (const argument of verb.args) command.addArgument(argument);
-    for (const option of verb.options) command.addOption(option);
-    command.action(() =>
-      run(verb, { args: command.processedArgs.flat() as (string | undefined)[], options: command.opts() }),
-    );
-    return { words: verb.words, command };
-  });
+/** `run` gets what the user asked for. */
+export function createLocalVerb(verb: LocalVerb, run: (verb: LocalVerb, call: LocalCall) => Promise<void>): Verb {
+  const description = [`${verb.summary}.`, verb.description].filter(Boolean).join('\n\n');
+  const command = new Command().summary(verb.summary).description(description);
+  command.addHelpText('after', `\nExample:\n  $ ${verb.example}`);
+  for (const argument of verb.args) command.addArgument(argument);
+  for (const option of verb.options) command.addOption(option);
+  command.action(() =>
+    run(verb, { args: command.processedArgs.flat() as (string | undefined)[], options: command.opts() }),
+  );
+  return { words: verb.words, command };
 }

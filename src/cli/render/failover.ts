@@ -1,6 +1,5 @@
 import type { FailoverInfo } from '../../api/contract/failover.ts';
 import type { list } from '../../common/text.ts';
-import type { Output } from '../../features/all/contract.ts';
 
 const records = (count: number): string => `${count} ${count === 1 ? 'record' : 'records'}`;
 
@@ -19,11 +18,3 @@ export function failoverFacts(info: FailoverInfo): Parameters<typeof list>[0] {
     standbys: isLeader ? (each.length === 0 ? 'none' : each) : undefined,
   };
 }
-
-export const renderHandover = ({ leader }: Output<'handover'>): string =>
-  `${leader} leads now, and this daemon is a standby.`;
-
-export const renderConfirmation = ({ channelIds }: Output<'confirmstate'>): string =>
-  channelIds.length === 0
-    ? 'No channel was in doubt.'
-    : ['These channels may be force closed again:', ...channelIds].join('\n');

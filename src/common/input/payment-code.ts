@@ -126,3 +126,6 @@ export function wrongKind(text: string, wanted: readonly CodeKind[]): string {
   const got = kind ? `${KINDS[kind].name}: ${KINDS[kind].advice}` : OTHERS.find(([form]) => form.test(start))?.[1];
   return got === undefined ? expected : `${expected}, got ${got}`;
 }
+
+/** An invoice has a payment hash, by which the node pays it once. Any other code gives a new invoice each time. */
+export const isInvoice = (code: string): boolean => ['bolt11', 'bolt12Invoice'].includes(kindOf(code) ?? '');

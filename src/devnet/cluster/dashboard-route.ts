@@ -1,5 +1,6 @@
 /** Reads and writes the part of the page's address after the `#`: `#/[@node/]view[/id][/at/entry][?query]`. */
 
+/** The core's views, and those of features to which lessons or other pages link. */
 export const views = [
   'overview',
   'mesh',
@@ -16,7 +17,6 @@ export const views = [
   'wallet',
   'backup',
   'income',
-  'connections',
   'tokens',
   'webhooks',
   'trade',
@@ -47,8 +47,8 @@ export const partId = (part: ChannelPart): string => `part-${part}`;
 /** These views show a single thing, which the address must name. */
 const NAMED: ReadonlySet<View> = new Set(['channel', 'payment', 'sequence', 'chart']);
 
-/** Returns the route of an address, or undefined if this page has no such address. */
-export function parseRoute(hash: string): Route | undefined {
+/** Returns the route of an address, or undefined if its view is not among `known` or takes no such address. */
+export function parseRoute(hash: string, known: readonly string[] = views): Route | undefined {
   const [path = '', search = ''] = splitOnce(hash.replace(/^#?\/?/, ''), '?');
   const parts = path
     .split('/')
@@ -56,7 +56,7 @@ export function parseRoute(hash: string): Route | undefined {
     .map(decode);
   const node = parts[0]?.startsWith('@') === true ? parts.shift()?.slice(1) : undefined;
   const [view = 'overview', id, at, sequence] = parts;
-  if (!(views as readonly string[]).includes(view)) return undefined;
+  if (!known.includes(view)) return undefined;
   if (NAMED.has(view as View) !== (id !== undefined) || parts.length === 3 || parts.length > 4) return undefined;
   if (at !== undefined && (view !== 'channel' || at !== 'at' || !/^[0-9]{1,9}$/.test(sequence ?? ''))) return undefined;
   const query = Object.fromEntries(new URLSearchParams(search));

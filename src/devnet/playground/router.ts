@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { ApiError } from '../../api/errors.ts';
 import { gatherInput } from '../../api/http-input.ts';
-import type { MethodSpec } from '../../api/method.ts';
+import { onlyReads, type MethodSpec } from '../../api/method.ts';
 import { Hangup } from '../../common/hangup.ts';
 import { contract, methodNames, type MethodName } from '../../features/all/contract.ts';
 import { controlRoutes, type Route } from '../cluster/control/routes.ts';
@@ -11,19 +11,6 @@ import type { PlaygroundRequest } from './contract.ts';
 import type { PlaygroundControls } from './controls.ts';
 import { MAX_TEXT, notInPlayground } from './limits.ts';
 import type { World } from './world.ts';
-
-/** These methods only read, although their input comes in a body. */
-const READS: readonly MethodName[] = ['search', 'verifybackup', 'verifymessage'];
-
-/** Says what these methods would do. */
-const IMPOSSIBLE: Partial<Record<MethodName, string>> = {
-  stop: 'end a node by its own API',
-  debuglevel: 'write a log',
-  doctor: "examine a node's machine",
-  addtower: 'reach a tower',
-  createwebhook: 'send webhooks',
-  createnwc: 'reach Nostr relays',
-};
 
 export interface Call {
   readonly method: Route['method'];
@@ -69,14 +56,14 @@ export function routerOf(world: World, controls: PlaygroundControls): Router {
 function nodeRoute(world: World, { control }: PlaygroundControls, name: MethodName): OwnRoute {
   const spec: MethodSpec = contract[name];
   const { method, path } = spec.http;
-  const isRead = method === 'GET' || READS.includes(name);
+  const isRead = onlyReads(spec);
   return {
     method,
     path: `/nodes/:node${path.replace(/\{(\w+)\}/g, ':$1')}`,
     isRead,
     async answer(request) {
       const { node, ...params } = request.params as { node: string };
-      if (IMPOSSIBLE[name] !== undefined) throw notInPlayground(IMPOSSIBLE[name]);
+      if (spec.notInPlayground !== undefined) throw notInPlayground(spec.notInPlayground);
       if (!isRead) control.assertReady();
       // A replay would not know when a caller has left, so no node hears of that.
       const call = { name, ...gatherInput(spec, { ...request, params }), caller: undefined, hangup: new Hangup() };

@@ -105,7 +105,7 @@ export const methods = {
     summary: 'Ask providers what a channel to this node costs',
     description:
       'The node finds providers by gossip and connects to them. The best quote comes first. Nothing is paid.',
-    http: { method: 'POST', path: '/v1/liquidity/quotes' },
+    http: { method: 'POST', path: '/v1/liquidity/quotes', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject(wanted),
     output: z.object({ quotes: z.array(quote) }),
@@ -133,7 +133,8 @@ export const methods = {
       'The node takes the best quote and pays from its channels. If they cannot pay, the answer has an invoice for any ' +
       'other wallet. The command asks before it pays, unless you name a highest price, and follows the order to its ' +
       'end. The API answers as soon as the order is placed.',
-    http: { method: 'POST', path: '/v1/liquidity/purchases' },
+    http: { method: 'POST', path: '/v1/liquidity/purchases', onlyReads: false, needsChain: true },
+    spends: { done: 'the channel was ordered', shownBy: '`runnel liquidity list`' },
     needs: ['pay'],
     input: z.strictObject({
       ...wanted,

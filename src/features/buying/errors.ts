@@ -1,8 +1,19 @@
 import { RunnelError } from '../../../protocols/errors.ts';
+import { ApiError } from '../../api/api-error.ts';
+
+const ADVICE = {
+  liquidity_unavailable: ['conflict', 'nothing was paid; `runnel liquidity quotes <sat>` shows what providers offer'],
+  liquidity_too_expensive: ['conflict', 'nothing was paid; to pay that much, name it with --max-price <sat>'],
+  liquidity_busy: ['conflict', '`runnel liquidity list` shows the orders'],
+  liquidity_invalid: ['invalid', undefined],
+} as const;
 
 /** No channel can be bought as asked, and nothing was paid. */
-export class BuyingError extends RunnelError {
-  declare readonly code: 'liquidity_unavailable' | 'liquidity_too_expensive' | 'liquidity_invalid' | 'liquidity_busy';
+export class BuyingError extends ApiError {
+  constructor(code: keyof typeof ADVICE, message: string, details?: Readonly<Record<string, unknown>>) {
+    const [kind, hint] = ADVICE[code];
+    super(kind, code, message, { details, hint });
+  }
 }
 
 export const NOT_NEEDED = 'the channels have enough room again';

@@ -68,7 +68,7 @@ export const methods = {
       'signatures of the peers, and only then returns the PSBT for you to sign. Give that to `runnel psbt send`, or ' +
       `let the wallet broadcast it, within ${SIGNING_BLOCKS} blocks. Never change or replace it: its money would be lost.\n\n` +
       `Each channel is <node id>=<amount>, as for \`runnel open --many\`. ${payeeRule}`,
-    http: { method: 'POST', path: '/v1/psbts', bodyLimitBytes: MAX_PSBT_BYTES },
+    http: { method: 'POST', path: '/v1/psbts', bodyLimitBytes: MAX_PSBT_BYTES, onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       psbt: psbtText.meta({ description: `Unsigned PSBT ${FORMS}` }),
@@ -87,7 +87,13 @@ export const methods = {
   psbtSend: method({
     summary: 'Broadcast the signed funding of `psbt open`',
     description: 'The node refuses any other transaction than the one for which the peers have signed.',
-    http: { method: 'POST', path: '/v1/psbts/send', bodyLimitBytes: MAX_PSBT_BYTES },
+    http: {
+      method: 'POST',
+      path: '/v1/psbts/send',
+      bodyLimitBytes: MAX_PSBT_BYTES,
+      onlyReads: false,
+      needsChain: true,
+    },
     needs: 'all',
     input: z.strictObject({ psbt: psbtText.meta({ description: `Signed PSBT or transaction ${FORMS}` }) }),
     output: opening.extend({
@@ -120,7 +126,7 @@ export const methods = {
     description:
       'The node closes the channels, but keeps their commitments: if the transaction confirms after all, the money ' +
       'comes back by a force close. It forgets them once one of the coins is spent otherwise.',
-    http: { method: 'DELETE', path: '/v1/psbts/{txid}' },
+    http: { method: 'DELETE', path: '/v1/psbts/{txid}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ txid: txidRef }),
     output: opening,

@@ -13,6 +13,7 @@ import { stepOnce } from '../../../machines/payment/stepping.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
+import { ApiError } from '../../api/api-error.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import {
   psbtError,
@@ -118,7 +119,12 @@ export class OutsideFundings {
       await this.#review(txid);
       const { state, reason, spender } = this.#get(txid);
       if (state === 'cancelled')
-        throw new RunnelError('psbt_cancelled', `do not broadcast ${txid}: its opening is cancelled, since ${reason}`);
+        throw new ApiError(
+          'conflict',
+          'psbt_cancelled',
+          `do not broadcast ${txid}: its opening is cancelled, since ${reason}`,
+          { hint: 'begin again with `runnel psbt open`' },
+        );
       let warning: string | undefined;
       try {
         if (spender === undefined) await this.#parts.options.chain.broadcast(signed);
@@ -138,7 +144,11 @@ export class OutsideFundings {
       await this.#step(this.#get(txid), { type: 'cancel', reason: 'its owner gave it up' });
       const funding = this.#get(txid);
       if (funding.state === 'cancelled') return funding;
-      throw new RunnelError('psbt_published', `${txid} is broadcast already: end its channels with \`runnel close\``);
+      throw new ApiError(
+        'conflict',
+        'psbt_published',
+        `${txid} is broadcast already: end its channels with \`runnel close\``,
+      );
     });
   }
 
@@ -284,7 +294,10 @@ export class OutsideFundings {
 
   #get(txid: DisplayTxid): OutsideFunding {
     const funding = this.#store.get(txid);
-    if (funding === undefined) throw new RunnelError('psbt_unknown', `no opening waits for transaction ${txid}`);
+    if (funding === undefined)
+      throw new ApiError('notFound', 'psbt_unknown', `no opening waits for transaction ${txid}`, {
+        hint: '`runnel psbt list` shows the openings',
+      });
     return funding;
   }
 

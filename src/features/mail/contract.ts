@@ -1,7 +1,7 @@
+/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { z } from 'zod';
 import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
 import { ALICE, BOB } from '../../api/contract/examples.ts';
-/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { messageNumber, topic } from '../../api/contract/mail-fields.ts';
 import { count, hex, integer, nodeId, payeeRule, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
@@ -112,7 +112,7 @@ export const methods = {
       'A Runnel node confirms it once it is in its inbox; other implementations ignore it. Nobody keeps a message ' +
       'for a node that is away. Where no way leads to the recipient, this node connects to it, and says so.\n\n' +
       payeeRule,
-    http: { method: 'POST', path: '/v1/mail', bodyLimitBytes: BODY_LIMIT_BYTES },
+    http: { method: 'POST', path: '/v1/mail', bodyLimitBytes: BODY_LIMIT_BYTES, onlyReads: false, needsChain: true },
     needs: ['message'],
     input: z
       .strictObject({
@@ -135,7 +135,13 @@ export const methods = {
     description:
       'The reply has the topic of the message, and takes its reply path. If the message came over a path that hides ' +
       'this node, the node makes no connection for the reply.',
-    http: { method: 'POST', path: '/v1/mail/inbox/{number}/reply', bodyLimitBytes: BODY_LIMIT_BYTES },
+    http: {
+      method: 'POST',
+      path: '/v1/mail/inbox/{number}/reply',
+      bodyLimitBytes: BODY_LIMIT_BYTES,
+      onlyReads: false,
+      needsChain: true,
+    },
     needs: ['message'],
     input: z.strictObject({ number: messageNumber, ...letter }).refine(hasOneBody, oneBody),
     output: posted,
@@ -175,7 +181,7 @@ export const methods = {
   }),
   clearinbox: method({
     summary: 'Delete messages from the inbox',
-    http: { method: 'DELETE', path: '/v1/mail/inbox' },
+    http: { method: 'DELETE', path: '/v1/mail/inbox', onlyReads: false, needsChain: true },
     needs: ['message'],
     input: z.strictObject({
       topic: ownTopics,
@@ -190,7 +196,7 @@ export const methods = {
     description:
       'The address holds blinded paths, and takes messages of one topic. It works as long as the nodes on one of its ' +
       'paths are connected, also after a restart. It cannot be revoked.',
-    http: { method: 'POST', path: '/v1/mail/addresses' },
+    http: { method: 'POST', path: '/v1/mail/addresses', onlyReads: false, needsChain: true },
     needs: ['message'],
     input: z.strictObject({
       topic: topicOr(`that of the token, or ${DEFAULT_TOPIC}`),

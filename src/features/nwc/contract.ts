@@ -1,8 +1,8 @@
+/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
 import { z } from 'zod';
 import { period, token, tokenName } from '../../api/contract/tokens.ts';
 import { hash32, integer, sat } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
-/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
 import { integer as wholeNumber, list } from '../../api/setting-values.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 
@@ -56,7 +56,8 @@ export const methods = {
       'budget. Without a budget the app can only receive. It sees only its own transactions, unless it may `read`.\n\n' +
       'Node and app meet at a Nostr relay, so the node needs no open port. The connection is made only if one of ' +
       'its relays works.',
-    http: { method: 'POST', path: '/v1/nwc' },
+    http: { method: 'POST', path: '/v1/nwc', onlyReads: false, needsChain: true },
+    notInPlayground: 'reach Nostr relays',
     needs: 'all',
     input: z
       .strictObject({
@@ -125,7 +126,7 @@ export const methods = {
   revokenwc: method({
     summary: 'Revoke the connection of a wallet app at once',
     description: 'Payments that it began go on.',
-    http: { method: 'DELETE', path: '/v1/nwc/{connection}' },
+    http: { method: 'DELETE', path: '/v1/nwc/{connection}', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({
       connection: z.string().min(1).max(64).meta({ description: 'Name or number of the connection' }),

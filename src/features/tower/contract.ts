@@ -108,7 +108,7 @@ export const methods = {
       'With `--own` the address is for your own nodes, any number of them. Asking again for the same name shows the ' +
       'same address. Without `--own` it is for a guest, which may be a Runnel node or an lnd. With a price, the second ' +
       'line is the invoice, and the days count from its payment.',
-    http: { method: 'POST', path: '/v1/tower/invitations' },
+    http: { method: 'POST', path: '/v1/tower/invitations', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       name: towerName
@@ -133,7 +133,7 @@ export const methods = {
     description:
       'Without `--updates` and `--days` it adds as much as the invitation gave at first, at that price unless ' +
       'another is given. With a price it counts once its invoice is paid.',
-    http: { method: 'POST', path: '/v1/tower/invitations/{name}/renewals' },
+    http: { method: 'POST', path: '/v1/tower/invitations/{name}/renewals', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       name: towerName.meta({ description: 'Name of the invitation' }),
@@ -183,7 +183,7 @@ export const methods = {
   }),
   toweruninvite: method({
     summary: 'Withdraw an invitation, and delete all that its nodes have left at this tower',
-    http: { method: 'DELETE', path: '/v1/tower/invitations/{name}' },
+    http: { method: 'DELETE', path: '/v1/tower/invitations/{name}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       name: towerName.meta({ description: 'Name of the invitation' }),

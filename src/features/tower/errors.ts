@@ -1,4 +1,4 @@
-import { RunnelError } from '../../../protocols/errors.ts';
+import { ApiError, type ErrorKind } from '../../api/api-error.ts';
 
 export type TowerErrorCode =
   | 'invitation_unknown'
@@ -9,10 +9,17 @@ export type TowerErrorCode =
   /** The tower refuses what a client has sent, and hangs up. The message is for the client's owner. */
   | 'client_refused';
 
-export class TowerError extends RunnelError {
+const KINDS: Partial<Record<TowerErrorCode, ErrorKind>> = {
+  invitation_unknown: 'notFound',
+  invitation_exists: 'conflict',
+  invitation_has_breach: 'conflict',
+};
+
+export class TowerError extends ApiError {
   declare readonly code: TowerErrorCode;
 
   constructor(code: TowerErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
-    super(code, message, details);
+    const hint = code === 'invitation_unknown' ? '`runnel tower guests` shows all invitations' : undefined;
+    super(KINDS[code] ?? 'refused', code, message, { details, hint });
   }
 }

@@ -58,7 +58,8 @@ export const methods = {
     description:
       'Each event from now on is signed by the Standard Webhooks scheme, and repeated until the receiver answers with ' +
       'a status of 2xx. A second call with the same URL sets the types, and gives the same secret.',
-    http: { method: 'POST', path: '/v1/webhooks' },
+    http: { method: 'POST', path: '/v1/webhooks', onlyReads: false, needsChain: false },
+    notInPlayground: 'send webhooks',
     needs: 'all',
     input: z.strictObject({ url, types: chosenTypes }),
     output: webhook.extend({
@@ -87,7 +88,7 @@ export const methods = {
     summary: 'Post one signed test event to a webhook',
     description:
       'Its type is `webhook.test`. It is not repeated, and the call fails unless the receiver acknowledges it.',
-    http: { method: 'POST', path: '/v1/webhooks/{id}/test' },
+    http: { method: 'POST', path: '/v1/webhooks/{id}/test', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({ id }),
     output: z.object({ status: count.meta({ description: 'HTTP status of the answer' }) }),
@@ -97,7 +98,7 @@ export const methods = {
   replaywebhook: method({
     summary: 'Retry the events that wait now, or post earlier ones again',
     description: 'An event keeps its `webhook-id`, so a receiver can tell that it has seen it.',
-    http: { method: 'POST', path: '/v1/webhooks/{id}/replay' },
+    http: { method: 'POST', path: '/v1/webhooks/{id}/replay', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({
       id,
@@ -116,7 +117,7 @@ export const methods = {
   deletewebhook: method({
     summary: 'Delete a webhook',
     description: 'Events that wait are not posted any more. They stay in the feed.',
-    http: { method: 'DELETE', path: '/v1/webhooks/{id}' },
+    http: { method: 'DELETE', path: '/v1/webhooks/{id}', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({ id }),
     output: webhook,

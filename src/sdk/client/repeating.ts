@@ -1,6 +1,7 @@
 /** Decides which calls a client with several addresses may send again. */
 import { randomUUID } from 'node:crypto';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
+import { onlyReads } from '../../api/method.ts';
 import { contract, type MethodName } from '../../features/all/contract.ts';
 import { wasNeverSent } from './transport.ts';
 
@@ -10,13 +11,9 @@ import { wasNeverSent } from './transport.ts';
  */
 export type CallKind = 'read' | 'keyed' | 'change';
 
-/** These methods are a POST only because their input is large or private. */
-const READS_BY_POST: ReadonlySet<MethodName> = new Set(['search', 'signmessage', 'verifymessage', 'verifybackup']);
-
 export function kindOfCall(name: MethodName): CallKind {
-  const { http, input } = contract[name];
-  if (http.method === 'GET' || READS_BY_POST.has(name)) return 'read';
-  return 'idempotencyKey' in input.shape ? 'keyed' : 'change';
+  if (onlyReads(contract[name])) return 'read';
+  return 'idempotencyKey' in contract[name].input.shape ? 'keyed' : 'change';
 }
 
 /** Gives an idempotency key to a call that takes one and has none. */

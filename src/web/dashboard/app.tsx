@@ -15,7 +15,7 @@ import { token } from './api/session.ts';
 import { nodeInfo, notLeading } from './state/node-info.ts';
 import { rights } from './state/rights.ts';
 import { Lazy } from './ui/lazy.tsx';
-import { isOffered, sectionOf } from './ui/pages.ts';
+import { isOffered, pageAt, sectionOf } from './ui/pages.ts';
 import { Header, LimitsNotice, LostNotice, Tabs, homeHref } from './ui/shell.tsx';
 import { Waiting } from './ui/states.tsx';
 import { Toasts } from './ui/toasts.tsx';
@@ -23,46 +23,20 @@ import { TokenForm } from './ui/token-form.tsx';
 import { NotLeading } from './views/failover.tsx';
 import { LessonBar } from './views/lessons/lesson-bar.tsx';
 
-const loads: Readonly<Record<View, () => Promise<ComponentType>>> = {
-  overview: async () => (await import('./views/overview/overview.tsx')).Overview,
+/** These views are no pages of a section. */
+const loads: Partial<Record<View, () => Promise<ComponentType>>> = {
   mesh: async () => (await import('./views/mesh/mesh.tsx')).MeshPage,
   lessons: async () => (await import('./views/lessons/lessons.tsx')).LessonsPage,
-  channels: async () => (await import('./views/channels.tsx')).Channels,
   channel: async () => (await import('./views/channel/channel.tsx')).ChannelPage,
-  liquidity: async () => (await import('./views/liquidity/liquidity.tsx')).LiquidityPage,
-  payments: async () => (await import('./views/payments/payments.tsx')).Payments,
   payment: async () => (await import('./views/payments/payment.tsx')).PaymentPage,
   sequence: async () => (await import('./views/sequence/sequence.tsx')).SequencePage,
   search: async () => (await import('./views/search/search.tsx')).SearchPage,
-  invoices: async () => (await import('./views/payments/invoices.tsx')).Invoices,
-  offers: async () => (await import('./views/payments/offers.tsx')).Offers,
-  wallet: async () => (await import('./views/wallet/wallet.tsx')).Wallet,
-  backup: async () => (await import('./views/wallet/backup.tsx')).Backup,
-  income: async () => (await import('./views/income/income.tsx')).Income,
-  tokens: async () => (await import('./views/apps/tokens.tsx')).Tokens,
-  connections: async () => (await import('./views/apps/connections.tsx')).Connections,
-  webhooks: async () => (await import('./views/apps/webhooks.tsx')).Webhooks,
-  trade: async () => (await import('./views/trade/trade.tsx')).Trade,
-  streams: async () => (await import('./views/streams/streams.tsx')).Streams,
   charts: async () => (await import('./views/charts.tsx')).Charts,
   chart: async () => (await import('./views/charts.tsx')).ChartPage,
 };
 
 const notOfForeign = async () => (await import('./views/foreign.tsx')).NotOfForeign;
-/** A node of another implementation has these pages in the place of the usual ones. */
-const foreignLoads: Partial<typeof loads> = {
-  channel: async () => (await import('./views/foreign.tsx')).ForeignChannel,
-  liquidity: notOfForeign,
-  offers: notOfForeign,
-  wallet: notOfForeign,
-  backup: notOfForeign,
-  income: notOfForeign,
-  tokens: notOfForeign,
-  connections: notOfForeign,
-  webhooks: notOfForeign,
-  trade: notOfForeign,
-  streams: notOfForeign,
-};
+const foreignChannel = async () => (await import('./views/foreign.tsx')).ForeignChannel;
 
 /** The children stand between the header and the view. */
 export function App({ children }: { readonly children?: ComponentChildren }) {
@@ -133,7 +107,9 @@ function CurrentView() {
       replace({ ...route.value, node: owner });
   }, [view, node, owner]);
   if (served.value === undefined || isWithoutNode(view)) return <Waiting />;
-  if (view === undefined || !isOffered(view)) {
+  const page = view && pageAt(view);
+  const load = page?.load ?? (view && loads[view]);
+  if (view === undefined || load === undefined || !isOffered(view)) {
     return (
       <>
         <h1>There is no such page</h1>
@@ -153,7 +129,7 @@ function CurrentView() {
       </>
     );
   }
-  if (sectionOf(view)?.isForOwner === true && rights()?.all !== true) {
+  if (page?.isForOwner === true && rights()?.all !== true) {
     if (rights() === undefined) return <Waiting />;
     return (
       <>
@@ -167,6 +143,6 @@ function CurrentView() {
   // The mesh tells which nodes there are, and which implementation each is.
   if ((node !== undefined || OF_ALL_NODES.has(view)) && isCluster.value && clusterMesh.value === undefined)
     return <Waiting />;
-  const load = (implementationOf(node) && foreignLoads[view]) ?? loads[view];
-  return <Lazy key={`${view} ${id} ${node}`} load={load} />;
+  const foreign = view === 'channel' ? foreignChannel : page?.notForForeign && notOfForeign;
+  return <Lazy key={`${view} ${id} ${node}`} load={(implementationOf(node) && foreign) ?? load} />;
 }

@@ -1,11 +1,9 @@
 import type { Command, Option } from 'commander';
 import type { VerbSpec } from '../../../src/api/method.ts';
 import { exitStatusHelp } from '../../../src/cli/exit.ts';
-import { createLocalVerbs } from '../../../src/cli/local/local-verbs.ts';
 import { createProgramVerbs } from '../../../src/cli/local/program-verbs.ts';
 import { createDaemonCommand, daemonHelp } from '../../../src/cli/runneld-flags.ts';
-import { topics } from '../../../src/cli/topics.ts';
-import { createVerbs } from '../../../src/cli/verbs.ts';
+import { createVerbs, topics } from '../../../src/cli/topics.ts';
 import { configKeys } from '../../../src/daemon/config/keys.ts';
 import { contract, verbNames } from '../../../src/features/all/contract.ts';
 
@@ -18,14 +16,16 @@ import { contract, verbNames } from '../../../src/features/all/contract.ts';
 export function commandsDocument(): string {
   const verbs = new Map(
     [
-      ...createVerbs(async () => {}),
-      ...createLocalVerbs(async () => {}),
+      ...createVerbs(
+        async () => {},
+        async () => {},
+      ),
       ...createProgramVerbs({ environment: {}, out() {} }),
     ].map(({ words, command }) => [words, command]),
   );
   const listed = topics.flatMap(([, words]) => words);
   const unlisted = [...verbs.keys()].filter((words) => !listed.includes(words));
-  if (unlisted.length > 0) throw new Error(`src/cli/topics.ts has no topic for: ${unlisted.join(', ')}`);
+  if (unlisted.length > 0) throw new Error(`no topic of the help has: ${unlisted.join(', ')}`);
   const commandOf = (words: string): Command => {
     const command = verbs.get(words);
     if (command === undefined) throw new Error(`runnel has no verb ${words}`);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { render } from '../../../src/cli/render/render.ts';
 import { renderBalance } from '../../../src/cli/render/wallet.ts';
+import { render } from '../../../src/cli/topics.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 
 it('`runnel balance` does not say that the wallet keeps coins for fees that it lacks', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { render } from '../../../src/cli/render/render.ts';
+import { render } from '../../../src/cli/topics.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 
 it('`runnel invoices` shows what was given back, once an invoice has a refund', () => {

@@ -12,7 +12,6 @@ const DELAY_MS = 200;
 /** A node that has restarted gets this many steps of the mesh's time to meet its peers again. */
 const RECONNECT = { steps: 100, stepMs: 100 };
 
-const PAYING: ReadonlySet<MethodName> = new Set(['pay', 'keysend', 'refund', 'rebalance']);
 /** These events tell a state, and the node may tell the same state again. Others count something, and come once. */
 const REPEATABLE: ReadonlySet<string> = new Set(['invoice', 'channel']);
 
@@ -159,7 +158,8 @@ export class NodeFaults extends EventEmitter<{ hangUp: [] }> {
 /** Only a call that changes something restarts the node. Apps read in the background, at moments that no seed decides. */
 function faultsOfCall(name: MethodName): Fault[] {
   const faults: Fault[] = ['lostRequest', 'lostAnswer'];
-  if (contract[name].http.method !== 'GET') faults.push('restart');
-  if (PAYING.has(name)) faults.push('stuckPayment');
+  const { http, waitsFor } = contract[name];
+  if (http.method !== 'GET') faults.push('restart');
+  if (waitsFor === 'payment' || waitsFor === 'refund') faults.push('stuckPayment');
   return faults;
 }

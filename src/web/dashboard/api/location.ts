@@ -1,6 +1,7 @@
 /** Gives the page's address as a signal. */
 import { computed, signal } from '@preact/signals';
-import { formatRoute, parseRoute, type Route } from '../../../devnet/cluster/dashboard-route.ts';
+import { formatRoute, parseRoute, views, type Route } from '../../../devnet/cluster/dashboard-route.ts';
+import * as featurePages from '../../../features/pages.ts';
 import { splitFragment } from '../lib/fragment.ts';
 import { takeTokenFromAddress } from './session.ts';
 
@@ -12,8 +13,10 @@ window.addEventListener('hashchange', () => {
   hash.value = location.hash;
 });
 
+const known = [...views, ...Object.values(featurePages).map(({ view }) => view)];
+
 /** The view that the address names, or undefined if there is no such view. */
-export const route = computed(() => parseRoute(splitFragment(hash.value).view));
+export const route = computed(() => parseRoute(splitFragment(hash.value).view, known));
 /** The node of a cluster that the address names. */
 export const routeNode = computed(() => route.value?.node);
 

@@ -36,8 +36,8 @@ export function Header() {
           {isCluster.value && <PageLink view="lessons" title="Lessons" isHere={route.value?.view === 'lessons'} />}
           {isCluster.value && <NodeChooser />}
           {sections.slice(0, isTowerOnly.value ? 1 : undefined).map((section) => {
-            const [[view]] = section.pages;
-            if (!isOffered(view)) return null;
+            const [view] = section.pages.find(([each]) => isOffered(each)) ?? [];
+            if (view === undefined) return null;
             const isHere =
               section === sectionOf(route.value?.view) && (!isCluster.value || route.value?.node !== undefined);
             return <PageLink key={view} view={view} title={section.title} isHere={isHere} node={viewedNode.value} />;

@@ -4,7 +4,7 @@ import { walletApi, type WalletApiParts } from '../../../../src/api/answers/wall
 import { EventHub } from '../../../../src/api/events.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
-import { render } from '../../../../src/cli/render/render.ts';
+import { render } from '../../../../src/cli/topics.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';

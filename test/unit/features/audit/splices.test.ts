@@ -8,11 +8,11 @@ import type { Splice } from '../../../../machines/channel/splice/splice-data.ts'
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { MAX_MSAT } from '../../../../protocols/units.ts';
 import { decodeMessage, encodeMessage, type Message, type MessageOf } from '../../../../protocols/wire/messages.ts';
-import { renderReport } from '../../../../src/cli/render/audit.ts';
 import { renderState } from '../../../../src/common/state-text.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { renderReport } from '../../../../src/features/audit/commands/text.ts';
 import { compareAudits, type CompareReport } from '../../../../src/features/audit/compare.ts';
 import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
 import { hashState, rowText, type JournalEntry } from '../../../../src/lightning/channels/journal.ts';

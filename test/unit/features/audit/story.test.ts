@@ -1,12 +1,12 @@
 /** The endings of test/endings/pair.test.ts compare their stories with the chain and the wallets too. */
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
-import { renderReport } from '../../../../src/cli/render/audit.ts';
 import { ungrouped } from '../../../../src/common/short-amounts.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
+import { renderReport } from '../../../../src/features/audit/commands/text.ts';
 import { Thinned } from '../../../../src/features/audit/story/record.ts';
 import { JournalStories } from '../../../../src/features/audit/story/stories.ts';
 import { asJson } from '../../../../src/features/audit/story/types.ts';

@@ -2,8 +2,8 @@
 import { expect, it, vi } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { decodeMessage, encodeMessage } from '../../../../protocols/wire/messages.ts';
-import { renderQuotes } from '../../../../src/cli/render/liquidity.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import { renderQuotes } from '../../../../src/features/buying/commands/text.ts';
 import { lie } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 

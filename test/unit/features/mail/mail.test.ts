@@ -4,10 +4,10 @@ import { readAddress, writeAddress } from '../../../../protocols/mail/address.ts
 import { encodeLetter, LETTER_TYPE } from '../../../../protocols/mail/letter.ts';
 import type { NodeEvent } from '../../../../src/api/events.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
-import { renderInbox, renderSent } from '../../../../src/cli/render/mail.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { contract, type Input } from '../../../../src/features/all/contract.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
+import { renderInbox, renderSent } from '../../../../src/features/mail/commands/text.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 
 let mesh: Mesh;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { renderLiquiditySales } from '../../../../src/cli/render/liquidity-sales.ts';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import { renderLiquiditySales } from '../../../../src/features/selling/commands.ts';
 import { HOUR_MS, Market, ORDER } from '../../../harness/liquidity/market.ts';
 import { alarmsOf, apiOf, pays } from '../../../harness/opening/trio.ts';
 

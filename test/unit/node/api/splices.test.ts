@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { render } from '../../../../src/cli/render/render.ts';
+import { render } from '../../../../src/cli/topics.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 
 const address = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';

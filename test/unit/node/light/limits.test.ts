@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { render } from '../../../../src/cli/render/render.ts';
+import { render } from '../../../../src/cli/topics.ts';
 import { behaviourOf } from '../../../../src/daemon/behaviour.ts';
 import { configKeys } from '../../../../src/daemon/config/keys.ts';
 import { configSchema } from '../../../../src/daemon/config/schema.ts';

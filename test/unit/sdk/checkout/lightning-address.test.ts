@@ -4,7 +4,7 @@ import { getRequestListener } from '@hono/node-server';
 import express from 'express';
 import { Hono } from 'hono';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { render } from '../../../../src/cli/render/render.ts';
+import { render } from '../../../../src/cli/topics.ts';
 import { startMesh, type MeshWith } from '../../../../src/devnet/testing/testing.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { addressRouter } from '../../../../src/sdk/checkout/address-router.ts';

@@ -162,9 +162,9 @@ describe('times', () => {
 });
 
 describe('the page', () => {
-  const folder = join(import.meta.dirname, '../../../../src/web/dashboard');
+  const folder = join(import.meta.dirname, '../../../../src');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    /\.(tsx?|html|css)$/.test(name),
+    /^(web\/dashboard\/|features\/[^/]+\/page\b).*\.(tsx?|html|css)$/.test(name),
   );
 
   it('has no way to make markup of text, and nothing that its policy would have to allow', () => {

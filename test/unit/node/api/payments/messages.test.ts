@@ -5,7 +5,7 @@ import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { payApi } from '../../../../../src/api/answers/payments/pay-api.ts';
 import { paymentEstimatesApi } from '../../../../../src/api/answers/payments/payment-estimates-api.ts';
-import { render } from '../../../../../src/cli/render/render.ts';
+import { render } from '../../../../../src/cli/topics.ts';
 import type { Mesh } from '../../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../../src/devnet/testing/simulated/node.ts';
 import { UNPAID_KEPT } from '../../../../../src/lightning/payments/addresses/success-actions.ts';

@@ -1,0 +1,165 @@
+/** The commands that open, resize and close channels. Each can wait for its result. */
+import { ApiError, ConnectionError } from '../../api/errors.ts';
+import { lifecycleText } from '../../common/state-text.ts';
+import { list, table } from '../../common/text.ts';
+import type { Input, Output } from '../../sdk/client/client.ts';
+import { withChannels } from '../channel-list.ts';
+import type { Call, CommandOf, MethodCommand } from '../command.ts';
+import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
+import { followChannel, followSplice } from '../follow.ts';
+import { CLOSES } from '../links.ts';
+import { renderClose } from '../render/channels.ts';
+import { renderBegunSplice } from '../render/splices.ts';
+import { readSplice } from '../splice-words.ts';
+import { satFromText } from '../verbs.ts';
+
+export const open: CommandOf<'open'> = {
+  text: ({ channelId, fundingOutpoint }) => list({ channel: channelId, funding: fundingOutpoint }),
+  fee: ({ amountSat, feeratePerKw }) => ({ action: 'open', amountSat, feeratePerKw }),
+  options: {
+    wait: {
+      help: 'Wait until the channel can be used',
+      async run(call) {
+        const { channelId } = call.warned(await call.client.open(call.input));
+        printChannel(call, await whileFunded(waitForOpening(call, channelId)));
+      },
+    },
+  },
+};
+
+export const openmany: CommandOf<'openmany'> = {
+  text: ({ channels }) =>
+    table(
+      ['NODE ID', 'CHANNEL', 'FUNDING'],
+      channels.map(({ nodeId, channelId, fundingOutpoint }) => [nodeId, channelId, fundingOutpoint]),
+      'No channels.',
+    ),
+  arrange: withChannels,
+  fee({ channels, feeratePerKw }) {
+    const amountSat = channels.reduce((sum, channel) => sum + channel.amountSat, 0n);
+    return { action: 'open', amountSat, numChannels: channels.length, feeratePerKw };
+  },
+  options: {
+    wait: {
+      help: 'Wait until all channels can be used',
+      async run(call) {
+        const { channels } = call.warned(await call.client.openmany(call.input));
+        for (const { channelId } of channels) await whileFunded(waitForOpening(call, channelId));
+        const opened = new Set(channels.map(({ channelId }) => channelId));
+        const all = await whileFunded(call.client.channels());
+        call.print('channels', { channels: all.channels.filter(({ channelId }) => opened.has(channelId)) });
+      },
+    },
+  },
+};
+
+const asTyped = (text: string): string => text;
+
+export const splice = (action: 'spliceIn' | 'spliceOut'): MethodCommand<Input<typeof action>, Output<'spliceIn'>> => ({
+  text: renderBegunSplice,
+  // The words are read together, since either of them may be the amount.
+  read: { channel: asTyped, amountSat: asTyped, address: asTyped },
+  arrange: (given, { example }) => readSplice(given, satFromText, (message) => new UsageError(message, example)),
+  fee(input) {
+    const { channel, amountSat, address, all, feeratePerKw } = input as Input<'spliceOut'>;
+    return { action, channel, amountSat, address, all, feeratePerKw };
+  },
+  options: {
+    wait: {
+      help: 'Wait until the channel has its new size',
+      async run(call) {
+        const begun = call.warned(await call.client[action](call.input as Input<'spliceIn'>));
+        printChannel(call, await whileFunded(followSplice(call.client, call.progress, begun), 'splice'));
+      },
+    },
+  },
+});
+
+const runClose = async (call: Call<Input<'close'>>): Promise<void> => call.print('channel', await closeAndWait(call));
+
+export const close: CommandOf<'close'> = {
+  text: renderClose,
+  link: { ...CLOSES, field: 'address' },
+  fee: ({ channel, force, feeratePerKw }) => ({ action: 'close', channel, force, feeratePerKw }),
+  options: {
+    wait: { help: 'Wait until the closing transaction is in a block', run: runClose },
+    waitResolved: { help: 'Wait until all money is back and 100 blocks confirm it', run: runClose },
+  },
+};
+
+const printChannel = ({ json, print }: Call<unknown>, channel: Output<'channel'>): void =>
+  json ? print('channel', channel) : print('channels', { channels: [channel] });
+
+/** Waits for channels that are funded or spliced. If the node is lost meanwhile, the error says that this is done. */
+async function whileFunded<T>(wait: Promise<T>, by: 'funding' | 'splice' = 'funding'): Promise<T> {
+  try {
+    return await wait;
+  } catch (error) {
+    if (!(error instanceof ConnectionError)) throw error;
+    const hint = `do not repeat the command: \`runnel channels\` shows how the ${by === 'funding' ? 'opening' : by} goes on`;
+    throw new NotDoneError(exitStatus.unreachable, error.code, `the ${by} is sent, but ${error.message}`, hint);
+  }
+}
+
+/** A channel may pass through these states before it reaches the one that the user waits for. */
+const OPENING: ReadonlySet<string> = new Set(['opening', 'confirming']);
+const CLOSING_TOGETHER: ReadonlySet<string> = new Set([
+  'normal',
+  'shuttingDown',
+  'negotiatingClose',
+  'signingClose',
+  'closing',
+  'closed',
+]);
+
+function waitForOpening({ client, progress }: Call<unknown>, channelId: string): Promise<Output<'channel'>> {
+  return followChannel(
+    client,
+    progress,
+    async () => channelId,
+    ({ state }) => state === 'normal',
+    ({ state, error }) =>
+      OPENING.has(state) && error === undefined
+        ? undefined
+        : `the channel did not open: ${error ?? `its state is ${lifecycleText(state)}`}`,
+  );
+}
+
+/**
+ * Closes a channel, and waits until the closing transaction is in a block or, on request, until all of it is final. A
+ * forced close may end with either side's commitment, and so may a close that was already under way. A close together
+ * with the peer counts as failed if a commitment ends the channel.
+ */
+function closeAndWait({ client, progress, input, options, warned }: Call<Input<'close'>>): Promise<Output<'channel'>> {
+  let isTakenUp = false;
+  const begin = async (): Promise<string> => {
+    try {
+      return warned(await client.close(input)).channelId;
+    } catch (error) {
+      // The channel is already closing, so this only waits.
+      if (!(error instanceof ApiError) || error.code !== 'channel_closing') throw error;
+      isTakenUp = true;
+      return (await client.channel({ channel: input.channel })).channelId;
+    }
+  };
+  const isAsAsked = ({ state, closing, error }: Output<'channel'>): boolean =>
+    input.force === true ||
+    isTakenUp ||
+    (CLOSING_TOGETHER.has(state) && error === undefined && (closing === undefined || closing.kind === 'mutual'));
+  const hasCome = ({ state, closing }: Output<'channel'>): boolean =>
+    state === 'closed' || (options.waitResolved !== true && (closing?.confirmations ?? 0) > 0);
+  return followChannel(
+    client,
+    progress,
+    begin,
+    (channel) => isAsAsked(channel) && hasCome(channel),
+    (channel) => {
+      const { state, error } = channel;
+      if (state === 'fallenBehind')
+        return `this node cannot close the channel: ${error ?? 'its data is older than that of the peer'}`;
+      return isAsAsked(channel)
+        ? undefined
+        : `the channel did not close cooperatively: ${error ?? `its state is ${lifecycleText(state)}`}`;
+    },
+  );
+}

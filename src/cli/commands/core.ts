@@ -1,0 +1,330 @@
+/** Lists the core's commands, by what people want to do. */
+import type { Output } from '../../sdk/client/client.ts';
+import { commands, type Given } from '../command.ts';
+import { completionVerb } from '../completion/completion.ts';
+import { csv } from '../csv/option.ts';
+import { exitStatus, NotDoneError } from '../exit.ts';
+import { followFeed } from '../feed.ts';
+import { PAYS_ADDRESS } from '../links.ts';
+import { addToList } from '../list-option.ts';
+import { dashboardVerb } from '../local/dashboard.ts';
+import { doctorVerb } from '../local/doctor.ts';
+import { fetchVerb } from '../local/fetch.ts';
+import { initVerb } from '../local/init.ts';
+import { passphraseVerb } from '../local/passphrase.ts';
+import { paywallImportVerb } from '../local/paywall-import.ts';
+import { playgroundVerb } from '../local/playground.ts';
+import { proxyVerb } from '../local/proxy.ts';
+import { qrVerb } from '../local/qr.ts';
+import { serviceVerb } from '../local/service.ts';
+import { simulateVerb } from '../local/simulate.ts';
+import { statechartVerb } from '../local/statechart.ts';
+import { streamCloseVerb, streamOpenVerb } from '../local/stream-verbs.ts';
+import { renderBackup, renderPeerBackups } from '../render/backup.ts';
+import { renderChannel, renderChannels, renderJournal, renderQuiescent } from '../render/channels.ts';
+import { renderCode } from '../render/codes.ts';
+import { renderFeed } from '../render/feed.ts';
+import { renderSignature, renderSigner } from '../render/messages.ts';
+import { renderMoment } from '../render/moment.ts';
+import {
+  renderConnected,
+  renderGraph,
+  renderInfo,
+  renderLabel,
+  renderPeers,
+  renderPolicies,
+  renderStop,
+} from '../render/node.ts';
+import {
+  renderCollected,
+  renderFetched,
+  renderOffer,
+  renderOffers,
+  renderPayout,
+  renderPayouts,
+} from '../render/offers.ts';
+import { renderForwards, renderOverview } from '../render/overview.ts';
+import { renderEvidence, renderInvoice, renderOrder, renderPayment, renderPayments } from '../render/payments.ts';
+import { renderPending } from '../render/pending.ts';
+import { renderProbes } from '../render/probes.ts';
+import { renderRate } from '../render/rates.ts';
+import { renderDnsRecord, renderReceive } from '../render/receive.ts';
+import { renderMatches } from '../render/search.ts';
+import { renderSequence } from '../render/sequence.ts';
+import { renderStreamPayment, renderStreams } from '../render/streams.ts';
+import { renderTips } from '../render/tips.ts';
+import { renderRevoked, renderTokens } from '../render/tokens.ts';
+import { renderChecks, renderRemoved, renderTowers } from '../render/towers.ts';
+import { renderPurchases, renderSales } from '../render/trade.ts';
+import {
+  renderBalance,
+  renderBump,
+  renderEstimate,
+  renderMerge,
+  renderTransactions,
+  renderUtxos,
+  renderWithdrawal,
+} from '../render/wallet.ts';
+import { isAll } from '../splice-words.ts';
+import { close, open, openmany, splice } from './channels.ts';
+import { invoices, keysend, noteInbound, offer, pay, probe, rebalance, refund, route } from './payments.ts';
+import { addtower, checkTowers } from './towers.ts';
+
+export const coreCommands = [
+  commands({
+    topic: { word: 'start', title: 'To start' },
+    groups: { demo: 'Try what Runnel is for, with play money' },
+    entries: {
+      init: initVerb,
+      daemon: 'program',
+      cluster: 'program',
+      playground: playgroundVerb,
+      chain: 'program',
+      'demo checkout': 'program',
+      'demo shop': 'program',
+      'demo radio': 'program',
+    },
+  }),
+  commands({
+    topic: { word: 'node', title: 'The node' },
+    entries: {
+      getinfo: { text: renderInfo },
+      overview: { text: renderOverview },
+      doctor: doctorVerb,
+      search: { text: renderMatches },
+      dashboard: dashboardVerb,
+      debuglevel: { text: ({ level }) => `log level ${level}` },
+      stop: { text: renderStop },
+      passphrase: passphraseVerb,
+      service: serviceVerb,
+    },
+  }),
+  commands({
+    topic: { word: 'wallet', title: 'The wallet' },
+    entries: {
+      newaddress: {
+        text: ({ address }) => address,
+        after({ reused }, { note }) {
+          if (reused === true) note('This address was given out before: a restore would not find a new one.\n');
+        },
+      },
+      balance: { text: renderBalance },
+      utxos: { text: renderUtxos },
+      transactions: { text: renderTransactions, options: { csv } },
+      withdraw: {
+        text: renderWithdrawal,
+        link: PAYS_ADDRESS,
+        read: { amountSat: (text, usual) => (isAll(text) ? text : usual(text)) },
+        arrange: (given) => (isAll(given.amountSat) ? { ...given, amountSat: undefined, all: true } : given),
+        fee: ({ address, amountSat, all, feeratePerKw }) => ({
+          action: 'withdraw',
+          address,
+          amountSat,
+          all,
+          feeratePerKw,
+        }),
+      },
+      consolidate: {
+        text: renderMerge,
+        fee: ({ belowSat, feeratePerKw }) => ({ action: 'consolidate', belowSat, feeratePerKw }),
+      },
+      bumpfee: { text: renderBump, fee: (input) => ({ action: 'bumpfee', ...input }) },
+      estimatefee: { text: renderEstimate, link: PAYS_ADDRESS },
+      labeltx: { text: renderLabel },
+    },
+  }),
+  commands({
+    topic: { word: 'peers', title: 'Peers' },
+    entries: {
+      connect: { text: renderConnected, arrange: splitAddress },
+      disconnect: { text: () => 'disconnected' },
+      peers: { text: renderPeers },
+    },
+  }),
+  commands({
+    topic: { word: 'channels', title: 'Channels' },
+    entries: {
+      open,
+      openmany,
+      channels: { text: renderChannels },
+      channel: { text: renderChannel },
+      setpolicy: { text: renderPolicies },
+      quiesce: { text: renderQuiescent },
+      close,
+      pending: { text: renderPending },
+    },
+  }),
+  commands({
+    topic: { word: 'splicing', title: 'Resizing a channel' },
+    groups: { splice: 'Resize a channel while it stays open' },
+    entries: { spliceIn: splice('spliceIn'), spliceOut: { ...splice('spliceOut'), link: PAYS_ADDRESS } },
+  }),
+  commands({
+    topic: { word: 'receiving', title: 'Being paid' },
+    entries: {
+      invoice: { text: renderInvoice, after: noteInbound },
+      invoices,
+      order: { text: renderOrder, after: noteInbound },
+      holdinvoice: { text: renderInvoice, after: noteInbound },
+      settleinvoice: { text: renderInvoice },
+      cancelinvoice: { text: renderInvoice },
+      refund,
+    },
+  }),
+  commands({
+    topic: { word: 'prices', title: 'Prices in other currencies' },
+    entries: { rate: { text: renderRate }, acceptrate: { text: renderRate } },
+  }),
+  commands({
+    topic: { word: 'paying', title: 'Paying' },
+    entries: {
+      decode: {
+        text: renderCode,
+        link: {
+          field: 'invoice',
+          way: 'lightning',
+          instead: 'which `runnel pay` takes, since its code names no amount',
+        },
+        // Whoever decodes a link wants to see what it says, however wrong that is.
+        neverAsks: true,
+      },
+      pay,
+      keysend,
+      payments: { text: renderPayments, options: { csv } },
+      payment: { text: renderPayment, evidence: renderEvidence },
+      label: { text: renderLabel },
+      rebalance,
+      tip: { text: renderTips },
+      tips: { text: renderTips },
+      canceltips: { text: renderTips },
+    },
+  }),
+  commands({
+    topic: { word: 'offers', title: 'Offers and payouts' },
+    entries: {
+      offer,
+      offers: { text: renderOffers },
+      disableoffer: { text: renderOffer, after: noteInbound },
+      fetchinvoice: { text: renderFetched, link: { field: 'offer', way: 'offer' } },
+      payout: { text: renderPayout },
+      payouts: { text: renderPayouts },
+      cancelpayout: { text: renderPayout },
+      sendinvoice: { text: renderCollected },
+    },
+  }),
+  commands({
+    topic: { word: 'http', title: 'Buying and selling by HTTP' },
+    groups: {
+      paywall: "Move a paywall's credit to PostgreSQL",
+      stream: 'Open and close stream channels, through which a payment is one signature',
+    },
+    entries: {
+      fetch: fetchVerb,
+      proxy: proxyVerb,
+      paywallImport: paywallImportVerb,
+      purchases: { text: renderPurchases, options: { csv } },
+      sales: { text: renderSales, options: { csv } },
+      streams: { text: renderStreams },
+      streamOpen: streamOpenVerb,
+      paystream: { text: renderStreamPayment },
+      streamClose: streamCloseVerb,
+      streampurse: { text: ({ purse }) => purse },
+      streamproof: { text: ({ proof }) => proof },
+    },
+  }),
+  commands({
+    topic: { word: 'links', title: 'Links, QR codes and addresses' },
+    entries: { receive: { text: renderReceive, after: noteInbound }, qr: qrVerb, dnsrecord: { text: renderDnsRecord } },
+  }),
+  commands({
+    topic: { word: 'events', title: 'Events about money' },
+    entries: {
+      feed: {
+        text: renderFeed,
+        options: {
+          follow: {
+            help: 'Go on printing events as they happen, until Ctrl-C',
+            run: ({ client, input, json, surroundings }) => followFeed(client, input, json, surroundings.out),
+          },
+        },
+      },
+    },
+  }),
+  commands({
+    topic: { word: 'routes', title: 'Routes and fees' },
+    entries: {
+      route,
+      probe,
+      probes: { text: renderProbes },
+      graph: { text: renderGraph },
+      forwards: { text: renderForwards, options: { csv } },
+    },
+  }),
+  commands({
+    topic: { word: 'signing', title: 'Signed messages' },
+    entries: {
+      signmessage: { text: renderSignature },
+      verifymessage: { text: renderSigner, after: checkSignature },
+      payerproof: {
+        text: ({ proof }) => proof,
+        // The API takes the parts of a payer proof as one text with commas.
+        read: { show: (text, _, earlier) => addToList(text, earlier) },
+      },
+    },
+  }),
+  commands({
+    topic: { word: 'backups', title: 'Backups' },
+    groups: { backup: 'Export or check the backup of the channels' },
+    entries: {
+      exportbackup: { text: ({ backup }) => backup.trimEnd() },
+      verifybackup: { text: renderBackup },
+      peerbackups: { text: renderPeerBackups },
+    },
+  }),
+  commands({
+    topic: { word: 'towers', title: 'Watchtowers' },
+    groups: { tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)' },
+    entries: {
+      towers: { text: renderTowers },
+      addtower,
+      checktowers: { text: renderChecks, after: checkTowers },
+      removetower: { text: renderRemoved },
+    },
+  }),
+  commands({
+    topic: { word: 'access', title: 'Access' },
+    groups: { token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus' },
+    entries: {
+      createtoken: { text: ({ token }) => token },
+      tokens: { text: renderTokens },
+      showtoken: {
+        text: ({ token }) => (token === undefined ? 'This token may do all.' : renderTokens({ tokens: [token] })),
+      },
+      revoketoken: { text: renderRevoked },
+    },
+  }),
+  commands({
+    topic: { word: 'audits', title: 'Journals and audits' },
+    entries: { journal: { text: renderJournal }, moment: { text: renderMoment }, sequence: { text: renderSequence } },
+  }),
+  commands({ topic: { word: 'testing', title: 'Testing' }, entries: { simulate: simulateVerb } }),
+  commands({ topic: { word: 'charts', title: 'Statecharts' }, entries: { statechart: statechartVerb } }),
+  commands({ topic: { word: 'shell', title: 'The shell' }, entries: { completion: completionVerb } }),
+] as const;
+
+/** Splits `<node id>@<address>`, the usual way to write a node. */
+function splitAddress(given: Given): Given {
+  const { nodeId } = given;
+  if (typeof nodeId !== 'string' || given.address !== undefined) return given;
+  const at = nodeId.indexOf('@');
+  return at < 0 ? given : { ...given, nodeId: nodeId.slice(0, at), address: nodeId.slice(at + 1) };
+}
+
+/** Throws unless the signature is valid, so that a script can rely on the exit status. */
+function checkSignature({ valid }: Output<'verifymessage'>): void {
+  if (valid) return;
+  const message = 'the signature is not valid: the text was changed, or another node signed it';
+  const hint =
+    'to check a node that this one does not know, name it: `runnel verifymessage <text> <signature> <node id>`';
+  throw new NotDoneError(exitStatus.failed, 'signature_not_valid', message, hint);
+}

@@ -1,0 +1,147 @@
+/** Renders the node, its peers and the graph for people. */
+import { isWithoutNode } from '../../api/without-node.ts';
+import { isMultiaddr } from '../../common/input/peer-address.ts';
+import { counted, harmless, list, section, table, time } from '../../common/text.ts';
+import type { Output } from '../../features/all/contract.ts';
+import { renderFollowing } from './channels.ts';
+import { failoverFacts } from './failover.ts';
+import { renderAlarms } from './pending.ts';
+
+const renderBitcoinPeers = (peers: NonNullable<Output<'getinfo'>['bitcoinPeers']>): string[] =>
+  peers.length === 0
+    ? ['none']
+    : peers.map(({ address, hasFilters }) => (hasFilters ? address : `${address} (no filters)`));
+
+function renderReachability({ reachability }: Output<'getinfo'>): string[] | undefined {
+  if (reachability === undefined) return undefined;
+  const { status, relays } = reachability;
+  if (status === 'onion') return ['only through Tor'];
+  if (status === 'local') return ['only from its own network: it has no public address and no relay'];
+  return [...(status === 'direct' ? ['directly'] : []), ...relays.map((relay) => `through the relay ${relay}`)];
+}
+
+const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
+  'not up yet': info.startup,
+  syncing: info.startup === undefined ? info.sync?.text : undefined,
+  network: info.network,
+  'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
+  'chain backend': info.chainBackend,
+  'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
+  'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
+  'for Lightning': info.addresses
+    .filter((address) => !isMultiaddr(address))
+    .map((address) => `${info.nodeId}@${address}`),
+  Tor:
+    info.tor &&
+    `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
+  reachable: renderReachability(info),
+  peers: info.numPeers,
+  'active channels': info.numActiveChannels,
+  'inactive channels': info.numInactiveChannels,
+  'pending channels': renderNumPending(info),
+  graph: `${counted(info.numGraphNodes, 'node')}, ${counted(info.numGraphChannels, 'channel')}`,
+  gossip: info.graphSync?.text,
+});
+
+export const renderInfo = (info: Output<'getinfo'>): string => {
+  const { failover } = info;
+  const facts = list({
+    'node id': info.nodeId,
+    alias: info.alias,
+    version: info.version,
+    ...(failover && failoverFacts(failover)),
+    ...(isWithoutNode(info)
+      ? { network: info.network, 'not up yet': failover?.role === 'leader' ? info.startup : undefined }
+      : runningFacts(info)),
+    'API port': info.apiPort,
+    'API for others': info.remote?.addresses.map((address) => `https://${address}`),
+    'its fingerprint': info.remote?.fingerprint,
+  });
+  return info.alarms.length === 0 ? facts : `${facts}\n\n${section('ALARMS', renderAlarms(info.alarms))}`;
+};
+
+export const renderStop = ({ startup }: Output<'stop'>): string =>
+  startup === undefined
+    ? 'The node is stopping.'
+    : startup.startsWith('is a standby')
+      ? 'The standby is stopping.'
+      : `The node is stopping. It was not up yet: it ${startup}.`;
+
+export const renderConnected = ({ nodeId, address, untriedAddress }: Output<'connect'>): string => {
+  const peer = `${nodeId}${address === undefined ? '' : ` at ${address}`}`;
+  if (untriedAddress === undefined) return `connected to ${peer}`;
+  return `already connected to ${peer}; ${untriedAddress} was not tried`;
+};
+
+export const renderPeers = ({ peers }: Output<'peers'>): string =>
+  table(
+    ['NODE ID', 'ALIAS', 'STATE', 'CHANNELS', 'ADDRESS'],
+    peers.map((peer) => [
+      peer.nodeId,
+      peer.alias,
+      peer.heldApart === true
+        ? 'kept apart'
+        : peer.connected
+          ? peer.inbound === true
+            ? 'inbound'
+            : 'outbound'
+          : 'offline',
+      peer.numChannels,
+      peer.relay === undefined ? peer.address : `through the relay ${peer.relay}`,
+    ]),
+    'No peers; `runnel connect <node id>@<host>:<port>` connects to one.',
+  );
+
+export const renderPolicies = ({ channels }: Output<'setpolicy'>): string =>
+  table(
+    ['CHANNEL', 'BASE FEE (MSAT)', 'PPM', 'CLTV DELTA', 'FOLLOWS THE BALANCE'],
+    channels.map(({ channelId, shortChannelId, policy }) => [
+      shortChannelId ?? channelId,
+      policy.feeBaseMsat,
+      policy.feeProportionalMillionths,
+      policy.cltvExpiryDelta,
+      renderFollowing(policy) ?? 'no',
+    ]),
+    'No channels. New ones take the [policy] of runneld.toml.',
+  );
+
+export const renderGraph = ({ nodes, channels }: Output<'graph'>): string =>
+  [
+    section(
+      counted(nodes.length, 'node'),
+      table(
+        ['NODE ID', 'ALIAS', 'UPDATED', 'ADDRESSES'],
+        nodes.map((node) => [node.nodeId, node.alias, time(node.updatedAt), node.addresses.join(' ')]),
+        'none',
+      ),
+    ),
+    section(
+      counted(channels.length, 'channel'),
+      table(
+        ['CHANNEL', 'NODE 1', 'NODE 2', 'SAT', 'FEE 1', 'FEE 2'],
+        channels.map((channel) => [
+          channel.spent ? `${channel.shortChannelId} (spent)` : channel.shortChannelId,
+          channel.node1.slice(0, 12),
+          channel.node2.slice(0, 12),
+          channel.capacitySat,
+          renderFee(channel.policy1),
+          renderFee(channel.policy2),
+        ]),
+        'none',
+      ),
+    ),
+  ].join('\n\n');
+
+function renderNumPending({ numPendingChannels, numClosingChannels }: Output<'getinfo'>): string {
+  if (numPendingChannels === 0) return '0';
+  return `${numPendingChannels}, ${numClosingChannels} of them closing (see \`runnel pending\`)`;
+}
+
+function renderFee(policy: Output<'graph'>['channels'][number]['policy1']): string | undefined {
+  if (policy === undefined) return undefined;
+  return policy.disabled ? 'disabled' : `${policy.feeBaseMsat} msat + ${policy.feeProportionalMillionths} ppm`;
+}
+
+export function renderLabel({ label }: Output<'label' | 'labeltx'>): string {
+  return label === undefined ? 'The label is removed.' : `labelled ${harmless(label)}`;
+}

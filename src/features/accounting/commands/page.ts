@@ -1,0 +1,124 @@
+/** Writes the books as one page of HTML, which has no script and loads nothing. */
+import type { Msat } from '../../../../protocols/units.ts';
+import { formatMsat, unambiguous } from '../../../common/amounts.ts';
+import { formatPrice } from '../../../common/currencies.ts';
+import { timeInZone } from '../../../common/local-time.ts';
+import { escapeMarkup } from '../../../common/markup.ts';
+import { cut, harmless } from '../../../common/text.ts';
+import { PAGE_STYLE } from './page-style.ts';
+import type { ZonedPeriod } from './period.ts';
+import { accountName, headOf, kinds, notesOf, partyName, tablesOf, verdictOf } from './tables.ts';
+import type { BookCell, BookTable, Entry, Summary } from './tables.ts';
+
+/** Browsers take long over more lines, and nobody prints them. */
+export const MOST_ENTRIES = 5_000;
+
+const DESCRIPTION_LENGTH = 200;
+const REFERENCE_LENGTH = 17;
+/** A longer word may be broken, so that it cannot push a table off the page. */
+const LONG_WORD = /\S{24}/;
+
+/** `bdi` keeps a name that is written from right to left from moving the text beside it. */
+const text = (raw: string): string => `<bdi>${escapeMarkup(harmless(raw))}</bdi>`;
+
+/** `entries` are the first of the period. */
+export function booksPage(summary: Summary, period: ZonedPeriod, entries: readonly Entry[]): string {
+  const title = escapeMarkup(harmless(`Accounts of ${summary.alias ?? summary.nodeId.slice(0, 12)}`));
+  const isChecked = summary.accounts.every((account) => account.isChecked);
+  const tone = summary.isBalanced ? (isChecked ? 'good' : 'doubt') : 'bad';
+  const head = Object.entries(headOf(summary, period)).map(([name, fact]) => `<dt>${name}</dt><dd>${text(fact)}</dd>`);
+  const notes = notesOf(summary).map((note) => `<li>${text(note)}</li>`);
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<title>${title}</title>
+<style>${PAGE_STYLE}</style>
+</head>
+<body>
+<main>
+<h1>${title}</h1>
+<dl>${head.join('')}</dl>
+<p class="verdict ${tone}">${verdictOf(summary)}</p>
+<p class="soft">The balances come from the channels' journals and the wallet's coins, the entries from payments and
+transactions. A remainder is what the entries do not explain.</p>
+${notes.length === 0 ? '' : `<h2>Notes</h2><ul>${notes.join('')}</ul>`}
+${Object.entries(tablesOf(summary))
+  .map(([id, table]) => tableMarkup(id, table))
+  .join('\n')}
+${entriesMarkup(summary, period, entries)}
+</main>
+</body>
+</html>
+`;
+}
+
+function entriesMarkup({ accounts, sums }: Summary, { zone }: ZonedPeriod, entries: readonly Entry[]): string {
+  if (entries.length === 0) return '<h2>Entries</h2><p>The period has no entries.</p>';
+  const names = new Map(accounts.map((each) => [each.account, accountName(each)]));
+  const count = sums.reduce((total, sum) => total + sum.count, 0);
+  const rows = entries.map((entry) => [
+    timeInZone(entry.timeMs, zone),
+    names.get(entry.account),
+    kinds[entry.kind][0],
+    entry.amountMsat,
+    partyName(entry),
+    cut(entry.reference, REFERENCE_LENGTH),
+    cut([entry.label, entry.description].filter(Boolean).join(': '), DESCRIPTION_LENGTH) + priceNote(entry),
+  ]);
+  const isCut = count > entries.length;
+  const title = isCut ? `The first ${grouped(String(entries.length))} of ${grouped(String(count))} entries` : 'Entries';
+  const columns = ['Time', 'Account', 'Kind', 'Amount', 'Counterparty', 'Hash or txid', 'Note'];
+  const more = isCut ? '<p>The sums count all entries. <code>runnel audit report --csv</code> lists all.</p>' : '';
+  return tableMarkup('entries', { title, columns, rows }) + more;
+}
+
+function tableMarkup(id: string, { title, columns, rows, total }: BookTable): string {
+  const isNumber = columns.map((_, index) =>
+    [...rows, total ?? []].some((row) => typeof row[index] === 'bigint' || typeof row[index] === 'number'),
+  );
+  const titles = columns.map(
+    (name, index) => `<th scope="col"${isNumber[index] ? ' class="number"' : ''}>${name}</th>`,
+  );
+  const cells = (row: readonly BookCell[]): string =>
+    row.map((cell, index) => cellMarkup(cell, index === 0 ? undefined : columns[index])).join('');
+  return `<h2 id="${id}-title">${title} <small>in sat</small></h2>
+<table id="${id}" aria-labelledby="${id}-title">
+<thead><tr>${titles.join('')}</tr></thead>
+<tbody>
+${rows.map((row) => `<tr>${cells(row)}</tr>`).join('\n')}
+${total === undefined ? '' : `<tr class="total">${cells(total)}</tr>`}
+</tbody>
+</table>`;
+}
+
+/** A cell without a column's title is the head of its line. */
+function cellMarkup(cell: BookCell, column: string | undefined): string {
+  const style = typeof cell !== 'string' ? ' class="number"' : LONG_WORD.test(cell) ? ' class="long"' : '';
+  const content =
+    typeof cell === 'bigint'
+      ? amountMarkup(cell)
+      : typeof cell === 'number'
+        ? grouped(String(cell))
+        : cell
+          ? text(cell)
+          : '';
+  return column === undefined
+    ? `<th scope="row"${style}>${content}</th>`
+    : `<td data-title="${column}"${style}>${content}</td>`;
+}
+
+/** Hidden zeros fill the decimals up to four, so that the points of a column stand below each other. */
+export function amountMarkup(amountMsat: Msat): string {
+  const [whole = '', fraction] = formatMsat(amountMsat).split('.');
+  const decimals = fraction === undefined ? '' : `.${fraction}`;
+  return `<span data-fill="${'.0000'.slice(decimals.length)}">${grouped(whole)}${decimals}</span>`;
+}
+
+/** Narrow spaces separate thousands, since countries disagree on points and commas. */
+const grouped = (digits: string): string => digits.replace(/\B(?=(\d{3})+$)/g, '\u202f');
+
+const priceNote = ({ price, exchangeRate }: Entry): string =>
+  price && exchangeRate ? ` (${formatPrice(price)} at ${unambiguous(exchangeRate.rate)}, ${exchangeRate.source})` : '';

@@ -1,0 +1,103 @@
+/** `runnel audit view` and `runnel audit report` show audit files as a page that needs neither node nor network. */
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { Argument, Option } from 'commander';
+import { openInBrowser } from '../../../adapters/process/browser.ts';
+import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
+import { writeNamedFile } from '../../../cli/files.ts';
+import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
+import { json } from '../../../common/text.ts';
+import type { PageContent } from '../../../web/viewer/page.ts';
+import { verifier } from './verify.ts';
+
+const otherFiles = () =>
+  new Argument(
+    '[other-file...]',
+    'Export of the other side, to compare both; or of other channels, to follow payments',
+  );
+
+export const auditViewVerb: LocalVerb = {
+  words: 'audit view',
+  summary: 'Open an exported channel in the browser, and step through its life',
+  description:
+    'The page checks the files itself, and shows the verdict, why the channel ended, and each step with its chart, ' +
+    'balances and commitments. It follows a payment through all files. Without a file it waits for some to be ' +
+    'dropped into it. Save that empty page with --out for somebody who has no Runnel: it is one file, and ' +
+    'loads nothing.',
+  example: 'runnel audit view channel.audit',
+  args: [new Argument('[file]', 'File written by `runnel audit export`'), otherFiles()],
+  options: [new Option('--out <path>', 'Write the page to this file, and open no browser')],
+  async run({ args, options, json: asJson, surroundings }) {
+    const page = await pageOf(await filesAt(args), '');
+    const named = options.out as string | undefined;
+    const path = named ?? join(mkdtempSync(join(tmpdir(), 'runnel-audit-')), 'audit.html');
+    writeNamedFile(path, page);
+    surroundings.out(`${asJson ? json({ path }) : path}\n`);
+    if (named === undefined) await openInBrowser(path, surroundings.environment);
+  },
+};
+
+export const auditReportVerb: LocalVerb = {
+  words: 'audit report',
+  summary: 'Write an exported channel as one page, to mail or to print',
+  description:
+    'The page is that of `runnel audit view`, with the files inside. Where scripts do not run, it shows the report ' +
+    'of `runnel audit verify` as text. It reveals all that the files do.\n\n' +
+    'The page is also written if a file is wrong, and the exit status is then 1.',
+  example: 'runnel audit report channel.audit --html',
+  args: [new Argument('<file>', 'File written by `runnel audit export`'), otherFiles()],
+  options: [
+    new Option('--html', 'Write HTML, which is the default'),
+    new Option('--out <path>', 'Write to this file (default: the name of the first file, and .html)'),
+  ],
+  async run({ args, options, json: asJson, surroundings }) {
+    const [{ judgeFiles }, { headlineOfAll, isFaultless }, { renderJudgement }] = await Promise.all([
+      import('../judge-files.ts'),
+      import('../report-words.ts'),
+      import('./text.ts'),
+    ]);
+    const verify = await verifier(surroundings, asJson);
+    const files = await filesAt(args);
+    const judgement = judgeFiles(
+      files.map(
+        ({ path }) =>
+          (each) =>
+            verify(path, each),
+      ),
+    );
+    const isCorrect = isFaultless(judgement);
+    const path = (options.out as string | undefined) ?? `${args[0]}.html`;
+    const names = files.map(({ name }) => name);
+    writeNamedFile(path, await pageOf(files, renderJudgement(judgement, names)));
+    const words = `${headlineOfAll(judgement)}\nThe report is in ${path}`;
+    surroundings.out(`${asJson ? json({ path, isCorrect }) : words}\n`);
+    if (isCorrect) return;
+    const { failure } =
+      [...judgement.comparisons.map(({ report }) => report), ...judgement.reports].find((each) => each.failure) ?? {};
+    throw new NotDoneError(exitStatus.failed, failure?.code ?? 'audit_divergence', 'the report names a fault');
+  },
+};
+
+type NamedFile = PageContent['files'][number] & { readonly path: string };
+
+/** Throws `NotDoneError` if a file cannot be read, or if the files are too much for a page. */
+async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile[]> {
+  const [{ readAll }, { readAudit }, { AuditError }] = await Promise.all([
+    import('../../../web/viewer/limits.ts'),
+    import('../../../adapters/files/audit-file.ts'),
+    import('../errors.ts'),
+  ]);
+  const paths = args.filter((path) => path !== undefined);
+  try {
+    return (await readAll(paths, readAudit)).map(({ source: path, bytes }) => ({ path, name: basename(path), bytes }));
+  } catch (error) {
+    if (!(error instanceof AuditError)) throw error;
+    throw new NotDoneError(exitStatus.usage, error.code, error.message);
+  }
+}
+
+async function pageOf(files: PageContent['files'], summary: string): Promise<string> {
+  const { viewerPage } = await import('../../../web/viewer/page.ts');
+  return viewerPage({ files, summary });
+}

@@ -1,0 +1,74 @@
+/** The commands for openings by PSBT and for cold storage. */
+import { withChannels } from '../../cli/channel-list.ts';
+import { commands, type Call } from '../../cli/command.ts';
+import { perVbyte } from '../../common/feerates.ts';
+import { list, paragraph, table } from '../../common/text.ts';
+import type { Output } from '../all/contract.ts';
+import { withPsbt } from './commands/psbt.ts';
+
+type Opening = Output<'psbtCancel'>;
+
+function stateOf({ state, reason, confirmations, expiresAtHeight }: Opening): string {
+  if (state === 'awaitingOwner') return `waits for your signature until block ${expiresAtHeight}`;
+  if (state === 'cancelled') return `cancelled, since ${reason}`;
+  return confirmations === 0 ? 'broadcast' : `in a block, confirmations: ${confirmations}`;
+}
+
+function renderOpening(opening: Opening & { readonly warning?: string | undefined }): string {
+  const { fundingTxid, feeSat, channels, warning } = opening;
+  const outputs = table(
+    ['NODE ID', 'SAT', 'FUNDING ADDRESS'],
+    channels.map(({ nodeId, amountSat, address }) => [nodeId.slice(0, 12), amountSat, address]),
+    '',
+  );
+  return `${list({ funding: fundingTxid, state: stateOf(opening), fee: `${feeSat} sat`, warning })}\n\n${outputs}`;
+}
+
+const renderOpenings = ({ openings }: Output<'psbtList'>): string =>
+  openings.map(renderOpening).join('\n\n') || 'No opening by PSBT is under way; `runnel psbt open` begins one.';
+
+/** This goes to standard error, so that standard output has the PSBT alone. */
+function adviseSigning(opening: Opening, { out, surroundings, note }: Call<unknown>): void {
+  if (out === undefined && surroundings.terminal === undefined) return;
+  const advice =
+    'The peers have signed. Sign this PSBT, not your draft, and check that your wallet shows these addresses. Then give ' +
+    'it to `runnel psbt send`, or let the wallet broadcast it. Never change or replace it: its money would be lost.';
+  note(`${renderOpening(opening)}\n\n${paragraph(advice)}\n`);
+}
+
+function renderCold({ nextAddress, walletSat, channelsSat, movedSat, rule, moves, waitsFor }: Output<'cold'>): string {
+  return list({
+    hot: `${walletSat + channelsSat} sat: ${walletSat} in the wallet, ${channelsSat} in open channels`,
+    'cold storage':
+      nextAddress === undefined ? 'none: name it with `descriptor` under [cold] in runneld.toml' : undefined,
+    'next address': nextAddress && `${nextAddress.address} (index ${nextAddress.index})`,
+    moved: nextAddress === undefined && movedSat === 0n ? undefined : `${movedSat} sat`,
+    rule:
+      rule === undefined
+        ? nextAddress && 'none: only closes, sweeps and penalties go to cold storage'
+        : `keep at most ${rule.keepHotSat} sat hot, and pay at most ${perVbyte(rule.maxFeeratePerKw)}`,
+    'on its way': moves.map(
+      ({ amountSat, channelId }) =>
+        `${amountSat} sat from ${channelId === undefined ? 'the wallet' : `channel ${channelId.slice(0, 16)}`}`,
+    ),
+    'waits for': waitsFor,
+  });
+}
+
+export const cold = commands({
+  topic: { word: 'cold', title: 'Cold funds', after: 'splicing' },
+  groups: { psbt: 'Open channels with the coins of an outside wallet, which signs a PSBT' },
+  entries: {
+    psbtOpen: {
+      text: ({ psbt }) => psbt,
+      arrange: withChannels,
+      answer: async ({ client, input }) => client.psbtOpen(await withPsbt(input)),
+      after: adviseSigning,
+    },
+    psbtSend: { text: renderOpening, answer: async ({ client, input }) => client.psbtSend(await withPsbt(input)) },
+    psbtList: { text: renderOpenings },
+    psbtShow: { text: ({ psbt }) => psbt, after: adviseSigning },
+    psbtCancel: { text: renderOpening },
+    cold: { text: renderCold },
+  },
+});

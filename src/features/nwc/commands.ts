@@ -1,0 +1,48 @@
+/** The commands for the connections of wallet apps. */
+import { commands } from '../../cli/command.ts';
+import { renderTokens } from '../../cli/render/tokens.ts';
+import { harmless, table } from '../../common/text.ts';
+import type { Output } from '../../sdk/client/client.ts';
+
+function renderNewNwc({ uri, name, can, budget, relays }: Output<'createnwc'>): string {
+  const period = budget?.per === 'total' ? 'in all' : `per ${budget?.per}`;
+  const words: Readonly<Record<string, string>> = {
+    read: 'see all transactions',
+    invoice: 'receive',
+    pay: `spend ${budget?.budgetSat} sat ${period}`,
+  };
+  return [
+    uri,
+    '',
+    `The connection ${name} may ${can.map((right) => words[right]).join(' and ')}.`,
+    'Paste it into the app, or scan its code. Keep it secret: it is not shown again.',
+    ...relays.filter(({ connected }) => !connected).map(({ url, problem }) => `${url} does not work now: ${problem}.`),
+  ]
+    .map(harmless)
+    .join('\n');
+}
+
+function renderNwcs({ connections }: Output<'nwcs'>): string {
+  if (connections.length === 0)
+    return 'No wallet app is connected; `runnel nwc create --budget-sat 10000 --per day` connects one.';
+  const relays = connections.flatMap(({ name, relays }) =>
+    relays.map(({ url, connected, problem }) => [name, url, connected ? 'connected' : 'not connected', problem]),
+  );
+  return `${renderTokens({ tokens: connections })}\n\n${table(['NAME', 'RELAY', 'STATE', 'PROBLEM'], relays, '')}`;
+}
+
+const renderRevokedNwc = ({ name }: Output<'revokenwc'>): string => `The connection ${name} is revoked.`;
+
+export const nwc = commands({
+  topic: { word: 'apps', title: 'Wallet apps', after: 'http' },
+  groups: { nwc: 'Connect wallet apps by Nostr Wallet Connect, each with its own budget' },
+  entries: {
+    createnwc: {
+      text: renderNewNwc,
+      // A new connection is shown only once.
+      showsQr: true,
+    },
+    nwcs: { text: renderNwcs },
+    revokenwc: { text: renderRevokedNwc },
+  },
+});
