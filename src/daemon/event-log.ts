@@ -1,3 +1,4 @@
+import { hasEnded } from '../../machines/channel/lifecycle.ts';
 import { encodeJson } from '../../protocols/json.ts';
 import { EventHub, type NodeEvent } from '../api/events.ts';
 import type { Logger } from '../common/logging.ts';
@@ -38,7 +39,7 @@ export function eventLog(logger: Logger): (event: NodeEvent) => void {
     const { lifecycle, announcement } = typeof stateValue === 'object' ? stateValue : {};
     const text = encodeJson({ lifecycle, announcement, connection, shortChannelId, error });
     const isSame = states.get(channelId) === text;
-    if (state === 'closed' || state === 'abandoned') states.delete(channelId);
+    if (hasEnded(state)) states.delete(channelId);
     else states.set(channelId, text);
     return isSame;
   };

@@ -3,6 +3,7 @@
  * it.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
+import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
 import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
@@ -17,7 +18,6 @@ import { closeToCold } from '../lightning/chain/cold-payouts.ts';
 import { losesBalance } from '../lightning/chain/trusted-fundings.ts';
 import { AnswerWatch } from '../lightning/channels/answer-watch.ts';
 import type { ChannelWorld } from '../lightning/channels/channel-outbox.ts';
-import { lifecycleOf } from '../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../lightning/channels/live-channel.ts';
 import { lacksAlias, newAlias } from '../lightning/channels/opening/aliases.ts';
 import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';

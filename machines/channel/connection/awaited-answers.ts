@@ -2,6 +2,7 @@ import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../channel.ts';
 import type { ChannelData } from '../data.ts';
 import type { PromptAnswer } from '../events.ts';
+import { lifecycleOf, takesUpdates } from '../lifecycle.ts';
 import { closesOf } from '../simple-close/closes.ts';
 
 /**
@@ -19,9 +20,9 @@ export function awaitedAnswers(
     typeof lifecycle === 'object' && 'shuttingDown' in lifecycle && lifecycle.shuttingDown === 'sent';
   const signing = typeof lifecycle === 'object' && 'signingClose' in lifecycle ? lifecycle.signingClose : undefined;
   const isProposed = signing === 'proposed' || matchesState({ closing: { simple: 'proposed' } }, lifecycle);
-  const takesUpdates = lifecycle === 'normal' || (typeof lifecycle === 'object' && 'shuttingDown' in lifecycle);
+  const mayUpdate = takesUpdates(lifecycleOf({ lifecycle }));
   return {
-    ...(takesUpdates && typeof remoteCommitment === 'object' && { revoke_and_ack: data.remoteRevocations }),
+    ...(mayUpdate && typeof remoteCommitment === 'object' && { revoke_and_ack: data.remoteRevocations }),
     ...(localCommitment !== 'current' && { commitment_signed: data.localCommitmentNumber }),
     // lnd before 0.18 drops a shutdown that comes while HTLCs are pending, and waits for another.
     ...(((isShutdownSent && !hasHtlcs) || signing === 'resuming') && { shutdown: 0 }),

@@ -73,12 +73,3 @@ const isClaimed = ({ details, state, removal }: HtlcRow): boolean =>
 export const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
   details.direction === 'received' &&
   heldRemovals.some(({ id, removal }) => id === details.id && removal.kind === 'fulfilled');
-
-/** The states in which our commitment can still end the channel. */
-export const FORCEABLE: ReadonlySet<string> = new Set([
-  'confirming',
-  'normal',
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-]);

@@ -1,3 +1,4 @@
+import { isEnding } from '../../../machines/channel/lifecycle.ts';
 import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -12,7 +13,7 @@ import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import type { NodeApi } from '../contract.ts';
 import type { TorInfo } from '../contract/node.ts';
-import { alarmsOf, isClosing } from './closing/pending-api.ts';
+import { alarmsOf } from './closing/pending-api.ts';
 import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
 import type { RaisedAlarms } from './reads.ts';
 
@@ -68,7 +69,7 @@ async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
     numActiveChannels: active.length,
     numInactiveChannels: normal.length - active.length,
     numPendingChannels: channels.length - normal.length,
-    numClosingChannels: channels.filter(isClosing).length,
+    numClosingChannels: channels.filter(({ lifecycle }) => isEnding(lifecycle)).length,
     numGraphNodes: node.graph.nodeCount,
     numGraphChannels: node.graph.channelCount,
     ...graphSyncOf(node),

@@ -1,3 +1,4 @@
+import { isEnding, isPendingOpen } from '../../../machines/channel/lifecycle.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
@@ -11,7 +12,7 @@ import type { NodeApi, Output } from '../contract.ts';
 import { channelBalances, type ChannelMoney } from './channels/channel-balances.ts';
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
-import { alarmsOf, hereOf, isClosing } from './closing/pending-api.ts';
+import { alarmsOf, hereOf } from './closing/pending-api.ts';
 import { coverOf, type CoverParts } from './cover-view.ts';
 import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
 import type { OwnChannels, RaisedAlarms } from './reads.ts';
@@ -73,9 +74,9 @@ export function overviewOf(node: OverviewApiParts): Overview {
     localMsat,
     remoteMsat,
     numChannels: {
-      opening: live.filter(({ lifecycle }) => lifecycle === 'opening' || lifecycle === 'confirming').length,
+      opening: live.filter(({ lifecycle }) => isPendingOpen(lifecycle)).length,
       normal: normal.length,
-      closing: live.filter(isClosing).length,
+      closing: live.filter(({ lifecycle }) => isEnding(lifecycle)).length,
       frozen: live.filter(({ index }) => node.channels.isFrozen(index)).length,
     },
     numPeers: peers.list().filter(({ isConnected }) => isConnected).length,

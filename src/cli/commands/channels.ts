@@ -1,4 +1,10 @@
 /** The commands that open, resize and close channels. Each can wait for its result. */
+import {
+  hasClosingTransaction,
+  isClosingCooperatively,
+  isPendingOpen,
+  type Lifecycle,
+} from '../../../machines/channel/lifecycle.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { list, table } from '../../common/text.ts';
@@ -101,16 +107,9 @@ async function whileFunded<T>(wait: Promise<T>, by: 'funding' | 'splice' = 'fund
   }
 }
 
-/** A channel may pass through these states before it reaches the one that the user waits for. */
-const OPENING: ReadonlySet<string> = new Set(['opening', 'confirming']);
-const CLOSING_TOGETHER: ReadonlySet<string> = new Set([
-  'normal',
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-  'closing',
-  'closed',
-]);
+/** A channel passes through these states in a cooperative close. */
+const mayCloseTogether = (state: Lifecycle): boolean =>
+  state === 'normal' || isClosingCooperatively(state) || hasClosingTransaction(state);
 
 function waitForOpening({ client, progress }: Call<unknown>, channelId: string): Promise<Output<'channel'>> {
   return followChannel(
@@ -119,7 +118,7 @@ function waitForOpening({ client, progress }: Call<unknown>, channelId: string):
     async () => channelId,
     ({ state }) => state === 'normal',
     ({ state, error }) =>
-      OPENING.has(state) && error === undefined
+      isPendingOpen(state) && error === undefined
         ? undefined
         : `the channel did not open: ${error ?? `its state is ${lifecycleText(state)}`}`,
   );
@@ -145,7 +144,7 @@ function closeAndWait({ client, progress, input, options, warned }: Call<Input<'
   const isAsAsked = ({ state, closing, error }: Output<'channel'>): boolean =>
     input.force === true ||
     isTakenUp ||
-    (CLOSING_TOGETHER.has(state) && error === undefined && (closing === undefined || closing.kind === 'mutual'));
+    (mayCloseTogether(state) && error === undefined && (closing === undefined || closing.kind === 'mutual'));
   const hasCome = ({ state, closing }: Output<'channel'>): boolean =>
     state === 'closed' || (options.waitResolved !== true && (closing?.confirmations ?? 0) > 0);
   return followChannel(

@@ -1,8 +1,6 @@
+import { isOpen, takesUpdates } from '../../../machines/channel/lifecycle.ts';
 import { ApiError } from '../../api/api-error.ts';
 import type { ControlOptions } from './control/control.ts';
-
-/** A channel in these states gets on only together with its peer. */
-const NEEDS_PEER: readonly string[] = ['confirming', 'normal', 'shuttingDown'];
 
 /**
  * Resolves once all open channels between running nodes are online, but for those whose link is cut. A node that came up
@@ -19,7 +17,8 @@ export async function reconnect({
     let missing: string | undefined;
     for (const node of running) {
       for (const { nodeId, state, connection } of (await node.client.channels()).channels) {
-        if (!NEEDS_PEER.includes(state)) continue;
+        // A channel in these states gets on only together with its peer.
+        if (!isOpen(state) && !takesUpdates(state)) continue;
         const peer = running.find(({ id }) => id === nodeId);
         if (peer === undefined || connection === 'online' || links.isBroken(node.name, peer.name)) continue;
         if (state === 'normal') missing = `${node.name} is ${connection} with ${peer.name}`;

@@ -1,4 +1,5 @@
 /** Closes channels of a mesh that runs, by agreement, so that each side has its money on chain at once. */
+import { hasClosingTransaction } from '../../../machines/channel/lifecycle.ts';
 import { ApiError } from '../../api/errors.ts';
 import { assertUp, isLasting, isUsable, memberOf, type ChannelSummary, type Member, type Site } from './site.ts';
 
@@ -59,8 +60,8 @@ export async function closeChannels(site: Site, { closer, channels }: Closing): 
   };
   const consent = closer.settings.implementation === undefined && { breakLease: true };
   for (const channel of ids) await closer.client.close({ channel, ...consent });
-  const hasEnded = ({ state }: ChannelSummary): boolean => state === 'closing' || state === 'closed';
-  await site.until('both sides have signed the close', () => firstNot(hasEnded));
+  const isClosed = ({ state }: ChannelSummary): boolean => hasClosingTransaction(state);
+  await site.until('both sides have signed the close', () => firstNot(isClosed));
   for (let blocks = 0; blocks < MAX_BLOCKS; blocks++) {
     await site.mine(1);
     if ((await firstNot(({ connection }) => connection !== 'online')) === undefined) return;

@@ -1,4 +1,5 @@
 /** Declares what a running mesh offers to the code that reads and changes its topology. Both kinds of mesh do. */
+import { isBeforeClose } from '../../../machines/channel/lifecycle.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Output } from '../../sdk/client/client.ts';
@@ -49,7 +50,7 @@ export function assertRoomFor(site: Site, name: string): void {
 }
 
 /** Tells whether a channel is open or about to be. */
-export const isLasting = ({ state }: ChannelSummary): boolean => ['opening', 'confirming', 'normal'].includes(state);
+export const isLasting = ({ state }: ChannelSummary): boolean => isBeforeClose(state);
 export const isUsable = ({ state, connection }: ChannelSummary): boolean =>
   state === 'normal' && connection === 'online';
 

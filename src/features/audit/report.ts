@@ -1,6 +1,7 @@
 import { commitmentSpec } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
+import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import type { HtlcRows } from '../../../machines/htlc/htlc-table.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
@@ -8,7 +9,6 @@ import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { toMsat, type NodeId } from '../../../protocols/units.ts';
 import { networkOf } from '../../bitcoin/chain/chain-hashes.ts';
 import { isoTime } from '../../common/iso-time.ts';
-import { lifecycleOf } from '../../lightning/channels/lifecycle.ts';
 import type { ChannelReplay } from '../../lightning/channels/replay.ts';
 import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
 import type { AuditHeader } from './header.ts';

@@ -1,4 +1,5 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { hasEnded, lifecycleOf } from '../../../machines/channel/lifecycle.ts';
 import type { HtlcState } from '../../../machines/htlc/htlc.machine.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
@@ -32,7 +33,7 @@ const notYetOurs: ReadonlySet<string> = new Set([
  */
 export function preimagesNotGiven({ value, data, htlcs }: ChannelSnapshot): ReadonlySet<bigint> {
   const ids = new Set<bigint>();
-  if (value.lifecycle === 'closed' || value.lifecycle === 'abandoned') return ids;
+  if (hasEnded(lifecycleOf(value))) return ids;
   const outputs = data.outputs ?? [];
   const isShown = (id: bigint): boolean =>
     outputs.some((row) => isReceived(row, id) && row.kind === 'htlc' && row.spend?.by === 'us');

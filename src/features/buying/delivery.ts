@@ -1,4 +1,5 @@
 /** Tells a purchase what has become of its payment and its channel. Nothing here rests on the provider's word. */
+import { isBeforeClose, isOpen, takesUpdates } from '../../../machines/channel/lifecycle.ts';
 import { DELIVERY_BLOCKS } from '../../../machines/liquidity/purchase.machine.ts';
 import { isFinished, isPending, type Purchase, type PurchaseEvent } from '../../../machines/liquidity/purchase.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -7,7 +8,7 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { leaseStartHeight } from '../selling/lease.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Purchases } from './purchases.ts';
-import { isAlive, isDeep, type Trust } from './trust.ts';
+import { isDeep, type Trust } from './trust.ts';
 
 /** An overdue channel is given up after so many more blocks, as BOLT 2 lets a node forget any funding. */
 const GIVE_UP_BLOCKS = 2_016;
@@ -62,7 +63,7 @@ function channelEvent(
 ): PurchaseEvent | undefined {
   const leftBlocks = leaseEndHeight - parts.feed.height;
   if (channel.lifecycle === 'abandoned') return { type: 'broken', problem: 'the funding never confirmed' };
-  if (!isAlive(channel)) {
+  if (!isBeforeClose(channel.lifecycle)) {
     // This is the turn in which the close began, so the peer's shutdown cannot be an answer to ours.
     const { remoteShutdownScript, failure, ending } = channel.data;
     const isByProvider = remoteShutdownScript !== undefined || failure?.by === 'remote' || ending?.owner === 'remote';
@@ -98,7 +99,7 @@ function orderedChannel(parts: BuyerParts, purchases: Purchases, order: Purchase
   const all = parts.channels.ofPeer(provider).filter((channel) => {
     const { index, data, lifecycle, isConfirmed } = channel;
     if (data.isOpener || index < firstChannelIndex || data.fundingSatoshis < capacitySat) return false;
-    if (lifecycle === 'opening' || !(isConfirmed || isAlive(channel) || lifecycle === 'shuttingDown')) return false;
+    if (lifecycle === 'opening' || !(isConfirmed || isOpen(lifecycle) || takesUpdates(lifecycle))) return false;
     const suitsBetter = (other: Purchase): boolean =>
       isPending(other) && other.capacitySat === data.fundingSatoshis && other.capacitySat > capacitySat;
     return !others.some((other) => other.channelIndex === index || suitsBetter(other));

@@ -2,6 +2,7 @@
 import { equals } from 'uint8arrays';
 import { inboundIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
+import { isOpen } from '../../../machines/channel/lifecycle.ts';
 import { receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
 import { isNearExposureLimit } from '../../../machines/channel/updates/fee-exposure.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
@@ -155,7 +156,7 @@ export class Rooms {
   }
 
   #isOpen(channel: LiveChannel): boolean {
-    return (channel.lifecycle === 'normal' || channel.lifecycle === 'confirming') && !this.#trust.isUnbought(channel);
+    return isOpen(channel.lifecycle) && !this.#trust.isUnbought(channel);
   }
 
   #shareOf(channel: LiveChannel): Share {

@@ -1,4 +1,5 @@
 import { equals } from 'uint8arrays';
+import { isBeforeClose } from '../../../machines/channel/lifecycle.ts';
 import { hasVariation } from '../../../machines/channel/opening/channel-type.ts';
 import { wantsAnnouncement } from '../../../machines/channel/opening/steps.ts';
 import { minimumDepthFor } from '../../../machines/channel/policy.ts';
@@ -30,9 +31,6 @@ export const isDeep = (
   confirmation !== undefined &&
   feed.height - confirmation.blockHeight + 1 >= minimumDepthFor(fundingSatoshis, channelPolicy);
 
-export const isAlive = ({ lifecycle }: LiveChannel): boolean =>
-  lifecycle === 'opening' || lifecycle === 'confirming' || lifecycle === 'normal';
-
 /** Decides which channels this node takes without confirmations for a purchase, and what it receives over them. */
 export class Trust implements JitGate {
   readonly #parts: BuyerParts;
@@ -62,7 +60,7 @@ export class Trust implements JitGate {
     const firstIndex = Math.min(...offered.map(({ firstChannelIndex }) => firstChannelIndex));
     const opened = this.#parts.channels
       .ofPeer(nodeId)
-      .filter((each) => each.index >= firstIndex && isAlive(each) && this.isUnbought(each));
+      .filter((each) => each.index >= firstIndex && isBeforeClose(each.lifecycle) && this.isUnbought(each));
     return opened.length < offered.length;
   }
 

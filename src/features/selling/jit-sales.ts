@@ -1,4 +1,5 @@
 /** Finds or opens a channel for each payment that is held (bLIP 52, "5. Channel Opening And Forwarding"). */
+import { isOpen } from '../../../machines/channel/lifecycle.ts';
 import { chainCostSat, forceCloseExtraSat } from '../../../machines/liquidity/sale-prices.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { maxOf, type Msat } from '../../../protocols/units.ts';
@@ -59,7 +60,7 @@ const hasShrunk = ({ data: { formerFundings = [], splices = [], spliceRequest } 
 
 /** The fee of a small payment does not buy the channel that a large probe has opened. */
 const suits = (sale: Sale, channel: LiveChannel, payment: JitPayment): boolean =>
-  (channel.lifecycle === 'confirming' || channel.lifecycle === 'normal') &&
+  isOpen(channel.lifecycle) &&
   !hasShrunk(channel) &&
   (payment.capacitySat >= sale.capacitySat || payment.feeMsat >= sale.feeMsat) &&
   sharesOver(channel, payment) !== undefined;

@@ -1,4 +1,4 @@
-import { FORCEABLE } from '../../../machines/channel/ending/deadlines.ts';
+import { isForceable, isOpen } from '../../../machines/channel/lifecycle.ts';
 import type { SaleEffect } from '../../../machines/liquidity/sale.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
@@ -108,7 +108,7 @@ export class Provider {
 
   leaseWarning(channel: LiveChannel): string | undefined {
     const blocks = leaseBlocksLeft(this.sales.ofChannel(channel.index), channel, this.#selling.feed.height);
-    if (blocks === 0 || !isOpen(channel)) return undefined;
+    if (blocks === 0 || !isOpen(channel.lifecycle)) return undefined;
     return `the peer has paid for this channel to stay open for ${blocks} more ${blocks === 1 ? 'block' : 'blocks'}`;
   }
 
@@ -197,18 +197,16 @@ export class Provider {
       case 'refund':
         return desk.invoices.withdraw(paymentHash);
       case 'close': {
-        if (channel === undefined || !isOpen(channel)) return;
+        if (channel === undefined || !isOpen(channel.lifecycle)) return;
         const feeratePerKw = feerates.now()?.fundingFeeratePerKw ?? channel.data.openingFeeratePerKw;
         const event = { type: 'close', scriptpubkey: undefined, feeratePerKw } as const;
         return desk.dispatch({ to: 'channel', channelIndex, event });
       }
       case 'forceClose':
-        if (channel === undefined || !FORCEABLE.has(channel.lifecycle)) return;
+        if (channel === undefined || !isForceable(channel.lifecycle)) return;
         return desk.dispatch({ to: 'channel', channelIndex, event: { type: 'forceClose' } });
       case 'unexpected':
         options.logger.error({ sale: id, state, event: effect.event }, 'a sale got an event that it does not expect');
     }
   }
 }
-
-const isOpen = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'normal' || lifecycle === 'confirming';

@@ -1,11 +1,11 @@
 import { staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
+import { hasCommitments } from '../../../machines/channel/lifecycle.ts';
 import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
 import { isPeerAddress } from '../../common/input/peer-address.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
-import type { Lifecycle } from '../channels/lifecycle.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { decodeBackup, encodeBackup, NONCE_BYTES, type BackupOwner } from './backup-codec.ts';
 import { MAX_ADDRESSES, type BackupChannel, type BackupContent } from './backup-content.ts';
@@ -37,9 +37,6 @@ export interface BackupWriterOptions {
   /** Called if the backup could not be written. The writer will try again. */
   readonly onProblem: (error: unknown) => void;
 }
-
-/** In these states, the peer has no commitment with money of ours. */
-const unlisted: ReadonlySet<Lifecycle> = new Set(['opening', 'abandoned', 'closed'] satisfies Lifecycle[]);
 
 /**
  * Keeps the backup file in step with the channels. The file is written when a channel is added, confirmed or over, or
@@ -85,7 +82,7 @@ export class BackupWriter {
 
   /** Call this after the commit of each turn that touched the channel. */
   note({ index, lifecycle, data }: LiveChannel): void {
-    if (unlisted.has(lifecycle)) {
+    if (!hasCommitments(lifecycle)) {
       if (this.#listed.delete(index)) this.#demand();
       return;
     }
@@ -126,7 +123,7 @@ export class BackupWriter {
     const { owner, clock, channels, walletHeight, nextChannelIndex } = this.#options;
     const streams = this.#options.streams();
     const listed = [...channels()].flatMap((channel): BackupChannel[] => {
-      const known = unlisted.has(channel.lifecycle) ? undefined : staticChannelOf(channel.data);
+      const known = hasCommitments(channel.lifecycle) ? staticChannelOf(channel.data) : undefined;
       return known === undefined ? [] : [{ ...known, addresses: this.#addressesOf(channel.nodeId) }];
     });
     this.#addresses.clear();

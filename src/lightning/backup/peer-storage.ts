@@ -1,8 +1,8 @@
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
+import { hasCommitments, lifecycleOf } from '../../../machines/channel/lifecycle.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import { StorageError } from '../../common/storage/database.ts';
-import { lifecycleOf } from '../channels/lifecycle.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { LightningOptions } from '../options.ts';
 import { HeldBlobs, type Standing } from '../peers/held-blobs.ts';
@@ -31,7 +31,7 @@ export class PeerStorage {
       }
     };
     const standingOf = (nodeId: NodeId): Standing => {
-      const funded = channels.ofPeer(nodeId).filter(({ lifecycle, isEnded }) => lifecycle !== 'opening' && !isEnded);
+      const funded = channels.ofPeer(nodeId).filter(({ lifecycle }) => hasCommitments(lifecycle));
       if (funded.length === 0) return 'none';
       return funded.some(({ isConfirmed }) => isConfirmed) ? 'confirmed' : 'unconfirmed';
     };

@@ -1,6 +1,7 @@
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { isEndingOnChain, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
@@ -16,7 +17,6 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
-import { isOwnRevoked } from '../channels/lifecycle.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { commitmentBump, fundingBump } from './channel-bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
@@ -130,7 +130,7 @@ export class Endings {
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
     this.#warn(channel);
-    if (isEnding(channel)) this.update();
+    if (isEndingOnChain(channel.lifecycle)) this.update();
   }
 
   /** Must be called after each block and at the start. */
@@ -181,7 +181,7 @@ export class Endings {
   }
 
   #ending(): LiveChannel[] {
-    return [...this.#options.channels.all()].filter(isEnding);
+    return [...this.#options.channels.all()].filter(({ lifecycle }) => isEndingOnChain(lifecycle));
   }
 
   #request(mempool: MempoolView): SweepRequest {
@@ -196,7 +196,7 @@ export class Endings {
       try {
         const funding = fundingBump(channel, upstreamExpiryOf);
         if (funding !== undefined) fundings.push(funding);
-        if (!isEnding(channel)) continue;
+        if (!isEndingOnChain(channel.lifecycle)) continue;
         // With the preimage nothing is at stake in such an HTLC any more, so outbidding the peer would only pay miners.
         const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
         const ours = channel
@@ -258,5 +258,3 @@ export class Endings {
 /** The channel's name for people. Its index in this node means nothing to them. */
 export const nameOf = ({ data }: LiveChannel): string =>
   data.shortChannelId === undefined ? hexOf(channelIdOf(data)).slice(0, 16) : formatScid(data.shortChannelId);
-
-const isEnding = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'failed' || lifecycle === 'closing';

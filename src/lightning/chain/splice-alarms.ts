@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays/equals';
 import { matchesState } from 'xstate';
+import { takesUpdates } from '../../../machines/channel/lifecycle.ts';
 import { hasDeferredLock } from '../../../machines/channel/splice/fundings.ts';
 import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
@@ -68,7 +69,7 @@ export class SpliceAlarms {
     const { alarms, clock } = this.#options;
     const { index, data } = channel;
     const cancel = this.#timers.get(index);
-    const isDeferred = hasDeferredLock(data) && isOpen(channel);
+    const isDeferred = hasDeferredLock(data) && takesUpdates(channel.lifecycle);
     if (!isDeferred && (data.splices === undefined || !isSigningSplice(channel))) {
       cancel?.();
       if (this.#timers.delete(index)) alarms.clear('splice_stalled', keyOf(channel));
@@ -102,8 +103,6 @@ export class SpliceAlarms {
 
 const keyOf = ({ index }: LiveChannel): string => `splice-${index}`;
 
-const isOpen = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'normal' || lifecycle === 'shuttingDown';
-
 function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet']): string {
   if (hasDeferredLock(channel.data))
     return 'a reorg has removed a splice that both sides have locked, and it has to get its confirmations again';
@@ -120,7 +119,7 @@ function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet'])
 function waitingSplice(channel: LiveChannel): Splice | undefined {
   const splice = leadingSplice(channel.data);
   if (splice === undefined || splice.confirmation !== undefined || isSigningSplice(channel)) return undefined;
-  return isOpen(channel) ? splice : undefined;
+  return takesUpdates(channel.lifecycle) ? splice : undefined;
 }
 
 function waitingAdvice(channel: LiveChannel, splice: Splice, peers: SpliceAlarmsOptions['peers']): string {

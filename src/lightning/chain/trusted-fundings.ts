@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
@@ -102,7 +103,7 @@ export class TrustedFundings {
     if (isThere) this.#absent.delete(channel);
     else this.#absent.add(channel);
     // The output of a channel that ends is also gone if the mempool holds the transaction that spends it.
-    const mayBeSpent = channel.lifecycle === 'failed' || channel.lifecycle === 'closing';
+    const mayBeSpent = isEndingOnChain(channel.lifecycle);
     if (isThere) submit(index, { type: 'fundingSeen' });
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
   }

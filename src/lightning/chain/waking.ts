@@ -1,5 +1,6 @@
 import { createActor, type Actor } from 'xstate';
-import { deadlineFailure, FORCEABLE } from '../../../machines/channel/ending/deadlines.ts';
+import { deadlineFailure } from '../../../machines/channel/ending/deadlines.ts';
+import { isForceable } from '../../../machines/channel/lifecycle.ts';
 import {
   READING_MS,
   wakingMachine,
@@ -135,7 +136,7 @@ export class Waking {
   get #isOverdue(): boolean {
     const { channels, feed } = this.#parts;
     return [...channels.all()].some(
-      (channel) => FORCEABLE.has(channel.lifecycle) && deadlineFailure(channel, feed.height) !== undefined,
+      (channel) => isForceable(channel.lifecycle) && deadlineFailure(channel, feed.height) !== undefined,
     );
   }
 

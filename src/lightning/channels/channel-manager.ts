@@ -3,6 +3,7 @@ import { newChannelData, type ChannelStateValue, type NewChannel } from '../../.
 import { recoveredChannelData, type StaticChannel } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isForgotten } from '../../../machines/channel/failures.ts';
+import type { Lifecycle } from '../../../machines/channel/lifecycle.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
@@ -18,7 +19,6 @@ import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelWorld } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
 import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
-import type { Lifecycle } from './lifecycle.ts';
 import { LiveChannel } from './live-channel.ts';
 
 /** The state of a channel before this turn, and the HTLCs that the turn has changed. */

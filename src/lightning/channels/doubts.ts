@@ -2,6 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/rules.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
 import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
 import { unsecuredSat } from '../../../machines/onchain/claims.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
@@ -157,7 +158,7 @@ export class Doubts {
         ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
         : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
     // A channel that had failed or was closing took no update afterwards, so its commitment is the latest.
-    const open = [...channels.all()].filter(({ lifecycle }) => lifecycle !== 'failed' && lifecycle !== 'closing');
+    const open = [...channels.all()].filter(({ lifecycle }) => !isEndingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
     const event = { type: doubt === 'suspect' ? 'evidence' : 'uncleanStop' } as const;
     database.transaction(() => {

@@ -14,6 +14,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/ending/spending.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { hasEnded, isFunded, lifecycleOf, type Lifecycle } from '../../../machines/channel/lifecycle.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
@@ -42,7 +43,6 @@ import {
   type JournalHead,
   type NewEntry,
 } from './journal.ts';
-import { isFunded, lifecycleOf, type Lifecycle } from './lifecycle.ts';
 
 /** The effects that one event caused, in their order, each with the wire bytes that it became, if any. */
 export interface Outcome {
@@ -150,8 +150,8 @@ export class LiveChannel {
 
   /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */
   get isUsable(): boolean {
-    const isOpen = this.lifecycle === 'normal' && this.value.connection === 'online';
-    return isOpen && !this.isPaused && this.isFunded && !hasDeferredLock(this.data);
+    const isOnline = this.lifecycle === 'normal' && this.value.connection === 'online';
+    return isOnline && !this.isPaused && this.isFunded && !hasDeferredLock(this.data);
   }
 
   /** The channel is quiescent, or on its way there. It is for a minute at most. */
@@ -347,7 +347,7 @@ export class LiveChannel {
 
   /** The channel is over, and the manager drops it from memory. */
   get isEnded(): boolean {
-    return this.lifecycle === 'closed' || this.lifecycle === 'abandoned';
+    return hasEnded(this.lifecycle);
   }
 
   /** Asks the signer for a point, and notes the answer for the journal: a replay has no signer to ask. */

@@ -1,9 +1,9 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { isForceable } from '../../../machines/channel/lifecycle.ts';
 import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { OPEN } from './fee-updater.ts';
 import { boundingEstimate, isNear, type FeeChain } from './feerates.ts';
 
 export interface FeeEstimateOptions {
@@ -57,7 +57,7 @@ export class FeeEstimate {
     const feeratePerKw = this.#feeratePerKw;
     const [known, next] = [estimateOf(data), nextEstimate(data, feeratePerKw)];
     // A peer that is away may repeat an update_fee from the time of the higher estimate.
-    if (!OPEN.has(lifecycle) || isNear(next, known) || (next < known && value.connection !== 'online')) return;
+    if (!isForceable(lifecycle) || isNear(next, known) || (next < known && value.connection !== 'online')) return;
     this.#options.submit(index, { type: 'feeEstimate', feeratePerKw });
   }
 }

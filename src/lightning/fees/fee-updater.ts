@@ -1,4 +1,5 @@
 import { namesClosingFee } from '../../../machines/channel/closing/rules.ts';
+import { isForceable, isOpen } from '../../../machines/channel/lifecycle.ts';
 import { highestProposal } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
@@ -22,15 +23,6 @@ import {
  * the connection, and with it all channels on it.
  */
 const PATIENCE_BLOCKS = 36;
-
-/** The states of a channel that a mutual close can still end. */
-export const OPEN: ReadonlySet<string> = new Set([
-  'confirming',
-  'normal',
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-]);
 
 export interface FeeUpdaterOptions {
   readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
@@ -58,7 +50,7 @@ export class FeeUpdater {
   /** Must be called with each block. Without an estimate the feerates stay, unless the mempool's floor passes them. */
   async update(height: number): Promise<void> {
     const { chain, channels } = this.#options;
-    const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && OPEN.has(lifecycle));
+    const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && isForceable(lifecycle));
     if (paid.length > 0) {
       const commitment = await estimateFor(chain, COMMITMENT_TARGET_BLOCKS);
       const closing = await estimateFor(chain, CLOSING_TARGET_BLOCKS);
@@ -98,7 +90,7 @@ export class FeeUpdater {
       },
     } = channel;
     // A close that has begun keeps its feerate, to which the owner may have agreed.
-    const isBegun = channel.lifecycle !== 'confirming' && channel.lifecycle !== 'normal';
+    const isBegun = !isOpen(channel.lifecycle);
     const wanted = Math.min(todays, Math.max(highestClosingFeerate(channel.data), isBegun ? feeratePerKw : 0));
     const isRefused = feeratePerKw === refusedFeeratePerKw;
     if (isRefused) {

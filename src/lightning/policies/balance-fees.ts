@@ -1,3 +1,4 @@
+import { isOpen } from '../../../machines/channel/lifecycle.ts';
 import {
   DEFAULT_UPDATE_RATE,
   firstStep,
@@ -83,8 +84,7 @@ export class BalanceFees {
 
   #decide(channel: LiveChannel): FeeDecision {
     const { policies, clock } = this.#options;
-    const isOpen = channel.lifecycle === 'confirming' || channel.lifecycle === 'normal';
-    if (!isOpen || policies.of(channel.index).follow === undefined) return { type: 'stay' };
+    if (!isOpen(channel.lifecycle) || policies.of(channel.index).follow === undefined) return { type: 'stay' };
     return followBalance(policies.stepOf(channel.index), shareOf(channel), this.#rate, clock.now());
   }
 

@@ -1,4 +1,5 @@
 /** Lists the amounts that peers could take. Each is listed once, however many peers and ways could take it. */
+import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -53,7 +54,7 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     // The balance includes the offered HTLCs.
     let balanceMsat = data.toLocalMsat;
     // Our own payment loses nothing by waiting. But a channel on chain may hold a forward that was given up upstream.
-    const countsAll = channel.lifecycle === 'failed' || channel.lifecycle === 'closing';
+    const countsAll = isEndingOnChain(channel.lifecycle);
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))

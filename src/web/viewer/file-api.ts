@@ -4,7 +4,7 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { momentView } from '../../api/answers/channels/moment-view.ts';
 import { entryView } from '../../api/answers/channels/part-views.ts';
 import { EndingSearch } from '../../api/answers/closing/ending-entries.ts';
-import { isEnding } from '../../api/answers/closing/why.ts';
+import { hasBegunToEnd } from '../../api/answers/closing/why.ts';
 import { JournalSurvey, type Counted, type Exchange, type Place } from '../../api/journal/survey.ts';
 import { traceJournal } from '../../api/sequence/trace-journal.ts';
 import type { Trace } from '../../api/sequence/trace.ts';
@@ -65,7 +65,7 @@ export class FileApi {
       return point;
     };
     // A later entry may be wrong, which must not hide this one.
-    const ended = isEnding(channel.snapshot.value.lifecycle)
+    const ended = hasBegunToEnd(channel.snapshot.value.lifecycle)
       ? await this.#endings.of(this.#file, INDEX, sequence + 1)
       : undefined;
     const wallet = { ...NO_WALLET, depths: channel.policy };

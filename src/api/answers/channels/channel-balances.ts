@@ -1,4 +1,5 @@
 import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
+import { isEndingOnChain } from '../../../../machines/channel/lifecycle.ts';
 import { simpleCloseTxids } from '../../../../machines/channel/simple-close/closes.ts';
 import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
@@ -34,7 +35,7 @@ export function channelBalances(node: ChannelMoney): ChannelBalances {
   const here = hereOf(node);
   for (const channel of node.channels.all()) {
     const splicingMsat = splicingOf(node, channel);
-    if (isOnChain(channel)) {
+    if (isEndingOnChain(channel.lifecycle)) {
       if (isCloseInWallet(node, channel)) continue;
       const { outputs, totals } = pendingOf(node, shownLive(node, channel), here).view;
       total.closingMsat += toMsat(totals.limboSat) + splicingMsat;
@@ -73,9 +74,6 @@ function splicingOf({ wallet }: ChannelMoney, { data }: LiveChannel): Msat {
     confirmedSplice(data) ?? splicesOf(data).find(({ funding }) => wallet.expects(displayTxid(funding.txid)));
   return toMsat(splice?.contribution.amountSat ?? 0n);
 }
-
-/** Whether a transaction ends the channel: one that exists, or our commitment that waits for a block. */
-const isOnChain = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'failed' || lifecycle === 'closing';
 
 /**
  * Whether the wallet already counts a mutual close that waits for a block. It does once the fee of the close was

@@ -3,6 +3,7 @@ import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../mach
 import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
+import { isEnding, isFunded, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { channelTypeOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { receivableMsat as receivableOf } from '../../../../machines/channel/splice/peer-reserve.ts';
@@ -15,7 +16,6 @@ import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.t
 import { listed } from '../../../common/listed.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
-import { isFunded, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
@@ -56,23 +56,13 @@ export interface ChannelDetails extends EndingParts, ChannelPolicies {
   readonly updates: Pick<ChannelUpdates, 'theirs'>;
 }
 
-/** The states in which a transaction that ends the channel exists, or may exist. */
-const ENDING: ReadonlySet<string> = new Set([
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-  'failed',
-  'fallenBehind',
-  'closing',
-  'closed',
-]);
-
 export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(node)): ChannelSummary {
   const { snapshot, htlcs, committed, error } = shown;
   const { data, value } = snapshot;
-  const pending = ENDING.has(lifecycleOf(value)) ? pendingOf(node, shown, here).view : undefined;
+  const state = lifecycleOf(value);
+  const pending = isEnding(state) || state === 'closed' ? pendingOf(node, shown, here).view : undefined;
   const nodeId = hexOf(data.remoteNodeId);
-  const isNormal = data.remote !== undefined && lifecycleOf(value) === 'normal';
+  const isNormal = data.remote !== undefined && state === 'normal';
   const lacksFunding = isNormal && !isFunded(snapshot);
   const { localMsat, remoteMsat, pending: unsettled } = settlementOf(snapshot, committed);
   const alias = aliasOf(node, nodeId);
@@ -88,7 +78,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     nodeId,
     ...(alias !== undefined && { alias }),
     ...(data.funding && { fundingOutpoint: `${displayTxid(data.funding.txid)}:${data.funding.outputIndex}` }),
-    state: lifecycleOf(value),
+    state,
     stateValue: wholeValue(value),
     connection: value.connection,
     ...((quiescenceOf(value) !== undefined || lacksFunding) && { paused: true }),

@@ -10,7 +10,7 @@ import type { NodeApi } from '../../contract.ts';
 import { closeChannel, type CloseParts } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
-import { isEnding } from '../closing/why.ts';
+import { hasBegunToEnd } from '../closing/why.ts';
 import { defined } from '../payments/payment-views.ts';
 import type { OwnChannels } from '../reads.ts';
 import { findChannel, findLiveChannel } from '../refs/find-channel.ts';
@@ -62,7 +62,7 @@ export function channelsApi(node: ChannelsApiParts): Methods {
         value,
         data: { channelIndex: index },
       } = findChannel(node, ref).snapshot;
-      const ended = isEnding(value.lifecycle) ? await endings.of(node.channelStore, index) : undefined;
+      const ended = hasBegunToEnd(value.lifecycle) ? await endings.of(node.channelStore, index) : undefined;
       // The channel is looked up again, since it may have changed during the search.
       const shown = findChannel(node, ref);
       const length = node.channelStore.journalHead(index)?.length ?? 0;

@@ -2,6 +2,7 @@
 import { wholeValue } from '../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { onSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
@@ -11,7 +12,6 @@ import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { decodedMessage, decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { Hop } from '../../../lightning/channels/hops.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { Moment } from '../../../lightning/channels/moment.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { leadingSplice, spliceProgress } from '../../../lightning/channels/splicing/splice-progress.ts';

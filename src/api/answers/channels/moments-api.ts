@@ -9,7 +9,7 @@ import type { NodeApi } from '../../contract.ts';
 import { ApiError } from '../../errors.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
-import { isEnding } from '../closing/why.ts';
+import { hasBegunToEnd } from '../closing/why.ts';
 import type { EndingParts } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
 import { momentView } from './moment-view.ts';
@@ -43,7 +43,7 @@ export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
       const keys = options.signer.channel(index);
       const localPoint: PerCommitmentPoint = (number) =>
         moment.channel.localPoint(number) ?? keys.perCommitmentPoint(number);
-      const ended = isEnding(moment.channel.snapshot.value.lifecycle) ? await endings.of(store, index) : undefined;
+      const ended = hasBegunToEnd(moment.channel.snapshot.value.lifecycle) ? await endings.of(store, index) : undefined;
       const path = await paths.of(index, moment);
       return {
         // The view has the final channel id, since nobody knows the channel by its temporary one.

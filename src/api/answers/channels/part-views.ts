@@ -1,13 +1,13 @@
 /** Shows the parts of a channel that need nothing of its node. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeEntry } from '../../../lightning/channels/decoded.ts';
 import { sentWith } from '../../../lightning/channels/entry-words.ts';
 import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { Output } from '../../contract.ts';
 
 type JournalEntryView = Output<'journal'>['entries'][number];

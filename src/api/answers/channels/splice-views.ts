@@ -2,13 +2,13 @@
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { minimumDepthFor } from '../../../../machines/channel/policy.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
 import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import {

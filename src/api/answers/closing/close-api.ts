@@ -1,7 +1,12 @@
 import { equals } from 'uint8arrays';
-import { FORCEABLE } from '../../../../machines/channel/ending/deadlines.ts';
 import type { CloseCommand } from '../../../../machines/channel/events.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import {
+  isClosingCooperatively,
+  isEndingOnChain,
+  isForceable,
+  isOpen,
+} from '../../../../machines/channel/lifecycle.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
@@ -80,7 +85,7 @@ function checkPromise({ options }: CloseParts, { data }: LiveChannel, address: s
 
 /** The transaction that ends the channel, if no block holds it yet. */
 export function waitingTxid(node: CloseParts, channel: LiveChannel): DisplayTxid | undefined {
-  if (channel.lifecycle !== 'failed' && channel.lifecycle !== 'closing') return undefined;
+  if (!isEndingOnChain(channel.lifecycle)) return undefined;
   const { closing } = pendingOf(node, shownLive(node, channel)).view;
   return closing?.confirmations === 0 ? closing.txid : undefined;
 }
@@ -109,9 +114,9 @@ async function closeTogether(
   const { chain, chainName } = node.options;
   await checkRelayed(chain, feeratePerKw);
   const { lifecycle } = channel;
-  const isBegun = lifecycle === 'shuttingDown' || lifecycle === 'negotiatingClose' || lifecycle === 'signingClose';
+  const isBegun = isClosingCooperatively(lifecycle);
   if (isBegun && feeratePerKw !== undefined && address === undefined) return changeFee(node, channel, feeratePerKw);
-  if (lifecycle !== 'normal' && lifecycle !== 'confirming') throw refusal(node, channel, false);
+  if (!isOpen(lifecycle)) throw refusal(node, channel, false);
   // The close would wait for ever, and take no payments meanwhile (BOLT 2, "Closing Initiation: shutdown").
   if (channel.data.splices !== undefined && !hasViableSplice(channel.data)) {
     const message = 'a cooperative close has to wait for the pending splice, which can never confirm';
@@ -175,7 +180,7 @@ async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Outpu
   // A channel that has failed while it was in doubt has not broadcast its commitment yet.
   const wasWithheld =
     own !== undefined && node.doubts.end('ownerCloses', [channel]).length > 0 && lifecycle === 'failed';
-  if ((!FORCEABLE.has(lifecycle) && !wasWithheld && !canReplaceClose(node, channel)) || own === undefined)
+  if ((!isForceable(lifecycle) && !wasWithheld && !canReplaceClose(node, channel)) || own === undefined)
     throw refusal(node, channel, true);
   await node.dispatcher.inTurn((turn) => {
     turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'forceClose' } });

@@ -6,6 +6,7 @@ import { feerateOf } from '../../../../machines/channel/commitments/balances.ts'
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../../machines/channel/ending/found-splices.ts';
+import { isOwnRevoked, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-close/closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
@@ -13,7 +14,6 @@ import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
-import { isOwnRevoked, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import type { StateValue } from '../../fields.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';

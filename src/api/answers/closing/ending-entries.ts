@@ -2,7 +2,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { letOthersWork } from '../../../common/runtime/other-work.ts';
 import type { JournalEntry, Journals } from '../../../lightning/channels/journal.ts';
-import { isEnding } from './why.ts';
+import { hasBegunToEnd } from './why.ts';
 
 /**
  * The number of entries that one search reads before other work of this process gets its turn, and the most that it
@@ -67,7 +67,7 @@ async function lookBack(store: Journals, channelIndex: number, length: number): 
     const from = Math.max(start, begin - PAGE);
     const page = store.journal(channelIndex, from, begin - from);
     begin = from;
-    if (page.some(({ entry: { transitions } }) => 'lifecycle' in transitions && !isEnding(transitions.lifecycle)))
+    if (page.some(({ entry: { transitions } }) => 'lifecycle' in transitions && !hasBegunToEnd(transitions.lifecycle)))
       break;
     await letOthersWork();
   }
@@ -78,7 +78,7 @@ function take({ moves, revocations }: Found, entry: JournalEntry): void {
   const { event, wire, transitions, sequence } = entry;
   if ('lifecycle' in transitions) {
     // Earlier entries belong to another ending, which a reorg has undone.
-    if (!isEnding(transitions.lifecycle)) moves.length = 0;
+    if (!hasBegunToEnd(transitions.lifecycle)) moves.length = 0;
     else moves.push(entry);
   }
   if (event.type !== 'message' || event.name !== 'revoke_and_ack' || wire === undefined) return;

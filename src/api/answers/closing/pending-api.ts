@@ -1,6 +1,7 @@
 import { FORMAT } from '../../../../machines/channel/commitments/balances.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
+import { lifecycleOf, takesUpdates } from '../../../../machines/channel/lifecycle.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { openerCost } from '../../../../machines/commitment/fees.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
@@ -10,7 +11,6 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { NodeApi, Output } from '../../contract.ts';
@@ -34,16 +34,6 @@ type Deadline = Pending['deadlines'][number];
 const NEAR_BLOCKS = 24;
 /** The number of journal entries that are searched for the channel's last change of state. */
 const JOURNAL_SEARCH = 500;
-
-/** The states of a channel that is closing or must close. */
-const CLOSING: ReadonlySet<string> = new Set([
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-  'failed',
-  'fallenBehind',
-  'closing',
-]);
 
 /** The API's view of everything that waits for the chain. */
 export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionParts): Pick<NodeApi, 'pending'> {
@@ -98,8 +88,6 @@ function otherTransactions(
       ...(feeSat !== undefined && { feeSat }),
     }));
 }
-
-export const isClosing = ({ lifecycle }: LiveChannel): boolean => CLOSING.has(lifecycle);
 
 /** The alarms that are raised now, each with advice. */
 export function alarmsOf(node: RaisedAlarms): AlarmView[] {
@@ -193,7 +181,7 @@ export function forcedCost({ data }: LiveChannel, own: BuiltCommitment): { delay
 export function deadlinesOf(channel: Pick<LiveChannel, 'data' | 'value' | 'htlcs'>, height: number): Deadline[] {
   const { data, value, htlcs } = channel;
   const lifecycle = lifecycleOf(value);
-  if (lifecycle !== 'normal' && lifecycle !== 'shuttingDown') return [];
+  if (!takesUpdates(lifecycle)) return [];
   const { shortChannelId } = data;
   return [...htlcs.rows()]
     .filter(({ details }) => details.cltvExpiry - height <= NEAR_BLOCKS)

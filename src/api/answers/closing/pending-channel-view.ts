@@ -2,6 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
+import { hasLostRace, isPendingOpen, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { outputsOfCommitment } from '../../../../machines/onchain/ending-outputs.ts';
@@ -10,7 +11,6 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { failureWords, peersWords } from '../../../lightning/channels/entry-words.ts';
-import { hasLostRace, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { offlineNote } from '../channels/splice-views.ts';
@@ -43,7 +43,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
   const outputs = outputViews(rowsOf(subject, from.height), outlookOf(data, from));
   const contestedSat = contestedOf(subject, outputs);
   const fees = feesOf(subject, outputs, from);
-  const opening = lifecycle === 'opening' || lifecycle === 'confirming';
+  const opening = isPendingOpen(lifecycle);
   const { shortChannelId, failure, confirmation } = data;
   const view: PendingChannel = {
     channelId: hexOf(channelIdOf(data)),

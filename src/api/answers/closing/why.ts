@@ -1,11 +1,17 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
+import {
+  hasEnded,
+  hasLostRace,
+  isEnding,
+  isOwnRevoked,
+  type Lifecycle,
+} from '../../../../machines/channel/lifecycle.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../protocols/wire/text.ts';
 import { peersWords } from '../../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../../lightning/channels/journal.ts';
-import { hasLostRace, isOwnRevoked } from '../../../lightning/channels/lifecycle.ts';
 import type { Output } from '../../contract.ts';
 import { closingKindOf, closingText, type PendingSubject } from './closing-view.ts';
 import type { EndingEntries } from './ending-entries.ts';
@@ -13,28 +19,20 @@ import type { EndingEntries } from './ending-entries.ts';
 export type Why = NonNullable<Output<'channel'>['why']>;
 type Evidence = Why['evidence'][number];
 
-/** The states of the lifecycle in which the channel ends. */
-const ENDING: ReadonlySet<string> = new Set([
-  'shuttingDown',
-  'negotiatingClose',
-  'signingClose',
-  'failed',
-  'fallenBehind',
-  'closing',
-  'closed',
-  'abandoned',
-]);
-
 /** Explains why a channel failed, closes or is closed, with the journal entries that show it. */
 export function whyOf(snapshot: PendingSubject['snapshot'], { moves, revocations }: EndingEntries): Why | undefined {
-  if (!isEnding(snapshot.value.lifecycle)) return undefined;
+  if (!hasBegunToEnd(snapshot.value.lifecycle)) return undefined;
   return {
     text: `${sentence(snapshot, moves)}.`,
     evidence: [...revocationIn(snapshot.data, revocations), ...moves.map((entry) => evidenceOf(entry, snapshot))],
   };
 }
 
-export const isEnding = (lifecycle: unknown): boolean => ENDING.has(stateOf(lifecycle));
+/** Tells whether the channel is ending or has ended. It takes the region's whole value, as a journal's entry has it. */
+export function hasBegunToEnd(lifecycle: unknown): boolean {
+  const state = stateOf(lifecycle) as Lifecycle;
+  return isEnding(state) || hasEnded(state);
+}
 
 /** The outermost state of the lifecycle. */
 function stateOf(lifecycle: unknown): string {

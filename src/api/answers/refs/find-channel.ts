@@ -1,10 +1,10 @@
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ApiError } from '../../errors.ts';
 import { parseChannelRef, type ChannelRef } from '../../fields.ts';

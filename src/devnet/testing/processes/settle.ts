@@ -1,5 +1,6 @@
 /** Brings a mesh on processes to rest. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { hasEnded } from '../../../../machines/channel/lifecycle.ts';
 import { defaultAnnouncerTimes } from '../../../lightning/gossip/announcer-times.ts';
 import type { Output } from '../../../sdk/client/client.ts';
 import { STARTS_AT_ONCE, type Cluster } from '../../cluster/cluster.ts';
@@ -71,7 +72,7 @@ export async function underWay({ chain, nodes }: Cluster): Promise<{ channels: C
     }
     for (const channel of (await client.channels()).channels) {
       const { state: life, connection, numHtlcs, channelId, shortChannelId = channelId } = channel;
-      if (life === 'closed' || life === 'abandoned') continue;
+      if (hasEnded(life)) continue;
       channels.push(channel);
       if (life === 'normal' && connection === 'online' && numHtlcs === 0) continue;
       unsettled.push(`${name}'s channel ${shortChannelId} is ${life} and ${connection}, with ${numHtlcs} HTLCs`);

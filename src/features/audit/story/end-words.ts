@@ -1,8 +1,8 @@
 /** Tells how a channel stands or has ended, and what became of its HTLCs and its money. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { hasForceClosed, isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
-import { hasForceClosed, lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { hasLostState, totalOf, wasUsed } from './flow.ts';
 import { endingOf, type Ending, type Payout } from './payouts.ts';
 import type { ChannelFacts } from './record.ts';
@@ -45,7 +45,7 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
     return ['The channel has failed', 'the channel failed, and this node has no commitment to broadcast'];
   if (lifecycle === 'failed')
     return ['This node is force closing the channel', `${forceClosed(data)}; no block holds its commitment yet`];
-  if (lifecycle === 'opening' || lifecycle === 'confirming' || lifecycle === 'normal') {
+  if (isBeforeClose(lifecycle)) {
     const headline = lifecycle === 'normal' ? 'The channel is open' : 'The channel is being opened';
     return isFunded ? [headline] : [headline, 'no block holds its funding yet'];
   }

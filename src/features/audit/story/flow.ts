@@ -2,9 +2,9 @@
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../../machines/channel/ending/found-splices.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import type { FormerFunding } from '../../../../machines/channel/splice/splice-data.ts';
 import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { REASONS, type Payout } from './payouts.ts';
 import { parties, type FlowSplice, type Move, type Party, type Share } from './types.ts';

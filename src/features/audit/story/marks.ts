@@ -1,7 +1,7 @@
 /** Finds what is worth a mark on the plot of a channel's balances. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { lifecycleOf, type Lifecycle } from '../../../lightning/channels/lifecycle.ts';
+import { isBeforeClose, lifecycleOf, type Lifecycle } from '../../../../machines/channel/lifecycle.ts';
 import { takingOf } from '../../../lightning/channels/settlement.ts';
 import { END_NAMES, endingOf } from './payouts.ts';
 import type { PlotMark } from './types.ts';
@@ -15,10 +15,6 @@ const ENTERED: Partial<Record<Lifecycle, string>> = {
 };
 
 const TAKINGS = { claimed: 'HTLC claimed', timedOut: 'HTLC timed out', punished: 'penalty' } as const;
-
-/** Tells whether a channel is in use, or on its way there. */
-export const isBeforeClose = (lifecycle: Lifecycle): boolean =>
-  lifecycle === 'opening' || lifecycle === 'confirming' || lifecycle === 'normal';
 
 export function marksBetween(before: ChannelSnapshot, after: ChannelSnapshot): Mark[] {
   return [

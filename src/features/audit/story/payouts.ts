@@ -4,13 +4,13 @@ import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding, readTransaction } from '../../../../machines/channel/ending/found-splices.ts';
 import { isMutualClose } from '../../../../machines/channel/ending/spending.ts';
+import { isOwnRevoked } from '../../../../machines/channel/lifecycle.ts';
 import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import { anchorScript, p2wsh } from '../../../../machines/commitment/scripts.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { OutputHtlc, OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { maxOf, sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
-import { isOwnRevoked } from '../../../lightning/channels/lifecycle.ts';
 import { confirmedCommitment, takingOf } from '../../../lightning/channels/settlement.ts';
 import type { Party } from './types.ts';
 

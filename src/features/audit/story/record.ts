@@ -1,12 +1,12 @@
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import type { JournalEntry } from '../../../lightning/channels/journal.ts';
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
 import type { ChannelReplay } from '../../../lightning/channels/replay.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
-import { isBeforeClose, marksBetween } from './marks.ts';
+import { marksBetween } from './marks.ts';
 import type { BalancePlot, PlotMark, PlotPoint } from './types.ts';
 
 const MOST_POINTS = 400;

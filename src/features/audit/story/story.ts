@@ -1,5 +1,5 @@
 /** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
-import { lifecycleOf } from '../../../lightning/channels/lifecycle.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { outputsSentence, sharesText, standingOf } from './end-words.ts';
 import { balancesOf, firstCapacityOf, flowSplicesOf, hasLostState, sharesOf, wasUsed } from './flow.ts';
 import { openingText, paymentsText, splicesText } from './life-words.ts';

@@ -1,5 +1,6 @@
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import { isOpen } from '../../../../machines/channel/lifecycle.ts';
 import { scidFromParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channel-manager.ts';
@@ -28,4 +29,4 @@ export const lacksAlias = ({ data, lifecycle, value }: LiveChannel): boolean =>
   data.localAlias === undefined &&
   hasNegotiated(data, 'option_scid_alias') &&
   value.connection === 'online' &&
-  (lifecycle === 'confirming' || lifecycle === 'normal');
+  isOpen(lifecycle);

@@ -1,13 +1,13 @@
 import { matchesState } from 'xstate';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
-import { lifecycleOf } from '../lifecycle.ts';
 import { mayLackReplacements } from './splice-plans.ts';
 
 export interface SpliceProgress {

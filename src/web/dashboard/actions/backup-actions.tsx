@@ -1,5 +1,6 @@
 /** Downloads the static channel backup. The node cannot know who keeps a copy, so the browser notes its own. */
 import { signal } from '@preact/signals';
+import { isOpen } from '../../../../machines/channel/lifecycle.ts';
 import type { NodeClient, Output } from '../api/types.ts';
 import { download } from '../lib/download.ts';
 import { counted } from '../lib/text.ts';
@@ -15,9 +16,7 @@ const downloads = signal(stored());
 /** Returns when this browser last downloaded a node's backup, and how many of today's channels that file lacks. */
 export function lastDownload({ nodeId, liquidity }: Output<'overview'>) {
   const { timeMs, channelIds = [] } = downloads.value[nodeId] ?? {};
-  const missing = liquidity.filter(
-    ({ state, channelId }) => ['confirming', 'normal'].includes(state) && !channelIds.includes(channelId),
-  );
+  const missing = liquidity.filter(({ state, channelId }) => isOpen(state) && !channelIds.includes(channelId));
   return { timeMs, numMissing: missing.length };
 }
 

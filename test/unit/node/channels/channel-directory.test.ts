@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Lifecycle } from '../../../../machines/channel/lifecycle.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
-import type { Lifecycle } from '../../../../src/lightning/channels/lifecycle.ts';
 import type { ChannelUpdates } from '../../../../src/lightning/gossip/own/channel-updates.ts';
 import { channelDirectory } from '../../../../src/lightning/payments/channel-directory.ts';
 import type { ForwardingPolicies } from '../../../../src/lightning/policies/forwarding-policies.ts';

@@ -1,15 +1,15 @@
-import type { FundingSpent } from '../../../../../machines/channel/events.ts';
 /**
  * Words the event of an entry. A channel may refuse or ignore any event, so each phrase that claims a result looks at
  * the channel's data for it.
  */
+import type { FundingSpent } from '../../../../../machines/channel/events.ts';
+import { isOwnRevoked } from '../../../../../machines/channel/lifecycle.ts';
 import { shortened } from '../../../../../protocols/harmless-text.ts';
 import { decodeMessage, type Message } from '../../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../../protocols/wire/text.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { peersWords } from '../../../../lightning/channels/entry-words.ts';
-import { isOwnRevoked } from '../../../../lightning/channels/lifecycle.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { confirmations, type Scene } from './scene.ts';
 import {

@@ -7,9 +7,9 @@ import {
   FUNDING_TIMEOUT_BLOCKS,
   OPENING_TIMEOUT_MS,
 } from '../../../../../machines/channel/ending/deadlines.ts';
+import { lifecycleOf } from '../../../../../machines/channel/lifecycle.ts';
 import { depthNeeded } from '../../../../../machines/channel/opening/maturity.ts';
 import { listed } from '../../../../common/listed.ts';
-import { lifecycleOf } from '../../../../lightning/channels/lifecycle.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { chainNext } from './on-chain.ts';
 import { confirmations, named, type Scene } from './scene.ts';

@@ -1,6 +1,6 @@
 /** Tells an entry of a channel's journal in one sentence: what happened, what can come next, and until when. */
+import { lifecycleOf } from '../../../../../machines/channel/lifecycle.ts';
 import { listed } from '../../../../common/listed.ts';
-import { lifecycleOf } from '../../../../lightning/channels/lifecycle.ts';
 import type { Moment } from '../../../../lightning/channels/moment.ts';
 import type { PendingOutput } from '../../closing/pending-view.ts';
 import { causeOf } from './cause.ts';

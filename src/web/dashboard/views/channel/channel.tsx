@@ -1,4 +1,5 @@
 import { useEffect, useMemo } from 'preact/hooks';
+import { hasClosingTransaction, hasEnded } from '../../../../../machines/channel/lifecycle.ts';
 import { DOUBT_WARNINGS } from '../../../../common/doubt-warnings.ts';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
@@ -131,7 +132,7 @@ function Head(props: {
   const { shortChannelId, state, connection } = shown;
   const peerName = nameOr(alias, nodeId);
   const isPaused = typeof shown.stateValue === 'object' && typeof shown.stateValue['quiescence'] === 'object';
-  const isOver = state === 'closing' || state === 'closed' || state === 'abandoned';
+  const isOver = hasClosingTransaction(state) || hasEnded(state);
   return (
     <div class="page-head">
       <h1>Channel with {peerName}</h1>

@@ -2,6 +2,7 @@
  * Describes the mesh for drawing: nodes, the channels between them, and each side's balance. It is made from the
  * answers of the APIs.
  */
+import { isPendingOpen } from '../../../../../machines/channel/lifecycle.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import type { Implementation } from '../../../../devnet/cluster/choices.ts';
@@ -212,8 +213,8 @@ function channelOf(channel: Summary, ownId: string): MeshChannel {
   };
 }
 
-function lookOf(state: string, connection: string): ChannelLook {
-  if (state === 'opening' || state === 'confirming') return 'opening';
+function lookOf(state: Summary['state'], connection: string): ChannelLook {
+  if (isPendingOpen(state)) return 'opening';
   if (state !== 'normal') return 'closing';
   return connection === 'online' ? 'open' : 'offline';
 }
