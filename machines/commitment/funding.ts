@@ -1,4 +1,3 @@
-import { address, type Network } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import { fundingScript, p2wsh } from './scripts.ts';
@@ -19,11 +18,6 @@ export interface FundingSignature {
 export function fundingOutput(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8Array): FundingOutput {
   const witnessScript = fundingScript(fundingPubkeyA, fundingPubkeyB);
   return { witnessScript, scriptPubkey: p2wsh(witnessScript) };
-}
-
-/** Returns the bech32 address of the funding output. */
-export function fundingAddress(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8Array, network: Network): string {
-  return address.fromOutputScript(fundingOutput(fundingPubkeyA, fundingPubkeyB).scriptPubkey, network);
 }
 
 /** Returns the witness that spends the funding output. Commitment and closing transactions use the same one. */

@@ -93,28 +93,10 @@ export function completeCommitment(
 }
 
 /**
- * Adds the witness to the HTLC transaction of `built.htlcs[index]`. HTLC-success (a received HTLC) needs the preimage.
- * Throws `CommitmentError` with the code `wrong_preimage` when the preimage is missing, does not hash to the payment
- * hash, or was given for an offered HTLC.
- */
-export function completeHtlcTransaction(
-  built: BuiltCommitment,
-  index: number,
-  localSignature: Uint8Array,
-  remoteSignature: Uint8Array,
-  paymentPreimage?: Uint8Array,
-): Transaction {
-  const output = htlcAt(built, index);
-  return withWitness(
-    output.transaction,
-    htlcWitness(built.parameters.format, output, localSignature, remoteSignature, paymentPreimage),
-  );
-}
-
-/**
  * Returns the witness of an HTLC transaction's input, for a caller who first adds other inputs to the transaction. The
- * local signature must be one of SIGHASH_ALL over the final transaction. Arguments and errors are those of
- * `completeHtlcTransaction`.
+ * local signature must be one of SIGHASH_ALL over the final transaction. HTLC-success (a received HTLC) needs the
+ * preimage. Throws `CommitmentError` with the code `wrong_preimage` when the preimage is missing, does not hash to the
+ * payment hash, or was given for an offered HTLC.
  */
 export function htlcWitness(
   format: CommitmentFormat,

@@ -13,8 +13,6 @@ export interface Revocations {
   readonly secrets: Uint8Array;
 }
 
-export const NO_REVOCATIONS: Revocations = { count: 0, secrets: new Uint8Array() };
-
 /** Returns the secrets of a store that a tower lacks if it knows the first `knownCount` revocations. */
 export const newSecrets = (store: SecretStore, knownCount: number): Uint8Array[] =>
   store.filter(({ index }) => index <= secretIndex(knownCount)).map(({ secret }) => secret);

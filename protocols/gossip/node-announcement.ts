@@ -2,14 +2,7 @@ import { harmless } from '../harmless-text.ts';
 import { WireError } from '../wire/errors.ts';
 import type { MessageOf } from '../wire/messages.ts';
 import { encodeAddresses } from './addresses.ts';
-import {
-  encodeGossip,
-  requireSignatures,
-  signedHash,
-  type GossipOf,
-  type Sign,
-  type SignatureClaim,
-} from './gossip-message.ts';
+import { encodeGossip, signedHash, type GossipOf, type Sign, type SignatureClaim } from './gossip-message.ts';
 import type { NodeAddress } from './node-address.ts';
 
 /** A node announces this about itself. */
@@ -45,11 +38,6 @@ export function signNodeAnnouncement(node: NodeDescription, signWithNodeKey: Sig
 export function nodeAnnouncementClaims(gossip: GossipOf<'node_announcement'>): SignatureClaim[] {
   const { signature, nodeId } = gossip.message;
   return [{ field: 'signature', signature, hash: signedHash(gossip), key: nodeId }];
-}
-
-/** Throws `GossipError` if the node has not signed the announcement. */
-export function verifyNodeAnnouncement(gossip: GossipOf<'node_announcement'>): void {
-  requireSignatures(nodeAnnouncementClaims(gossip));
 }
 
 /** Writes an alias as 32 bytes of UTF-8, filled up with zeros. Throws `WireError` for a longer one. */

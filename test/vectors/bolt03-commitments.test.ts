@@ -13,7 +13,6 @@ import { deriveCommitmentKeys, derivePrivateKey } from '../../machines/commitmen
 import {
   commitmentSighash,
   completeCommitment,
-  completeHtlcTransaction,
   htlcSighash,
   verifyCommitmentSignatures,
 } from '../../machines/commitment/signatures.ts';
@@ -21,6 +20,7 @@ import type { CommitmentFormat, CommitmentHtlc } from '../../machines/commitment
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { noble } from '../../protocols/crypto/noble.ts';
 import { libsecp256k1 } from '../../protocols/crypto/secp256k1.ts';
+import { completeHtlcTransaction } from '../harness/channel/htlc-transaction.ts';
 import anchorCases from './data/bolt03-commitments-anchors.json' with { type: 'json' };
 import legacy from './data/bolt03-commitments-legacy.json' with { type: 'json' };
 

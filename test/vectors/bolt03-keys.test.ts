@@ -1,10 +1,10 @@
 import { bech32 } from '@scure/base';
-import { networks, payments, script, Transaction } from 'bitcoinjs-lib';
+import { address, networks, payments, script, Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { CommitmentError } from '../../machines/commitment/errors.ts';
-import { fundingAddress, fundingOutput } from '../../machines/commitment/funding.ts';
+import { fundingOutput } from '../../machines/commitment/funding.ts';
 import {
   EMPTY_SECRET_STORE,
   generateSecret,
@@ -34,7 +34,7 @@ describe('funding output', () => {
     const { witnessScript, scriptPubkey } = fundingOutput(a, b);
     expect(toString(witnessScript, 'hex')).toBe(funding['funding witness script']);
     expect(scriptPubkey).toEqual(output?.script);
-    const { prefix, words } = bech32.decode(fundingAddress(a, b, networks.regtest));
+    const { prefix, words } = bech32.decode(address.fromOutputScript(scriptPubkey, networks.regtest));
     expect([prefix, words[0]]).toEqual(['bcrt', 0]);
     expect(Uint8Array.from(bech32.fromWords(words.slice(1)))).toEqual(output?.script.subarray(2));
   });

@@ -3,8 +3,14 @@ import { expect, test } from 'vitest';
 import { decodeAddresses } from '../../protocols/gossip/addresses.ts';
 import { verifyChannelAnnouncement } from '../../protocols/gossip/channel-announcement.ts';
 import { updateDirection, isDisabled, verifyChannelUpdate } from '../../protocols/gossip/channel-update.ts';
-import { decodeGossip, signedHash, type GossipName, type GossipOf } from '../../protocols/gossip/gossip-message.ts';
-import { decodeAlias, verifyNodeAnnouncement } from '../../protocols/gossip/node-announcement.ts';
+import {
+  decodeGossip,
+  requireSignatures,
+  signedHash,
+  type GossipName,
+  type GossipOf,
+} from '../../protocols/gossip/gossip-message.ts';
+import { decodeAlias, nodeAnnouncementClaims } from '../../protocols/gossip/node-announcement.ts';
 import { formatScid } from '../../protocols/gossip/short-channel-id.ts';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
 import vectors from './data/gossip-mainnet.json' with { type: 'json' };
@@ -34,7 +40,7 @@ test('a channel_update of mainnet is that of the node which its direction names'
 
 test('a node_announcement of mainnet is valid', () => {
   const node = load('node_announcement', vectors.node_announcement);
-  expect(() => verifyNodeAnnouncement(node)).not.toThrow();
+  expect(() => requireSignatures(nodeAnnouncementClaims(node))).not.toThrow();
   expect(decodeAlias(node.message.alias)).toBe('The_Leavings');
   const address = { type: 'ipv4', host: '142.59.100.253', port: 9735 };
   expect(decodeAddresses(node.message.addresses).addresses).toEqual([address]);

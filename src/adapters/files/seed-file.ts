@@ -112,12 +112,9 @@ export function readSeedFile(folder: string, passphrase?: string): string {
 }
 
 /**
- * Returns the mnemonic in a user's text file, which may also be the seed file of another data folder. Throws `KeysError`
- * (`invalid_mnemonic`, or `seed_encrypted`), or `InputError`.
+ * Returns the mnemonic in a user's text file, which may also be the seed file of another data folder, and the birth
+ * height beside it. Throws `KeysError` (`invalid_mnemonic`, or `seed_encrypted`), or `InputError`.
  */
-export const readWordsFile = (path: string): string => readWrittenSeed(path).words;
-
-/** Does what `readWordsFile` does, and also returns the birth height that stands beside the words. */
 export function readWrittenSeed(path: string): { readonly words: string; readonly birthHeight: number | undefined } {
   const text = readTextFile(path, MAX_WORDS_BYTES);
   return { words: mnemonicIn(text, path), birthHeight: birthHeightIn(text) };

@@ -112,7 +112,7 @@ export function undoHalfAdoption(path: string): void {
   }
 }
 
-/** Copies what can be read of the channels' journals out of a damaged database. */
+// Copies what can be read of the channels' journals out of a damaged database.
 
 type Row = Record<string, SqlValue> & { readonly sequence: number };
 

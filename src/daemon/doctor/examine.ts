@@ -175,7 +175,7 @@ async function examineTower({ api, premises }: Examined, isUp: boolean): Promise
   return { findings, alarms };
 }
 
-/** Judges the node's Lightning peers, and the graph that it loads from them. */
+// Judges the node's Lightning peers, and the graph that it loads from them.
 
 type Peers = Output<'peers'>['peers'];
 

@@ -145,7 +145,7 @@ function dateOf({ seed, date }: MeshOptions): number | 'today' {
   );
 }
 
-/** Gives the option `rates` of `startMesh` to all nodes. */
+// Gives the option `rates` of `startMesh` to all nodes.
 
 /** Returns the settings for nodes in this process. Throws `MeshError`. */
 export function meshRates(options: RateOptions = {}): RateSettings {

@@ -232,7 +232,7 @@ export class Books {
   }
 }
 
-/** Names the money that went to cold storage. It has left the node's accounts, but its owner still has it. */
+// Names the money that went to cold storage. It has left the node's accounts, but its owner still has it.
 
 /**
  * Takes what each transaction paid to cold storage out of its withdrawals. A sweep has none: all that it did not pay to
@@ -269,10 +269,8 @@ function withColdEntries(entries: readonly ChainEntry[], paid: ReadonlyMap<Displ
   });
 }
 
-/**
- * Books the funding of a zero-conf channel from its opening, if the wallet has paid it. Such a channel may pay at once,
- * and would be below zero until a block holds the funding.
- */
+// Books the funding of a zero-conf channel from its opening, if the wallet has paid it. Such a channel may pay at once,
+// and would be below zero until a block holds the funding.
 
 /** Returns the entry that gives such a channel our first share. The fee and a push count with the block, as ever. */
 function earlyFunding(
@@ -295,7 +293,7 @@ const withWalletSide = (entry: BookEntry): BookEntry[] => [
   entry,
 ];
 
-/** Books the end of a zero-conf channel that carried payments, and that the node gave up since no block took its funding. */
+// Books the end of a zero-conf channel that carried payments, and that the node gave up since no block took its funding.
 
 /**
  * Returns an entry for each such channel before `endMs`, by its index. The entry takes back all that payments have moved

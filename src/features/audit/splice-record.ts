@@ -112,7 +112,7 @@ export class SpliceRecord {
   }
 }
 
-/** Lists the fundings of a channel from its opening on. */
+// Lists the fundings of a channel from its opening on.
 
 /** The last three are those of splices that are not locked. A `signing` one lacks the peer's tx_signatures. */
 export type FundingStatus = 'former' | 'current' | 'signing' | 'pending' | 'confirmed';

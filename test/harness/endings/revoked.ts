@@ -2,10 +2,11 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
-import { completeHtlcTransaction, htlcSighash } from '../../../machines/commitment/signatures.ts';
+import { htlcSighash } from '../../../machines/commitment/signatures.ts';
 import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';
 import { signedCommitment } from '../../../src/lightning/channels/channel-wire.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
+import { completeHtlcTransaction } from '../channel/htlc-transaction.ts';
 
 /** What a cheater keeps of a state, to use it once it is revoked. */
 export interface CommitmentCopy {

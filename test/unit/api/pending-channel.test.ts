@@ -7,12 +7,7 @@ import { buildCommitment, type BuiltCommitment } from '../../../machines/commitm
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Here } from '../../../src/api/answers/closing/closing-view.ts';
 import { deadlinesOf } from '../../../src/api/answers/closing/pending-api.ts';
-import {
-  noTotals,
-  pendingView,
-  totalsOf,
-  type PendingView,
-} from '../../../src/api/answers/closing/pending-channel-view.ts';
+import { pendingView, totalsOf, type PendingView } from '../../../src/api/answers/closing/pending-channel-view.ts';
 import { pendingChannel } from '../../../src/api/contract/pending-types.ts';
 import { renderPendingBody } from '../../../src/cli/render/pending.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
@@ -27,6 +22,8 @@ import {
   reachNormal,
   type Party,
 } from '../../harness/channel/pair.ts';
+
+const noTotals = { limboSat: 0n, recoveredSat: 0n, lostSat: 0n, feesSat: 0n };
 
 const depths = { reasonableDepth: 6, irrevocableDepth: 100 };
 const here = (height: number, changes: Partial<Here> = {}): Here => ({

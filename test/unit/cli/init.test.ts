@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { readSeedFile, readWordsFile, seedFileState } from '../../../src/adapters/files/seed-file.ts';
+import { readSeedFile, readWrittenSeed, seedFileState } from '../../../src/adapters/files/seed-file.ts';
 import {
   isWord,
   readAlias,
@@ -183,7 +183,7 @@ describe('runnel init for a script', () => {
     ]);
     const { config } = loadConfig({ dataDir: node() });
     expect(config.chain).toMatchObject({ rpcUser: 'me', rpcPassword: 'a "b"' });
-    expect(readSeedFile(node(), config.passphrase)).toBe(readWordsFile(words()));
+    expect(readSeedFile(node(), config.passphrase)).toBe(readWrittenSeed(words()).words);
     for (const path of [words(), join(node(), 'seed'), join(node(), 'runneld.toml')])
       expect(statSync(path).mode & 0o777).toBe(0o600);
   });
@@ -201,7 +201,7 @@ describe('runnel init for a script', () => {
       'alias = "mine"\n',
       'older',
     ]);
-    expect(readSeedFile(node())).toBe(readWordsFile(`${words()}.2`));
+    expect(readSeedFile(node())).toBe(readWrittenSeed(`${words()}.2`).words);
   });
 
   it('takes back what it wrote if a later file cannot be written, so that it can be run again', async () => {

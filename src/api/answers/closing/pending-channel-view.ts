@@ -70,8 +70,6 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
   return { view, fees };
 }
 
-export const noTotals: Totals = { limboSat: 0n, recoveredSat: 0n, lostSat: 0n, feesSat: 0n };
-
 /** The sums over all channels. The fees are passed in, since one transaction may serve several channels. */
 export function totalsOf(channels: readonly PendingChannel[], feesSat: Sat): Totals {
   const of = (key: keyof Totals): Sat => sumOf(channels.map(({ totals }) => totals[key] ?? 0n));

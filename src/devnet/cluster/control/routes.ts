@@ -107,7 +107,6 @@ function inputOf<Schema extends z.ZodType>(schema: Schema, request: HttpInput): 
 }
 
 /** Adds the control server's routes for chain and time. */
-
 function addChainRoutes({ get, post, answer }: Routes, control: ClusterControl): void {
   get('/cluster/chain', () => control.chain.status());
   post('/cluster/mine', inputs.mineInput, ({ blocks }) => control.mine(blocks));
@@ -124,7 +123,6 @@ function addChainRoutes({ get, post, answer }: Routes, control: ClusterControl):
 }
 
 /** Adds the control server's routes by which a node keeps HTLCs and gives them back. */
-
 function addHoldRoutes({ answer }: Routes, control: ClusterControl): void {
   const keep = async (name: string, terms: Input<'keephtlcs'>) => {
     const node = control.node(name);
@@ -137,14 +135,13 @@ function addHoldRoutes({ answer }: Routes, control: ClusterControl): void {
   answer('/cluster/nodes/:name/release', nodeInput, ({ name }) => keep(name, { share: 0 }));
 }
 
-/** Adds the control server's routes that list, play and steer lessons. */
-
 export interface Teaching {
   readonly lessons: Lessons;
   /** Returns the cluster as it is now. */
   readonly room: () => Classroom;
 }
 
+/** Adds the control server's routes that list, play and steer lessons. */
 function addLessonRoutes({ get, post }: Routes, control: ClusterControl, { lessons, room }: Teaching): void {
   const listed = catalog.map(({ name, title, summary, numSteps }): LessonInfo => ({ name, title, summary, numSteps }));
   get('/cluster/lessons', () => ({ lessons: listed }));
@@ -159,7 +156,6 @@ function addLessonRoutes({ get, post }: Routes, control: ClusterControl, { lesso
 }
 
 /** Adds the control server's routes that shape, cut and mend links. */
-
 function addLinkRoutes({ post }: Routes, control: ClusterControl): void {
   post('/cluster/links/shape', linkInput, ({ a, b, ...shape }) =>
     control.onLinks([a, b], (plan) => plan.shape(a, b, shape)),
@@ -173,13 +169,12 @@ function addLinkRoutes({ post }: Routes, control: ClusterControl): void {
   post('/cluster/links/heal', z.strictObject({}), () => control.onLinks([], (plan) => plan.heal()));
 }
 
-/** Adds the routes that show and change which nodes and channels a cluster has. */
-
 const newNodeInput = fields('a node', {
   ...nodeShape,
   channels: z.array(channelSchema, { error: 'expected a list of channels' }).max(MAX_NODES).default([]),
 });
 
+/** Adds the routes that show and change which nodes and channels a cluster has. */
 function addTopologyRoutes({ get, post, remove }: Routes, topology: LayoutControl): void {
   get('/cluster/topology', async () => asJson(await topology.survey()));
   get('/cluster/topology/yaml', async () => ({ text: await topologyText(await topology.survey(), 'yaml') }));

@@ -100,8 +100,6 @@ class MessageStream implements Stream {
   }
 }
 
-/** Adds the control server's routes for snapshots and saved files. */
-
 const snapshotInput = z.strictObject({
   id: z.string().regex(/^[0-9]{1,9}$/, { error: "expected a snapshot's id, such as 1" }),
 });
@@ -112,6 +110,7 @@ const saveInput = z.strictObject({
   }),
 });
 
+/** Adds the control server's routes for snapshots and saved files. */
 function addSnapshotRoutes({ get, post, answer }: Routes, snapshots: ClusterSnapshots): void {
   get('/cluster/snapshots', async () => ({ snapshots: snapshots.list() }));
   answer('/cluster/snapshots', z.strictObject({}), () => snapshots.take());

@@ -95,10 +95,8 @@ async function replay(rpc: ChainRpc, { records, mempool }: MeshImage['chain']): 
   for (const raw of mempool) await rpc.call('sendrawtransaction', [hexOf(raw), 0]).catch(() => {});
 }
 
-/**
- * Takes out of a saved mesh where its nodes listened. The mesh that was saved, or another from the same file, may still
- * run there with the same keys. Its nodes would take ours for their peers with an old state, and close the channels.
- */
+// Takes out of a saved mesh where its nodes listened. The mesh that was saved, or another from the same file, may still
+// run there with the same keys. Its nodes would take ours for their peers with an old state, and close the channels.
 
 /** A node makes the image of its graph again from the other tables. */
 const DROPPED = /^(peers|peers_said|gossip_image|gossip_changed_\w+)$/;

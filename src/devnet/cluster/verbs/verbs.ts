@@ -13,8 +13,6 @@ import { snapshotVerbs } from './snapshot-verbs.ts';
 import { topologyVerbs } from './topology-verbs.ts';
 import { numberIn, type ClusterVerb } from './verb.ts';
 
-/** The verbs by which a node of a running cluster keeps HTLCs. */
-
 const pathOf = (node: string, verb: string): string => `/cluster/nodes/${encodeURIComponent(node)}/${verb}`;
 
 const hold: ClusterVerb = {
@@ -57,6 +55,7 @@ const release: ClusterVerb = {
   },
 };
 
+/** The verbs by which a node of a running cluster keeps HTLCs. */
 const holdVerbs: readonly ClusterVerb[] = [hold, release];
 
 const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])[] = [

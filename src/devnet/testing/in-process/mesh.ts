@@ -85,7 +85,6 @@ function inProcessMesh(host: MeshHost): TestMesh {
 }
 
 /** Gives a mesh in this process its commands for links. */
-
 function inProcessLinks(host: MeshHost): LinkCommands {
   host.keep('links', linkStateSchema, {
     save: () => host.simulation.links.state,

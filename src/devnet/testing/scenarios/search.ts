@@ -125,7 +125,7 @@ export async function shrunk(
   return failureOf(scenario, smallest, only);
 }
 
-/** Leaves steps out of a failing seed for as long as it still fails in the same way. */
+// Leaves steps out of a failing seed for as long as it still fails in the same way.
 
 /** A seed is played again this often at most. */
 const MAX_RUNS = 200;

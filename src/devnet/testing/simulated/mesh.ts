@@ -339,7 +339,7 @@ export class Mesh {
   }
 }
 
-/** Tells the problems that a hard world causes for sound nodes from those that show a fault in a node. */
+// Tells the problems that a hard world causes for sound nodes from those that show a fault in a node.
 
 /** These alarms report the world, not the node: its chain, its miners, its wallet's funds. */
 const ALARMS = [

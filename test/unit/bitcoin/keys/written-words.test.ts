@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
-import { readWordsFile, writeSeedFile } from '../../../../src/adapters/files/seed-file.ts';
+import { readWrittenSeed, writeSeedFile } from '../../../../src/adapters/files/seed-file.ts';
 import { KeysError } from '../../../../src/bitcoin/keys/errors.ts';
 import { generateMnemonic } from '../../../../src/bitcoin/keys/mnemonic.ts';
 import { birthHeightIn, wordsIn } from '../../../../src/bitcoin/keys/written-words.ts';
@@ -103,17 +103,19 @@ describe('seed words', () => {
     it('are read in each encoding that names itself', () => {
       for (const bytes of Object.values(saved(`${WORDS}\r\n`))) {
         writeFileSync(path, bytes);
-        expect(readWordsFile(path)).toBe(WORDS);
+        expect(readWrittenSeed(path).words).toBe(WORDS);
       }
     });
 
     it('are read from the seed file of a node, if it is not encrypted', () => {
       const randomBytes = (size: number): Uint8Array => new Uint8Array(size);
       writeSeedFile(folder, WORDS, { randomBytes });
-      expect(readWordsFile(path)).toBe(WORDS);
+      expect(readWrittenSeed(path).words).toBe(WORDS);
       rmSync(path);
       writeSeedFile(folder, WORDS, { randomBytes, passphrase: 'x' });
-      expect(() => readWordsFile(path)).toThrow(/is an encrypted seed file: put it into the data folder as `seed`/);
+      expect(() => readWrittenSeed(path).words).toThrow(
+        /is an encrypted seed file: put it into the data folder as `seed`/,
+      );
     });
   });
 });

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { perCommitmentSecret, secretStoreOf } from '../../../../machines/commitment/secrets.ts';
-import { addRevocations, newSecrets, NO_REVOCATIONS, secretOf } from '../../../../machines/tower/revocations.ts';
+import { addRevocations, newSecrets, secretOf, type Revocations } from '../../../../machines/tower/revocations.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { encodeLndMessage } from '../../../../protocols/watchtower/lnd-messages.ts';
@@ -58,7 +58,7 @@ describe('the revocations that a tower keeps', () => {
     const steps = fc.array(fc.integer({ min: 1, max: 100_000 }), { minLength: 1, maxLength: 6 });
     fc.assert(
       fc.property(steps, fc.nat(), (sizes, draw) => {
-        let kept = NO_REVOCATIONS;
+        let kept: Revocations = { count: 0, secrets: new Uint8Array() };
         const counts = [0];
         for (const size of sizes) {
           const knownCount = counts[draw % counts.length]!;

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readWordsFile } from '../../../../src/adapters/files/seed-file.ts';
+import { readWrittenSeed } from '../../../../src/adapters/files/seed-file.ts';
 import { generateMnemonic } from '../../../../src/bitcoin/keys/mnemonic.ts';
 import { contract } from '../../../../src/features/all/contract.ts';
 import { BackupError } from '../../../../src/lightning/backup/errors.ts';
@@ -98,7 +98,7 @@ describe('a file with the 24 words', () => {
       `\n  ${mnemonic.replaceAll(' ', '   ')}`,
     ]) {
       writeFileSync(path, text);
-      expect(readWordsFile(path)).toBe(mnemonic);
+      expect(readWrittenSeed(path).words).toBe(mnemonic);
     }
   });
 
@@ -110,7 +110,7 @@ describe('a file with the 24 words', () => {
   ])('is refused with %s, and what it holds is not repeated', (_, text) => {
     const path = join(folder, 'words');
     writeFileSync(path, text);
-    const read = (): string => readWordsFile(path);
+    const read = (): string => readWrittenSeed(path).words;
     expect(read).toThrow(expect.objectContaining({ code: 'invalid_mnemonic' }));
     try {
       read();
@@ -121,6 +121,8 @@ describe('a file with the 24 words', () => {
   });
 
   it('must be there', () => {
-    expect(() => readWordsFile(join(folder, 'none'))).toThrow(expect.objectContaining({ code: 'file_unreadable' }));
+    expect(() => readWrittenSeed(join(folder, 'none')).words).toThrow(
+      expect.objectContaining({ code: 'file_unreadable' }),
+    );
   });
 });

@@ -7,13 +7,13 @@ import { perCommitmentSecret } from '../../../../machines/commitment/secrets.ts'
 import {
   commitmentSighash,
   completeCommitment,
-  completeHtlcTransaction,
   htlcSighash,
   verifyCommitmentSignatures,
 } from '../../../../machines/commitment/signatures.ts';
 import type { CommitmentSpec } from '../../../../machines/commitment/spec.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { completeHtlcTransaction } from '../../../harness/channel/htlc-transaction.ts';
 import {
   alice,
   anySpec,

@@ -6,8 +6,14 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import * as announcement from '../../../../protocols/gossip/channel-announcement.ts';
 import * as update from '../../../../protocols/gossip/channel-update.ts';
 import { GossipError } from '../../../../protocols/gossip/errors.ts';
-import { decodeGossip, encodeGossip, isGossip, signedHash } from '../../../../protocols/gossip/gossip-message.ts';
-import type { Gossip } from '../../../../protocols/gossip/gossip-message.ts';
+import {
+  decodeGossip,
+  encodeGossip,
+  isGossip,
+  requireSignatures,
+  signedHash,
+  type Gossip,
+} from '../../../../protocols/gossip/gossip-message.ts';
 import * as node from '../../../../protocols/gossip/node-announcement.ts';
 import { formatScid, parseScid, scidFromParts, scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import { WireError } from '../../../../protocols/wire/errors.ts';
@@ -61,7 +67,7 @@ const described = node.signNodeAnnouncement(
 /** All that a receiver verifies. */
 function verify(gossip: Gossip): void {
   if (isGossip(gossip, 'channel_announcement')) announcement.verifyChannelAnnouncement(gossip);
-  else if (isGossip(gossip, 'node_announcement')) node.verifyNodeAnnouncement(gossip);
+  else if (isGossip(gossip, 'node_announcement')) requireSignatures(node.nodeAnnouncementClaims(gossip));
   else if (isGossip(gossip, 'channel_update')) update.verifyChannelUpdate(gossip, bob.nodeId);
 }
 

@@ -106,7 +106,7 @@ function closingCostSat({ commitment }: Closing): Sat {
   return balanceSat - (output?.amountSat ?? 0n);
 }
 
-/** Checks that each payment request which went out without a warning was paid, if an honest payer had a route. */
+// Checks that each payment request which went out without a warning was paid, if an honest payer had a route.
 
 /** A payment that never reached the payee had no route, unless the payer had a channel for it, or no peer could have sent it. */
 function causeOf({ amountMsat, peersMsat, payerMsat, offeredMsat, isRefused }: Trial): string | undefined {

@@ -181,7 +181,7 @@ function simpleFeeSat(ends: readonly ChannelEnd[], own: ChannelData): bigint {
     : 0n;
 }
 
-/** Holds what the ends of a channel say about its splices against the transactions in the blocks. */
+// Holds what the ends of a channel say about its splices against the transactions in the blocks.
 
 /** Returns the outputs of a channel's fundings from its opening on, or undefined for one that no block has. */
 function fundingCoins({ snapshot: { data } }: ChannelEnd, ledger: Ledger): (Coin | undefined)[] {
