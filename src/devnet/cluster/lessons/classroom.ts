@@ -1,4 +1,5 @@
 /** Declares what a lesson is, and what it may do to a mesh. A cluster offers that, and so can a mesh in one process. */
+import { hasEnded } from '../../../../machines/channel/lifecycle.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { ApiError } from '../../../api/errors.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
@@ -53,7 +54,7 @@ export async function endsIn(room: Classroom): Promise<End[]> {
   const members = room.members();
   const lists = members.map(async ({ name, client }) =>
     (await client.channels()).channels
-      .filter(({ state }) => state !== 'closed' && state !== 'abandoned')
+      .filter(({ state }) => !hasEnded(state))
       .map((channel) => {
         const peer = members.find(({ id }) => id === channel.nodeId)?.name ?? channel.nodeId;
         return { name, peer, ...channel };
