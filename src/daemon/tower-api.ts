@@ -89,14 +89,12 @@ export function towerApi(parts: TowerApiParts): TowerApi {
           ...tower.own.breaches().map((breach) => breachView(breach, aliases.get(breach.ownNodeId))),
           ...guests.breaches().map((breach) => breachView(breach, names.get(breach.invitationId))),
         ],
-        alarms: alarms
-          .list()
-          .map(({ code, message, sinceMs, advice }) => ({
-            code,
-            message,
-            sinceMs,
-            advice: adviceOn({ code, advice }),
-          })),
+        alarms: alarms.list().map(({ code, message, sinceMs, advice }) => ({
+          code,
+          message,
+          sinceMs,
+          advice: adviceOn({ code, advice }),
+        })),
       };
     },
 
