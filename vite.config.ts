@@ -38,6 +38,7 @@ export default defineConfig(({ mode }) => ({
   build: {
     outDir: mode === 'demo' ? '../../../dist/demo' : '../../../dist/dashboard',
     emptyOutDir: true,
+    license: { fileName: 'LICENSES.txt' },
     target: 'es2022',
     // The page's policy forbids anything that stands in the page itself.
     assetsInlineLimit: 0,

@@ -31,6 +31,7 @@ export default defineConfig({
   build: {
     outDir: 'dist/viewer',
     target: 'es2022',
+    license: { fileName: 'LICENSES.txt' },
     reportCompressedSize: false,
     lib: {
       entry: 'src/web/viewer/web/main.tsx',

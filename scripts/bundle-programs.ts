@@ -6,6 +6,8 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
+import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
+import { lazyHttp } from './bundling/lazy-http.ts';
 import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
 import { inAscii } from './bundling/one-byte.ts';
@@ -28,8 +30,8 @@ const THREADS = { 'node-thread': 'src/daemon/embedded/thread/main.js' };
 
 /** These packages load binaries from their own folders. */
 const WITH_BINARIES = ['@photostructure/sqlite', 'secp256k1', 'tiny-secp256k1'];
-/** A process must share these with the app that it tests: bitcore-lib throws at a second copy, and vitest has state. */
-const ONCE_A_PROCESS = ['bitcore-lib', 'vitest'];
+/** A process must share vitest, which has state, with the app that it tests. */
+const ONCE_A_PROCESS = ['vitest'];
 /** In a bundle, `import()` of a package in CommonJS gives nothing but its default export. */
 const COMMON_JS_ON_DEMAND = ['socks', 'yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
@@ -88,7 +90,7 @@ async function bundle(sources: Readonly<Record<string, string>>): Promise<string
     minifyWhitespace: true,
     lineLimit: 120,
     legalComments: 'none',
-    plugins: [ownUrls, sharedErrors, leftOut, oneCopy],
+    plugins: [ownUrls, sharedErrors, leftOut, oneCopy, bitcoreInterpreter, lazyHttp],
     metafile: true,
     logLevel: 'warning',
   });

@@ -65,3 +65,9 @@ compile() {
   # The build of the dashboard empties its folder, so the charts move there afterwards.
   wait "$pages" && [ "$status" -eq 0 ] && mv dist/charts dist/dashboard/ && touch dist/.built
 }
+
+# Declares the types of the exports, and leaves what they do not reach out of the package. Each further checker would infer
+# the types of the charts and the API again.
+prepare_package() {
+  node_modules/.bin/tsc -p tsconfig.types.json --checkers 1 && node dist/scripts/trim-package.js
+}

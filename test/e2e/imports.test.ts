@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { compilePrograms, repo } from '../harness/cluster/programs.ts';
+import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
 
 /** Prints what the imports have added or replaced: globals, their members, libp2p's keys, and listeners of the process. */
 const script = `
@@ -28,7 +28,6 @@ const script = `
 it('importing the exports of the package patches nothing in an app', { timeout: 600_000 }, () => {
   compilePrograms();
   const args = ['--no-warnings', '--input-type=module', '-e', script, ...Object.keys(manifest.exports)];
-  const changed = JSON.parse(execFileSync(process.execPath, args, { cwd: repo, encoding: 'utf8' })) as string[];
-  // The embedded chain of the testing libraries loads bitcore-lib, which notes its version there.
-  expect(changed).toEqual(['globalThis._bitcore']);
+  const changed = JSON.parse(execFileSync(oldestNode, args, { cwd: repo, encoding: 'utf8' })) as string[];
+  expect(changed).toEqual([]);
 });

@@ -4,14 +4,15 @@
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
 import { obstacle, rehearse } from '../../scripts/bench/first-day/rehearse.ts';
 import { findChromium } from '../harness/browser.ts';
-import { repo } from '../harness/cluster/programs.ts';
+import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
 import { failingTests, typed, withBug, writeHundredTests, writeIn } from '../harness/example-shop.ts';
 
@@ -45,8 +46,10 @@ let installed: Promise<string> | undefined;
 /** The tests share this project, since an installation takes long. */
 const projectFromFile = (): Promise<string> => (installed ??= projectWith('from file', tarball));
 
+const packageIn = (project: string, ...names: string[]): string => join(project, 'node_modules/runnel', ...names);
+
 const filesOf = (project: string): string[] =>
-  readdirSync(join(project, 'node_modules/runnel'), { recursive: true, encoding: 'utf8' })
+  readdirSync(packageIn(project), { recursive: true, encoding: 'utf8' })
     .filter((path) => !path.startsWith('node_modules'))
     // The names of the dashboard's scripts end in a hash, which differs with the folder where they were made.
     .map((path) => path.replace(/-[\w-]{8}(?=\.(?:js|css))/, ''))
@@ -54,36 +57,68 @@ const filesOf = (project: string): string[] =>
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "runnel's package "));
-  // A fresh clone, with the packages that `npm ci` has installed in this checkout.
-  await run(folder, 'git', 'clone', '--quiet', repo, 'clone');
-  symlinkSync(join(repo, 'node_modules'), at('clone/node_modules'));
-  const said = await npm(at('clone'), 'pack', '--pack-destination', folder);
+  compilePrograms();
+  vi.stubEnv('PATH', `${dirname(oldestNode)}${delimiter}${process.env.PATH}`);
+  // This checkout is built already. The installation from the repository builds a fresh clone.
+  const said = await npm(repo, 'pack', '--pack-destination', folder);
   // npm first shows what it runs, then the name of the file.
   tarball = at(said.trimEnd().split('\n').at(-1)!);
 }, TIMEOUT_MS);
 afterAll(() => {
+  vi.unstubAllEnvs();
   if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
 }, TIMEOUT_MS);
 
 describe('the package', () => {
-  it('is the same from the repository as from a file, and has what runs', { timeout: TIMEOUT_MS }, async () => {
-    const [fromFile, fromGit] = [await projectFromFile(), await projectWith('from git', `git+file://${repo}`)];
-    expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
-    expect(filesOf(fromFile)).toEqual(
-      expect.arrayContaining([
-        'dist/dashboard/index.html',
-        'dist/programs/LICENSES.txt',
-        'dist/src/sdk/client/client.d.ts',
-      ]),
-    );
-    expect(filesOf(fromFile).filter((path) => /^(src|test|docs|scripts)\b|\.map$|(?<!\.d)\.ts$/.test(path))).toEqual(
-      [],
-    );
-    expect(await run(fromGit, 'npx', 'runnel', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
+  it(
+    'has the same files from the last commit as from `npm pack`, without sources',
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const [fromFile, fromGit] = [await projectFromFile(), await projectWith('from git', `git+file://${repo}`)];
+      expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
+      expect(filesOf(fromFile)).toEqual(
+        expect.arrayContaining([
+          'dist/dashboard/index.html',
+          'dist/dashboard/LICENSES.txt',
+          'dist/viewer/LICENSES.txt',
+          'dist/programs/LICENSES.txt',
+          'dist/src/sdk/client/client.d.ts',
+        ]),
+      );
+      const needless = /^(src|test|scripts|dist\/src\/cli)\b|\.map$|^dist.*(?<!\.d)\.ts$/;
+      expect(filesOf(fromFile).filter((path) => needless.test(path))).toEqual([]);
+      expect(await run(fromGit, 'npx', 'runnel', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
+    },
+  );
+
+  it('has every file that its README and its other pages link to or show', { timeout: TIMEOUT_MS }, async () => {
+    const project = await projectFromFile();
+    const pages = filesOf(project).filter((path) => path.endsWith('.md'));
+    const targets = pages.flatMap((page) => {
+      const prose = readFileSync(packageIn(project, page), 'utf8').replaceAll(/^```[^]*?^```$/gm, '');
+      return [...prose.matchAll(/\]\((?![a-z]+:)([^()\s#]+)/g)].map(([, link = '']) => join(dirname(page), link));
+    });
+    expect(targets).toEqual(expect.arrayContaining(['docs/start.md', 'docs/screenshots/audit-viewer.png']));
+    expect(targets.filter((path) => !existsSync(packageIn(project, path)))).toEqual([]);
   });
 
+  it(
+    'loads each export, and the thread that checks signatures, with the installed packages alone',
+    async () => {
+      const project = await projectFromFile();
+      // vitest is the project's own choice. The example shop has it.
+      const names = Object.keys(manifest.exports)
+        .filter((path) => path !== './vitest')
+        .map((path) => join('runnel', path));
+      const worker = './node_modules/runnel/dist/src/adapters/threads/signature-worker.js';
+      const script = `for (const name of process.argv.slice(1)) await import(name); console.log('loaded');`;
+      expect(await run(project, oldestNode, '--input-type=module', '-e', script, ...names, worker)).toBe('loaded\n');
+    },
+    TIMEOUT_MS,
+  );
+
   it('has types that hold in a project of its own', { timeout: TIMEOUT_MS }, async () => {
-    const project = at('from file');
+    const project = await projectFromFile();
     writeFileSync(
       join(project, 'typed.ts'),
       `import { createClient, findApi, type Output } from 'runnel/client';
@@ -112,23 +147,14 @@ describe('the package', () => {
     writeFileSync(join(project, 'shop.ts'), sample);
     const check = (file: string, ...flags: string[]): Promise<string> => {
       const tsc = join(repo, 'node_modules/typescript/bin/tsc');
-      return run(project, process.execPath, tsc, '--noEmit', '--strict', '--target', 'es2022', ...flags, file);
+      return run(project, oldestNode, tsc, '--noEmit', '--strict', '--target', 'es2022', ...flags, file);
     };
     await check('typed.ts', '--types', '', '--module', 'nodenext');
     await check('typed.ts', '--types', '', '--module', 'esnext', '--moduleResolution', 'bundler');
     // The types of servers need those of Node.js.
     await npm(project, 'install', '--save-dev', '@types/node');
-    cpSync(at('clone/examples/one-process-shop/server.ts'), join(project, 'one-process.ts'));
+    cpSync(packageIn(project, 'examples/one-process-shop/server.ts'), join(project, 'one-process.ts'));
     await check('shop.ts', '--types', 'node', '--module', 'nodenext', 'one-process.ts');
-  });
-
-  it.each([
-    ['runnel/client', 'createClient'],
-    ['runnel/pay', 'payer'],
-    ['runnel/stream', 'StreamPayee'],
-  ])('lets scripts in the checkout import %s by the same name', async (module, name) => {
-    const script = `import('${module}').then((all) => console.log(typeof all.${name}))`;
-    expect(await run(repo, process.execPath, '-e', script)).toBe('function\n');
   });
 
   it('runs a cluster, pays, draws and audits from any folder', { timeout: TIMEOUT_MS }, async () => {
@@ -146,7 +172,7 @@ describe('the package', () => {
       expect(await page.text()).toContain('<div id="app">');
 
       const alice = (...args: string[]): Promise<string> => run(folder, at('mesh/bin/alice'), ...args);
-      const script = join(at('from file'), 'shop.js');
+      const script = join(await projectFromFile(), 'shop.js');
       writeFileSync(
         script,
         `import { createClient, findApi } from 'runnel/client';
@@ -157,7 +183,7 @@ describe('the package', () => {
          for await (const event of events) if (event.type === 'invoice' && event.status === 'paid') break;
          console.log('paid');`,
       );
-      const shop = spawn(process.execPath, [script, at('mesh/carol')], { stdio: ['ignore', 'pipe', 'inherit'] });
+      const shop = spawn(oldestNode, [script, at('mesh/carol')], { stdio: ['ignore', 'pipe', 'inherit'] });
       let said = '';
       shop.stdout.setEncoding('utf8').on('data', (text: string) => (said += text));
       const ended = once(shop, 'close');
@@ -180,7 +206,7 @@ describe('the package', () => {
         const node = await openNode(${options});
         console.log((await node.invoice({ amountMsat: 250_000n })).invoice);
         await node.close();`;
-      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', app)).toMatch(/^lnbcrt\w+\n$/);
+      expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', app)).toMatch(/^lnbcrt\w+\n$/);
 
       // The packages of Nostr relays that the tests use are absent here.
       const connect = `import { startMesh } from 'runnel/testing';
@@ -188,7 +214,7 @@ describe('the package', () => {
         console.log((await mesh.alice.createnwc()).uri);
         await mesh.stop();`;
       const connection = /^nostr\+walletconnect:/;
-      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', connect)).toMatch(connection);
+      expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', connect)).toMatch(connection);
       expect(await alice('nwc', 'create')).toMatch(connection);
 
       expect(await alice('statechart', 'channel')).toContain('<title>Channel</title>');
@@ -212,11 +238,11 @@ describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespa
     'finds its peers, pays and is paid, and pays after a night and after two weeks',
     { timeout: TIMEOUT_MS },
     async () => {
-      const program = join(await projectFromFile(), 'node_modules/runnel');
+      const program = packageIn(await projectFromFile());
       const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };
       const steps: string[] = [];
       onTestFailed(() => void process.stderr.write(`${steps.join('\n')}\n`));
-      const report = await rehearse(at('clone'), plan, (step) => steps.push(step));
+      const report = await rehearse(repo, plan, (step) => steps.push(step), oldestNode);
 
       expect(report.bitcoinPeers).toEqual(['deaf', 'fork', 'honest', 'knots', 'pruned', 'silent', 'slow', 'stalled']);
       expect(report.gossipPeers).toEqual(['lnd', 'lnd', 'ldk']);
@@ -247,7 +273,7 @@ describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, (
 
   // The tests above have installed the package here, so npm adds only the runners.
   beforeAll(async () => {
-    cpSync(at('clone/examples/shop'), shop(), { recursive: true });
+    cpSync(packageIn(await projectFromFile(), 'examples/shop'), shop(), { recursive: true });
     cpSync(tarball, join(shop(), 'vendor', basename(tarball)));
     await npm(shop(), 'install');
   }, TIMEOUT_MS);

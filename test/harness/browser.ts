@@ -1,12 +1,16 @@
 /** Somebody who looks at the dashboard: headless Chromium, driven by what a person sees and does. */
-import { AxeBuilder } from '@axe-core/playwright';
+import axe from 'axe-core';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { describe } from 'vitest';
 import { findChromium, startBrowser } from '../../scripts/bench/viewer/chromium.ts';
 
 export { findChromium, startBrowser };
 
-const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
+const RULES = {
+  all: { type: 'tag', values: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'] },
+  // Only these rules can judge a page differently in another theme.
+  contrast: { type: 'rule', values: ['color-contrast', 'link-in-text-block'] },
+};
 
 export type Role = Parameters<Page['getByRole']>[0];
 
@@ -109,9 +113,12 @@ export class Visitor {
   }
 
   /** What axe finds against WCAG 2.2 AA, or against its contrast alone, each as a line. */
-  async accessibilityProblems(of: 'all' | 'contrast' = 'all'): Promise<string[]> {
-    const axe = new AxeBuilder({ page: this.page });
-    const { violations } = await (of === 'all' ? axe.withTags(RULES) : axe.withRules('color-contrast')).analyze();
+  async accessibilityProblems(of: keyof typeof RULES = 'all'): Promise<string[]> {
+    for (const frame of this.page.frames())
+      if (await frame.evaluate("typeof axe === 'undefined'")) await frame.evaluate(`${axe.source}; undefined`);
+    // Axe would also describe each element that passes, which takes longer than its checks.
+    const options = JSON.stringify({ runOnly: RULES[of], resultTypes: ['violations'] });
+    const violations = await this.page.evaluate<axe.Result[]>(`axe.run(${options}).then((all) => all.violations)`);
     return violations.flatMap(({ id, nodes }) =>
       nodes.map(({ html, failureSummary }) => `${id}: ${html.slice(0, 160)} ${failureSummary ?? ''}`),
     );

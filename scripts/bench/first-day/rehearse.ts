@@ -53,7 +53,12 @@ function easedBundles(root: string, checkpointSeconds: number): [path: string, t
  * Plays the story with the stand-ins of a built checkout. Rejects with the ends of the nodes' logs if a step fails, and
  * then leaves their folder.
  */
-export async function rehearse(checkout: string, plan: Plan, onStep: (step: string) => void): Promise<Report> {
+export async function rehearse(
+  checkout: string,
+  plan: Plan,
+  onStep: (step: string) => void,
+  node: string = process.execPath,
+): Promise<Report> {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-first-day-'));
   const checkpointSeconds = Math.floor(Date.now() / 1_000) - (plan.numHeaders + 1) * BLOCK_SECONDS;
   const setting: Setting = { folder, checkpointSeconds, ...plan };
@@ -63,7 +68,7 @@ export async function rehearse(checkout: string, plan: Plan, onStep: (step: stri
     writeFileSync(copy, text);
     return [copy, path];
   });
-  const world = [process.execPath, join(checkout, 'dist/scripts/bench/first-day/world.js'), JSON.stringify(setting)];
+  const world = [node, join(checkout, 'dist/scripts/bench/first-day/world.js'), JSON.stringify(setting)];
   const child = spawn('unshare', inNamespace(...mounts, '--', ...world), { env });
   const ended = once(child, 'close');
   let errors = '';

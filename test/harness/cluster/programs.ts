@@ -10,6 +10,9 @@ import type { Edge } from '../../../src/devnet/cluster/topology.ts';
 
 export const repo = resolve(import.meta.dirname, '../../..');
 
+/** Where the tests run on a later Node.js, this is the oldest one that Runnel supports. */
+export const oldestNode = process.env.RUNNEL_OLDEST_NODE ?? process.execPath;
+
 /** Compiles what has changed since the last time, as `scripts/cluster` does. */
 export function compilePrograms(): void {
   execFileSync('bash', ['-c', 'source scripts/setup.sh; build'], { cwd: repo, stdio: 'inherit' });
