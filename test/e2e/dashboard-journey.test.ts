@@ -316,30 +316,29 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     expect(visitor.offences).toEqual([]);
   });
 
-  for (const theme of ['light', 'dark'] as const) {
-    it(
-      `can be used by everybody: axe finds no fault with the main views, ${theme}`,
-      { timeout: TIMEOUT_MS },
-      async () => {
-        const other = await Visitor.open(browser, dashboard.link, { theme, calm: true });
-        const { channels } = await cluster.nodes[alice]!.client.channels({ closed: true });
-        const { payments } = await cluster.nodes[alice]!.client.payments();
-        const views = [
-          ['#/mesh', 'Mesh'],
-          ['#/overview', /./],
-          ['#/@alice/overview', 'alice'],
-          ...channels.map(({ channelId }) => [`#/@alice/channel/${channelId}`, /^Channel with/] as const),
-          [`#/@alice/payment/${payments[0]!.paymentHash}`, /^Payment/],
-          ['#/charts', 'Statecharts'],
-        ] as const;
-        for (const [place, heading] of views) {
-          await other.goTo(place);
-          await other.seesHeading(heading);
-          expect([place, await other.accessibilityProblems()]).toEqual([place, []]);
-        }
-        await other.leave();
-        expect(other.offences).toEqual([]);
-      },
-    );
+  for (const [theme, rules] of [
+    ['light', 'all'],
+    ['dark', 'contrast'],
+  ] as const) {
+    it(`meets no fault that axe finds in the main views, ${theme} (${rules})`, { timeout: TIMEOUT_MS }, async () => {
+      const other = await Visitor.open(browser, dashboard.link, { theme, calm: true });
+      const { channels } = await cluster.nodes[alice]!.client.channels({ closed: true });
+      const { payments } = await cluster.nodes[alice]!.client.payments();
+      const views = [
+        ['#/mesh', 'Mesh'],
+        ['#/overview', /./],
+        ['#/@alice/overview', 'alice'],
+        ...channels.map(({ channelId }) => [`#/@alice/channel/${channelId}`, /^Channel with/] as const),
+        [`#/@alice/payment/${payments[0]!.paymentHash}`, /^Payment/],
+        ['#/charts', 'Statecharts'],
+      ] as const;
+      for (const [place, heading] of views) {
+        await other.goTo(place);
+        await other.seesHeading(heading);
+        expect([place, await other.accessibilityProblems(rules)]).toEqual([place, []]);
+      }
+      await other.leave();
+      expect(other.offences).toEqual([]);
+    });
   }
 });

@@ -1,4 +1,4 @@
-/** The programs as they are shipped: compiled, as processes, with signals, pipes and exit statuses. */
+/** The programs as processes, with signals, pipes and exit statuses. */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,22 +8,20 @@ import { API_FILE, findApi, TOKEN_FILE, writeApiFile } from '../../src/adapters/
 import { contract } from '../../src/features/all/contract.ts';
 import { createClient, type Client } from '../../src/sdk/client/client.ts';
 import { exampleOutput, fakeNode, serve, TOKEN } from '../harness/api/fake-node.ts';
-import { compilePrograms, type Compiled } from '../harness/cli/compiled.ts';
+import { programsWith, type Compiled } from '../harness/cli/compiled.ts';
 
 let compiled: Compiled;
 let dataDir: string;
 
-beforeAll(() => {
-  compiled = compilePrograms();
+beforeAll(async () => {
   // A node that answers with the contract's examples; what it does is told by its alias.
-  writeFileSync(
-    join(compiled.folder, 'src/daemon/start-node.js'),
+  compiled = await programsWith(
     `import { existsSync } from 'node:fs';
      import { z } from 'zod';
-     import { contract } from '../api/contract.js';
-     import { EventHub } from '../api/events.js';
-     import { RunnelError } from '../../protocols/errors.js';
-     import { KeysError } from '../bitcoin/keys/errors.js';
+     import { contract } from '../features/all/contract.ts';
+     import { EventHub } from '../api/events.ts';
+     import { RunnelError } from '../../protocols/errors.ts';
+     import { KeysError } from '../bitcoin/keys/errors.ts';
      export async function startNode(config) {
        if (config.alias === 'locked') throw new RunnelError('storage_locked', 'another process works on this folder');
        if (config.alias === 'encrypted') throw new KeysError('seed_encrypted', 'the seed is encrypted');

@@ -2,9 +2,12 @@
 import { chromium, type Browser } from 'playwright-core';
 import { findNamedOrInstalled } from '../../../src/devnet/installed-programs.ts';
 
-/** Chromium of `RUNNEL_CHROMIUM`, or the first of its names on the PATH; undefined where there is none. */
+/**
+ * Chromium of `RUNNEL_CHROMIUM`, or the first of its names on the PATH; undefined where there is none. The headless shell
+ * is Playwright's own default: it builds no window around each page.
+ */
 export const findChromium = (): string | undefined =>
-  ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable']
+  ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable']
     .map((name) => findNamedOrInstalled('RUNNEL_CHROMIUM', name))
     .find((program) => program !== undefined);
 

@@ -1,7 +1,8 @@
-/** The command-line programs, compiled as they are shipped and run as processes of their own. */
-import { execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** The command-line programs, as processes of their own, around a stand-in for the node. */
+import { spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { build } from 'esbuild';
 
 const repo = resolve(import.meta.dirname, '../../..');
 
@@ -12,8 +13,6 @@ export interface Result {
 }
 
 export interface Compiled {
-  /** Folder that the output stands in; `src/cli/runnel.js` and so on below it. */
-  readonly folder: string;
   start(
     program: 'runnel' | 'runneld',
     args: readonly string[],
@@ -27,36 +26,34 @@ export interface Compiled {
   remove(): void;
 }
 
-/** Compiles both programs into a folder of their own inside the repository, where they find the packages. */
-export function compilePrograms(): Compiled {
+/**
+ * Bundles both programs, with this code in the place of `src/daemon/start-node.ts`. Their folder is inside the repository,
+ * where they find the packages.
+ */
+export async function programsWith(startNode: string): Promise<Compiled> {
   const cache = join(repo, 'node_modules/.cache');
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(join(cache, 'cli-test-'));
-  const project = join(folder, 'tsconfig.json');
-  writeFileSync(
-    project,
-    JSON.stringify({
-      extends: join(repo, 'tsconfig.build.json'),
-      compilerOptions: {
-        rootDir: repo,
-        outDir: folder,
-        declaration: false,
-        incremental: false,
-        // Types are checked elsewhere.
-        noCheck: true,
-        tsBuildInfoFile: null,
-        typeRoots: [join(repo, 'node_modules/@types')],
+  await build({
+    entryPoints: ['runnel', 'runneld'].map((name) => join(repo, `src/cli/${name}.ts`)),
+    outdir: folder,
+    outExtension: { '.js': '.mjs' },
+    bundle: true,
+    splitting: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    plugins: [
+      {
+        name: 'stand-in',
+        setup: (bundler) => bundler.onLoad({ filter: /daemon.start-node\.ts$/ }, () => ({ contents: startNode })),
       },
-      files: ['runnel', 'runneld'].map((name) => join(repo, `src/cli/${name}.ts`)),
-      include: [],
-    }),
-  );
-  execFileSync(process.execPath, [join(repo, 'node_modules/typescript/bin/tsc'), '-p', project], { stdio: 'inherit' });
+    ],
+  });
 
   return {
-    folder,
     start(program, args, environment = {}) {
-      const child = spawn(process.execPath, [join(folder, `src/cli/${program}.js`), ...args], {
+      const child = spawn(process.execPath, [join(folder, `${program}.mjs`), ...args], {
         env: { PATH: process.env.PATH ?? '', HOME: folder, ...environment },
         stdio: ['ignore', 'pipe', 'pipe'],
       });

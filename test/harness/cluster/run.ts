@@ -6,6 +6,9 @@ import { expect, vi } from 'vitest';
 import { z } from 'zod';
 import { isAlive, repo } from './programs.ts';
 
+/** Without a folder for it, npm keeps compiled code among the temporary files, where a cluster must leave nothing. */
+const NO_CACHE_IN_TMPDIR = process.env.NODE_COMPILE_CACHE ? {} : { NODE_DISABLE_COMPILE_CACHE: '1' };
+
 const reportSchema = z.object({
   nodes: z.array(z.object({ alias: z.string(), nodeId: z.string() })),
   channels: z.array(z.object({ shortChannelId: z.string() })),
@@ -37,8 +40,7 @@ export class ClusterRun {
     // Elsewhere than in the checkout, where nobody answers questions.
     this.child = spawn(join(repo, 'scripts/cluster'), args, {
       cwd: folder,
-      // npm keeps compiled code among the temporary files, which is nothing that a cluster leaves behind.
-      env: { ...process.env, TMPDIR: folder, NODE_DISABLE_COMPILE_CACHE: '1', ...environment },
+      env: { ...NO_CACHE_IN_TMPDIR, ...process.env, TMPDIR: folder, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
