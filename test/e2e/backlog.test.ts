@@ -147,7 +147,7 @@ describe.each(Object.entries(networks))('a node on %s', (_name, createNetwork) =
   });
 });
 
-it('a block passes the events that wait', async () => {
+it('handles a block before the events of peers that wait', async () => {
   const held: (() => void)[] = [];
   let isHeld = false;
   const schedule = (run: () => void): void => void (isHeld ? held.push(run) : setImmediate(run));

@@ -143,7 +143,7 @@ describe.skipIf(bitcoind === undefined)('on a real bitcoind', () => {
   );
 
   it(
-    'more calls at once than its queue holds wait here, or are said to be too many',
+    'calls beyond the size of bitcoind’s queue succeed or fail as unavailable, and later calls work',
     async () => {
       await daemon.restart('-rpcworkqueue=1', '-rpcthreads=1');
       try {
@@ -162,7 +162,7 @@ describe.skipIf(bitcoind === undefined)('on a real bitcoind', () => {
   );
 
   it(
-    'is waited for while it starts',
+    'the client waits while bitcoind starts',
     async () => {
       await daemon.halt();
       daemon.launch('-checklevel=4', '-checkblocks=0');
@@ -185,7 +185,7 @@ describe.skipIf(bitcoind === undefined)('on a real bitcoind', () => {
     TIMEOUT_MS,
   );
 
-  it('errors carry its own codes', async () => {
+  it('errors carry bitcoind’s codes', async () => {
     await expect(daemon.rpc.call('getblock', ['ab'.repeat(32)])).rejects.toMatchObject({ rpcCode: -5 });
     await expect(daemon.rpc.call('nonsense')).rejects.toMatchObject({ rpcCode: -32_601 });
     await expect(daemon.rpc.call('getblockhash', [1e6])).rejects.toBeInstanceOf(ChainRpcError);

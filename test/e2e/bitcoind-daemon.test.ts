@@ -62,7 +62,7 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
   );
 
   it(
-    'hears of blocks by notice, and goes on without',
+    'hears of blocks by ZeroMQ, and polls when the notices stop',
     async () => {
       const chain = await Bitcoind.start({ zmq: true });
       try {
@@ -196,7 +196,7 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
   );
 
   it(
-    'waits for one that is still downloading, says so, and can be ended meanwhile',
+    'waits for a bitcoind that is still downloading, says so, and can be ended meanwhile',
     async () => {
       const chain = await Bitcoind.start({ network: 'signet' });
       try {
@@ -217,7 +217,7 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
   );
 
   it(
-    'refuses a version that lacks what it needs',
+    'refuses a bitcoind that is too old',
     async () => {
       const old = await standIn({ getnetworkinfo: { version: 250_000 } });
       try {
@@ -233,7 +233,7 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
   );
 
   it(
-    'waits for one that is loading its index',
+    'waits for a bitcoind that is loading its index',
     async () => {
       const answers: Record<string, unknown> = {};
       const loading = await standIn(answers, shared);

@@ -85,7 +85,7 @@ describeInBrowser('a person who pays', () => {
     expect([...(await visitor.accessibilityProblems()), ...visitor.offences]).toEqual([]);
   });
 
-  it('pays through WebLN, whose word alone counts for nothing', SLOW, async () => {
+  it('pays through WebLN, and is not taken for paid before the node has the money', SLOW, async () => {
     const { orders, origin } = await openShop();
     const visitor = await visit(origin + (await orders.order({ amountMsat: 9_000n, returnUrl: '/thanks' })).url);
     await visitor.page.exposeFunction(

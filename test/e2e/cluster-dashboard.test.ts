@@ -210,7 +210,7 @@ describe("a cluster's dashboard", () => {
     await act('links/shape-all', { profile: 'none' });
   });
 
-  it('has payments made for show', { timeout: TIMEOUT_MS }, async () => {
+  it('makes random payments when its traffic is turned on', { timeout: TIMEOUT_MS }, async () => {
     await act('traffic', { perSecond: 10 });
     await until(() => expect(lastMesh()?.traffic).toMatchObject({ perSecond: 10, succeeded: expect.any(Number) }));
     await until(() => expect(lastMesh()?.traffic.succeeded).toBeGreaterThan(5));

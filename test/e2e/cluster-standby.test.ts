@@ -29,47 +29,50 @@ describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
     expect(kept.stderr).toContain('--standby does not work with --keep, since');
   });
 
-  it.skipIf(!hasPostgres)('does what its hints say, follows the leader, and refuses what cannot work', async () => {
-    const run = new ClusterRun(folder, ['--standby', '--nodes', '2', '--payments', '1', '--no-open'], environment);
-    try {
-      await run.saysOnStderr('Ctrl+C stops');
-      const [, commands = ''] = /PATH=(\S+):\$PATH/.exec(run.stderr) ?? [];
-      const call = (line: string): Promise<string> => {
-        const [name = '', ...args] = line.split(' ');
-        return new Promise((resolve) => execFile(join(commands, name), args, (_, out, err) => resolve(out + err)));
-      };
-      const hinted = (line: string): Promise<string> => {
-        expect(run.stderr).toContain(line);
-        return call(line);
-      };
-      const roleOf = async (name: string): Promise<unknown> =>
-        (JSON.parse(await call(`${name} getinfo --json`)) as { failover: { role: string } }).failover.role;
-
-      expect(await hinted('alice handover')).toContain('alice2 leads now');
-      const confirmedSat = async (): Promise<bigint> => {
-        const { onchain } = JSON.parse(await call('alice2 balance --json')) as {
-          onchain: Record<string, string>;
+  it.skipIf(!hasPostgres)(
+    'hands over and fails over by the commands that it prints, and refuses those that a standby rules out',
+    async () => {
+      const run = new ClusterRun(folder, ['--standby', '--nodes', '2', '--payments', '1', '--no-open'], environment);
+      try {
+        await run.saysOnStderr('Ctrl+C stops');
+        const [, commands = ''] = /PATH=(\S+):\$PATH/.exec(run.stderr) ?? [];
+        const call = (line: string): Promise<string> => {
+          const [name = '', ...args] = line.split(' ');
+          return new Promise((resolve) => execFile(join(commands, name), args, (_, out, err) => resolve(out + err)));
         };
-        return BigInt(onchain.confirmedSat!);
-      };
-      await expect.poll(confirmedSat, PATIENCE).toBeGreaterThan(0n);
-      const beforeSat = await confirmedSat();
-      await call('alice cluster faucet alice 100000');
-      await expect.poll(confirmedSat, PATIENCE).toBe(beforeSat + 100_000n);
-      expect(await call('alice cluster kill alice2')).toContain('is killed');
-      await expect.poll(() => roleOf('alice'), PATIENCE).toBe('leader');
-      expect(await call('alice cluster restart alice2')).toContain('is up');
-      expect(await hinted('alice cluster kill alice')).toContain('is killed');
-      await expect.poll(() => roleOf('alice2'), PATIENCE).toBe('leader');
-      await expect.poll(() => call('bob cluster status'), PATIENCE).toMatch(/alice +up/);
-      await hinted('alice cluster restart alice');
-      expect(await roleOf('alice')).toBe('standby');
+        const hinted = (line: string): Promise<string> => {
+          expect(run.stderr).toContain(line);
+          return call(line);
+        };
+        const roleOf = async (name: string): Promise<unknown> =>
+          (JSON.parse(await call(`${name} getinfo --json`)) as { failover: { role: string } }).failover.role;
 
-      for (const command of ['snapshot', 'warp 2 weeks', 'cut alice bob', 'remove-node alice', 'lesson payment'])
-        expect(await call(`bob cluster ${command}`)).toContain('a cluster with a standby cannot do that, since');
-    } finally {
-      run.child.kill('SIGINT');
-    }
-    expect(await run.ended).toBe(0);
-  });
+        expect(await hinted('alice handover')).toContain('alice2 leads now');
+        const confirmedSat = async (): Promise<bigint> => {
+          const { onchain } = JSON.parse(await call('alice2 balance --json')) as {
+            onchain: Record<string, string>;
+          };
+          return BigInt(onchain.confirmedSat!);
+        };
+        await expect.poll(confirmedSat, PATIENCE).toBeGreaterThan(0n);
+        const beforeSat = await confirmedSat();
+        await call('alice cluster faucet alice 100000');
+        await expect.poll(confirmedSat, PATIENCE).toBe(beforeSat + 100_000n);
+        expect(await call('alice cluster kill alice2')).toContain('is killed');
+        await expect.poll(() => roleOf('alice'), PATIENCE).toBe('leader');
+        expect(await call('alice cluster restart alice2')).toContain('is up');
+        expect(await hinted('alice cluster kill alice')).toContain('is killed');
+        await expect.poll(() => roleOf('alice2'), PATIENCE).toBe('leader');
+        await expect.poll(() => call('bob cluster status'), PATIENCE).toMatch(/alice +up/);
+        await hinted('alice cluster restart alice');
+        expect(await roleOf('alice')).toBe('standby');
+
+        for (const command of ['snapshot', 'warp 2 weeks', 'cut alice bob', 'remove-node alice', 'lesson payment'])
+          expect(await call(`bob cluster ${command}`)).toContain('a cluster with a standby cannot do that, since');
+      } finally {
+        run.child.kill('SIGINT');
+      }
+      expect(await run.ended).toBe(0);
+    },
+  );
 });

@@ -77,7 +77,7 @@ describe('scripts/cluster', () => {
   );
 
   it(
-    '--keep goes on with the same nodes and channels, stays up until it is told to stop, and outlives nothing',
+    '--keep goes on with the same nodes and channels, stays up until it is told to stop, and leaves no process',
     async () => {
       const state = join(folder, 'kept');
       const options = ['--keep', state, '--json', '--payments', '2'];

@@ -121,7 +121,7 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
   });
 
   it(
-    'open channels, and take back their closes and what the rule moves',
+    'fund channels, and receive the money of closed channels and the surplus of the hot wallet',
     async () => {
       const [bob, carol] = (await Promise.all(peers.map(async (peer) => (await peer.getinfo()).nodeId))) as [
         string,

@@ -200,7 +200,7 @@ describe('a configuration that is wrong', () => {
     expect(readdirSync(dataDir)).toEqual(file === undefined ? [] : ['runneld.toml']);
   });
 
-  it('is told in full, not one mistake at a time', async () => {
+  it('is refused with all its mistakes at once', async () => {
     writeFileSync(join(dataDir, 'runneld.toml'), 'color = "red"\n[channel]\nto_self_delay = 1\n');
     const daemon = startDaemon('--log-level', 'loud');
     expect(await daemon.end()).toBe(2);
@@ -241,7 +241,7 @@ describe('a chain that is not there at the start', () => {
     expect([daemon.stdout, daemon.stderr]).toEqual([expect.not.stringContaining(' ready'), '']);
   });
 
-  it('since it does not let the node in: a first start ends before it makes a seed, later ones wait', async () => {
+  it('since it refuses the login, ends a first start before it makes a seed, and makes later starts wait', async () => {
     const cookie = join(folder, 'wrong-cookie');
     writeFileSync(cookie, '__cookie__:wrong');
     await expectEnd(startDaemon('--chain-rpc-cookie-file', cookie), 1, /does not accept the credentials.*wrong-cookie/);
@@ -254,7 +254,7 @@ describe('a chain that is not there at the start', () => {
     expect(await daemon.stop()).toBe(0);
   });
 
-  it('but comes: the node goes on from where it was', async () => {
+  it('is waited for, and the node then goes on from where it was', async () => {
     useSoundFolder();
     const port = chainPort;
     await chain.stop();
@@ -267,7 +267,7 @@ describe('a chain that is not there at the start', () => {
     expect(await daemon.stop()).toBe(0);
   });
 
-  it('since it is another one: the node ends', async () => {
+  it('ends the node if it is the chain of another network', async () => {
     await expectEnd(startDaemon('--network', 'signet'), 1, /expected bitcoind to be on signet, but it is on regtest/);
     await expectEnd(startDaemon('--network', 'main'), 1, /to be on main, but it is on regtest/);
   });
@@ -328,7 +328,7 @@ describe('a chain that stands still', () => {
 });
 
 describe('a data folder that cannot be used', () => {
-  it('since another daemon works on it, which does not notice', async () => {
+  it('is refused while another daemon works on it, which goes on undisturbed', async () => {
     const { daemon, client } = await startedDaemon();
     const { nodeId } = await client.getinfo();
     const second = startDaemon();
@@ -337,7 +337,7 @@ describe('a data folder that cannot be used', () => {
     expect(await daemon.stop()).toBe(0);
   });
 
-  it('since its database is damaged, foreign or gone: refused with every byte as it was', async () => {
+  it('is refused and left unchanged if its database is damaged, foreign or gone', async () => {
     useSoundFolder();
     const path = join(dataDir, 'runnel.db');
     const whole = readFileSync(path);
@@ -378,7 +378,7 @@ describe('a data folder that cannot be used', () => {
     expect(await daemon.stop()).toBe(0);
   }, 60_000);
 
-  it('since its seed cannot be read', async () => {
+  it('is refused if its seed cannot be read', async () => {
     useSoundFolder();
     const [seed = ''] = readdirSync(dataDir).filter((name) => name.includes('seed'));
     writeFileSync(join(dataDir, seed), 'abandon abandon about');
@@ -407,13 +407,13 @@ describe('a data folder that cannot be used', () => {
     chmodSync(dataDir, 0o755);
   });
 
-  it('since there is no room for it', async () => {
+  it('is refused if the disk has no room for it', async () => {
     // A limit on the size of files is the full disk that needs no privileges: blocks of 1,024 bytes.
     const limited = ['-c', `trap '' XFSZ; ulimit -f 30; exec "$@"`, 'bash', process.execPath, ...daemonArgs()];
     await expectEnd(new Program('bash', limited), 1, /runnel\.db|room|disk/);
   });
 
-  it('since a port of its is taken', async () => {
+  it('is refused if one of the node’s ports is taken', async () => {
     const taken = createServer().listen(0, '127.0.0.1');
     await once(taken, 'listening');
     const { port } = taken.address() as AddressInfo;
@@ -470,7 +470,7 @@ describe('a running daemon', () => {
     expect(await again.daemon.stop()).toBe(0);
   });
 
-  it('answers whatever is asked of it, and stays', async () => {
+  it('answers malformed requests, and keeps running', async () => {
     const { daemon, client, url, token } = await startedDaemon();
     const ask = (method: string, path: string, body?: string, headers: Record<string, string> = {}): Promise<number> =>
       new Promise((resolve, reject) => {

@@ -34,7 +34,7 @@ describe('the code of a daemon', () => {
     expect(hasClass(codeOfDaemon(/./), name)).toBe(true);
   });
 
-  it('lacks what its packages bring for other programs', () => {
+  it('lacks the parts of Fastify and zod that it never uses', () => {
     const code = codeOfDaemon(/./);
     const parts = [
       'node_modules/ajv/',

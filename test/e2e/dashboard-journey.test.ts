@@ -284,7 +284,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     expect(Number(costSat)).toBeLessThan(5_000);
   });
 
-  it('gives out its journals, of which a tampered one is found out', { timeout: TIMEOUT_MS }, async () => {
+  it('exports audit files that verify, unless one is tampered with', { timeout: TIMEOUT_MS }, async () => {
     const runnel = (...args: readonly string[]) => {
       const { status, stdout, stderr } = spawnSync(process.execPath, [programPath('runnel'), ...args], {
         encoding: 'utf8',
@@ -312,7 +312,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     });
   });
 
-  it('found nothing that a page must not do', () => {
+  it('has met no error, dialog or request to another origin on the way', () => {
     expect(visitor.offences).toEqual([]);
   });
 

@@ -97,7 +97,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     expect(cluster.failed).toEqual([]);
   });
 
-  it('is not the only one: `runnel dashboard` of the tower shows its guests', SLOW, async () => {
+  it('shows the tower’s guests in the tower’s own `runnel dashboard`', SLOW, async () => {
     const args = [programPath('runnel'), '--datadir', cluster.tower!.options.dataDir, 'dashboard'];
     const owner = await Visitor.open(browser, execFileSync(process.execPath, args, { encoding: 'utf8' }).trim());
     await owner.seesHeading('Guests of this tower');

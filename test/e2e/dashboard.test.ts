@@ -218,7 +218,7 @@ describeInBrowser("a node's dashboard", () => {
     rmSync(dataDir, { recursive: true });
   });
 
-  it('asks for the token where it has none, refuses what is none, and asks again for one that is wrong', async () => {
+  it('asks for a missing token, and asks again for a malformed or wrong one', async () => {
     await open({}, `${server.url}/`);
     await visitor.fills('Token', 'abc');
     await visitor.clicks('button', 'Open');
@@ -316,7 +316,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.seesHeading('Entry 12');
   });
 
-  it('tells at an entry of the past what was so then, and now what is so now', async () => {
+  it('shows a channel’s past state at an earlier entry, and its present state after Now', async () => {
     await server.close();
     const why = { text: 'The peer ended the channel.', evidence: [] };
     await startNode({
@@ -364,7 +364,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.sees('This node offered the HTLC and has to sign it');
   });
 
-  it('does a thing once however often it is clicked, and shows what the node says', async () => {
+  it('sends one close however often the button is clicked, and shows the node’s refusal', async () => {
     await server.close();
     let finish: () => void = () => {};
     const tries: unknown[] = [];

@@ -173,7 +173,7 @@ describe('a daemon that runs', SLOW, () => {
     downloading.close();
   });
 
-  it('may be only a tower', async () => {
+  it('is checked as a tower if it is only a tower', async () => {
     const { rpc } = await startChain();
     const [towerDir, nodeDir] = [configure(`${rpc}\ntower.only = true\ntower.listen = "127.0.0.1:0"`), configure(rpc)];
     const [tower] = await Promise.all([startDaemon(towerDir), startDaemon(nodeDir)]);

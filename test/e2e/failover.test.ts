@@ -41,7 +41,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     (await clientOf(machine).getinfo()).alarms.map(({ code }) => code);
   const signal = ({ daemon }: Machine, name: NodeJS.Signals): void => void process.kill(daemon.process.pid!, name);
 
-  it('moves there with one command, which refuses a server that could lose commits', async () => {
+  it('moves to PostgreSQL with one command, which refuses a server that could lose commits', async () => {
     const url = site.urlOf(one);
     expect((await runnel(one.dataDir, 'handover')).output).toContain('runs on SQLite alone');
     expect((await runnel(one.dataDir, 'move-to-postgres', url)).output).toContain('stop that process first');
@@ -98,7 +98,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     });
   });
 
-  it('lets nothing leave a leader that wakes late with a force close waiting', async () => {
+  it('broadcasts nothing from a frozen leader that wakes after a takeover with a force close waiting', async () => {
     await underLoad(async (leader) => {
       await site.untilStandby(others(leader)[0]!);
       const client = clientOf(leader);
@@ -195,7 +195,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     });
   });
 
-  it('pauses while PostgreSQL is away, and goes on without doubt', async () => {
+  it('pauses while PostgreSQL is away, and then goes on without taking its state for old', async () => {
     await underLoad(async (leader) => {
       const doubts = leader.daemon.log.split('may be old').length;
       await site.primary.stop('immediate');
@@ -248,7 +248,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     });
   });
 
-  it('moves back with one command, and there again', async () => {
+  it('moves back to SQLite with one command, and to PostgreSQL again', async () => {
     const leader = await site.leader();
     const [standby] = others(leader) as [Machine];
     await standby.daemon.process.stop();
@@ -274,7 +274,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     await underLoad(async () => site.untilStandby(await site.start(standby.name)));
   });
 
-  it('never replaces a folder that has gone on alone by the log that it left behind', async () => {
+  it('refuses to start from the old log with a folder that has gone on alone, until the log is replaced', async () => {
     const leader = await site.leader();
     const [standby] = others(leader) as [Machine];
     await standby.daemon.process.stop();

@@ -60,7 +60,7 @@ describeInBrowser('a page of another origin', () => {
     expect(await use([origin], TOKEN)).toEqual([403, 403, 'token_without_limits']);
   });
 
-  it('gets nothing by default', async () => {
+  it('cannot call the API by default', async () => {
     expect(await use([], secret)).toBe('TypeError: Failed to fetch');
   });
 });

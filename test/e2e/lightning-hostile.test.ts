@@ -78,7 +78,7 @@ describe('a stranger', () => {
     expect(node.events).toEqual([]);
   });
 
-  it('has so long for its handshake, however slowly it goes on', async () => {
+  it('is cut off at the time limit of a handshake, even if it keeps sending', async () => {
     const node = await victim({ handshakeTimeoutMs: 300 });
     const socket = await open(node);
     const { actOne } = initiate(keyOf(newKey()), fromString(node.id, 'hex'), newKey());
@@ -97,7 +97,7 @@ describe('a stranger', () => {
     await until(() => expect(node.events).toEqual([`+${peer.id} in`]));
   });
 
-  it('that says no more after its handshake has a link no longer than that', async () => {
+  it('that hangs up with the last act of its handshake gets a link that ends at once', async () => {
     const node = await victim();
     const socket = await open(node);
     socket.pause();
@@ -108,7 +108,7 @@ describe('a stranger', () => {
     await until(() => expect(reasons(node)).toEqual(['+in', expect.stringMatching(/^-closed_by_peer/)]));
   });
 
-  it('gets no link as the node itself', async () => {
+  it('gets no link with the node’s own key', async () => {
     const secret = newKey();
     const [node] = (await nodes(1, () => lightning({}, secret))) as [TestNode];
     await ended(await raw(node, secret));
@@ -117,7 +117,7 @@ describe('a stranger', () => {
 });
 
 describe('a node that has all the links it wants', () => {
-  it('takes one that comes again, and no other', async () => {
+  it('accepts a peer that reconnects, and refuses a new one', async () => {
     const node = await victim({ maxConnections: 2 });
     const secret = newKey();
     const first = await raw(node, secret);
@@ -170,7 +170,7 @@ describe('a link that takes the place of another', () => {
     return node.events.map((event) => event.slice(0, 1));
   }
 
-  it('is told after the end of that, whatever the moment', async () => {
+  it('is always reported after the end of the old link', async () => {
     const orders: string[] = [];
     for (let turns = 0; turns < 16; turns++) orders.push((await crossed(turns)).join(''));
     for (const order of orders) expect(order).toMatch(/^(\+-)*\+?$/);
@@ -179,7 +179,7 @@ describe('a link that takes the place of another', () => {
 });
 
 describe('a peer that takes nothing', () => {
-  it('is hung up on once too much waits for it, which is told after the call that was too much', async () => {
+  it('is disconnected once too much waits for it, which is reported after the call to send has returned', async () => {
     const node = await victim({ maxQueuedBytes: 1_000_000 });
     const peer = await raw(node);
     await until(() => expect(node.events).toHaveLength(1));

@@ -101,7 +101,7 @@ describe('gossip over libp2p', () => {
     expect(alice.gossip).not.toContain(`2.1.1 from ${bob.id}`);
   });
 
-  it('passes on what came too early once it is published for all that', async () => {
+  it('passes on a message that came too early, once the node publishes it', async () => {
     const [alice, bob, carol] = await line();
     bob.verdict = 'ignore';
     const message = bytes(9, 9, 9);
@@ -131,7 +131,7 @@ describe('gossip over libp2p', () => {
     expect(bob.gossip.slice(heard).filter((entry) => entry.endsWith(alice.id))).toEqual([]);
   });
 
-  it('has what could not be judged now judged when it comes from another', async () => {
+  it('validates a message that could not be judged again when another peer sends it', async () => {
     const [alice, bob, carol] = await line();
     bob.verdict = 'later';
     const message = bytes(7, 7, 7);
@@ -154,7 +154,7 @@ describe('gossip over libp2p', () => {
     expect(bob.gossip.length - before).toBeLessThanOrEqual(defaultNetworkLimits.gossipConcurrency);
   });
 
-  it('tells of a peer that told what is false in another way, and hears nothing of it any more, not even when it comes back', async () => {
+  it('ignores a peer that is reported for false gossip, also after it reconnects', async () => {
     const [alice, bob, carol] = await line();
     for (let lies = 0; lies < 3; lies++) bob.network.distrustGossip(alice.id);
     expect(bob.events).not.toContain(`?${alice.id}`);
@@ -193,7 +193,7 @@ describe('gossip over libp2p', () => {
     expect(connections).toBe(0);
   });
 
-  it('is tried once by whoever is refused', async () => {
+  it('is tried only once by a peer that is refused', async () => {
     const [alice, bob] = (await nodes(2)) as [TestNode, TestNode];
     bob.handlers.onGossipDistrusted = () => false;
     await alice.network.connect(bob.id, bob.address);
@@ -204,7 +204,7 @@ describe('gossip over libp2p', () => {
     expect(refusals.mock.results.filter(({ value }) => value === true)).toHaveLength(1);
   });
 
-  it('hangs up on a liar that is nothing else to it, and lets it in only by its own will', async () => {
+  it('disconnects a liar that is only a gossip peer, and refuses its next dial', async () => {
     const [alice, bob, carol] = await line();
     bob.handlers.onGossipDistrusted = () => false;
     for (let lies = 0; lies < 3; lies++) bob.network.distrustGossip(alice.id);

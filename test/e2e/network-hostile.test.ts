@@ -61,7 +61,7 @@ afterEach(async () => {
 });
 
 describe('a peer that opens a channel stream and breaks the rules', () => {
-  it('is heard when it keeps them, a byte at a time', async () => {
+  it('is heard while it keeps the rules, even a byte at a time', async () => {
     const [node, raw] = [await victim(), await rawNode()];
     const [stream] = await open(raw, node);
     for (const byte of [...hello(1), ...encodeFrames([bytes(0, 16, 9), bytes(0, 18)])]) stream.send(bytes(byte));
@@ -69,7 +69,7 @@ describe('a peer that opens a channel stream and breaks the rules', () => {
     expect(node.events).toEqual([`+${idOf(raw)} in`]);
   });
 
-  it('is cut off for a hello that is none', async () => {
+  it('is cut off for a malformed hello', async () => {
     const [node, raw] = [await victim(), await rawNode()];
     const [, connection] = await open(raw, node, encodeFrames([bytes(1, 2, 3)]));
     await until(() => expect(connection.status).not.toBe('open'));
@@ -168,12 +168,12 @@ describe('a peer that is called and breaks the rules', () => {
     expect(node.events).toEqual([]);
   });
 
-  it('and does not know the protocol', async () => {
+  it('fails the dial if it does not know the protocol', async () => {
     const [node, raw] = [await victim(), await rawNode()];
     await expect(node.network.connect(idOf(raw), addressOf(raw))).rejects.toMatchObject(code('stream_failed'));
   });
 
-  it('and takes the link, then sends nonsense', async () => {
+  it('is cut off if it takes the link and then sends nonsense', async () => {
     const [node, raw] = await answering((stream) => {
       stream.send(encodeFrames([encodeAnswer({ taken: true, sequence: 1n }), bytes(0, 18)]));
       stream.send(bytes(0, 1));

@@ -62,7 +62,7 @@ describe('a network over libp2p', () => {
     expect(alice.said.size + carol.said.size).toBe(0);
   });
 
-  it('makes one link of dials that cross, without a word of the other', async () => {
+  it('makes one link of dials that cross, and reports only that one', async () => {
     const pairs = await nodes(8);
     for (let i = 0; i < pairs.length; i += 2) {
       const [left, right] = [pairs[i]!, pairs[i + 1]!];

@@ -35,7 +35,7 @@ const agree = (payer: NodeProcess, payee: NodeProcess): Promise<void> =>
   });
 
 it(
-  'opens, pays and closes, and either process may be killed in between',
+  'a stream channel between two daemons opens, pays and closes, although each is killed in between',
   async () => {
     const [payer, payee] = cluster.nodes as [NodeProcess, NodeProcess];
     await fundWallets(cluster, [{ node: payer, amountSat: 100_000n }]);

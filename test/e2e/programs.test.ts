@@ -207,7 +207,7 @@ describe('runneld', () => {
     }
   });
 
-  it('ends at once when it is asked twice', async () => {
+  it('ends at once on a second SIGINT', async () => {
     const { done, kill, output } = await startDaemon('--alias', 'stuck');
     kill('SIGINT');
     while (!output().includes('stopping')) await pause();

@@ -61,7 +61,7 @@ function lasting(answer: unknown): unknown {
 }
 
 describe('a node with the data folder of a released version', () => {
-  it.each(['alice', 'bob', 'carol'])('says the same of what %s has', async (name) => {
+  it.each(['alice', 'bob', 'carol'])('reports the same data of %s as that version did', async (name) => {
     const node = nodeNamed(name);
     for (const method of ['balance', 'channels', 'payments', 'forwards', 'invoices', 'pending'] as const) {
       // The invoice that was open has run out since.

@@ -58,7 +58,7 @@ async function mineUntil(what: string, probe: () => Promise<string | undefined>)
 
 describe('a machine is lost', () => {
   it(
-    'and its 24 words and its backup bring back wallet and channels on another',
+    'and its 24 words and its backup restore the wallet and the channels’ money on another machine',
     async () => {
       const [alice, bob] = cluster.nodes as [NodeProcess, NodeProcess];
       const { invoice } = await bob.client.invoice({ amountMsat: 12_345_678n });

@@ -39,7 +39,7 @@ function claim(number: number, isRight = true): SignatureClaim {
   };
 }
 
-it('gives each of many questions its own answer, one wrong signature making the whole of it wrong', async () => {
+it('answers each of many batches on its own, and rejects a batch for one wrong signature', async () => {
   const pool = poolOf(SignaturePool);
   const questions = Array.from({ length: 600 }, (_, i) =>
     [claim(i), claim(i + 1, i % 7 !== 0), claim(i + 2)].slice(0, 1 + (i % 3)),
@@ -50,7 +50,7 @@ it('gives each of many questions its own answer, one wrong signature making the 
   expect(problems).toEqual([]);
 });
 
-it('leaves the thread that asks to others meanwhile', async () => {
+it('does not block the calling thread while it checks', async () => {
   const pool = poolOf(SignaturePool, 1);
   const claims = Array.from({ length: 300 }, (_, i) => claim(i));
   let turns = 0;
@@ -65,7 +65,7 @@ it('leaves the thread that asks to others meanwhile', async () => {
   expect(turns).toBeGreaterThan(10);
 });
 
-it('takes what is no key and no signature for wrong', async () => {
+it('reports malformed keys and signatures as invalid', async () => {
   const pool = poolOf(SignaturePool);
   const right = claim(1);
   expect(await pool.areValid([{ ...right, key: new Uint8Array(33) }])).toBe(false);
