@@ -28,7 +28,7 @@ export interface Compiled {
 
 /**
  * Bundles both programs, with this code in the place of `src/daemon/start-node.ts`. Their folder is inside the repository,
- * where they find the packages.
+ * where they find the native packages.
  */
 export async function programsWith(startNode: string): Promise<Compiled> {
   const cache = join(repo, 'node_modules/.cache');
@@ -40,7 +40,9 @@ export async function programsWith(startNode: string): Promise<Compiled> {
     outExtension: { '.js': '.mjs' },
     bundle: true,
     splitting: true,
-    packages: 'external',
+    external: ['@photostructure/sqlite', 'elkjs'],
+    // Packages in CommonJS ask for the modules of Node.js with `require`.
+    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
     platform: 'node',
     format: 'esm',
     plugins: [
