@@ -69,7 +69,9 @@ export function stepOnce<State extends string, Data, Effect>(
 ): Stepped<State, Data, Effect> {
   const effects: Effect[] = [];
   const context: ActorContext<Data, Effect> = { data, emit: (effect) => void effects.push(effect) };
-  const actor = createActor(machine, { snapshot: machine.resolveState({ value: state, context }), input: context });
+  // XState would restore the snapshot by searching all data for actors, byte by byte. The data has none.
+  const logic: AnyStateMachine = Object.assign(Object.create(machine), { restoreSnapshot: undefined });
+  const actor = createActor(logic, { snapshot: machine.resolveState({ value: state, context }), input: context });
   actor.start();
   actor.send(event);
   const { value, context: after } = actor.getSnapshot();
