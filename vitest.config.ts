@@ -6,23 +6,26 @@ import { defineConfig } from 'vitest/config';
  */
 const isolated = ['test/interop/**/*.test.ts', 'test/vectors/bolt03-keys.test.ts'];
 
+/** The variables run the same tests on a real bitcoind, or with light nodes: see these files. */
+const setupFiles = [
+  'test/harness/setup.ts',
+  ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
+  ...(process.env.RUNNEL_CHAIN === 'p2p' ? ['test/harness/chain/on-p2p.ts'] : []),
+  ...(process.env.RUNNEL_FIRST_RUN ? ['test/harness/first-run/hooks.ts'] : []),
+  ...(process.env.RUNNEL_REPLAY === '1' ? ['test/harness/failover/with-replay.ts'] : []),
+];
+
 export default defineConfig({
   test: {
     testTimeout: 30_000,
     hookTimeout: 60_000,
     // `expect.poll` gives up after a second by default, which a busy machine may need for a single answer.
     expect: { poll: { timeout: 20_000 } },
-    // The others have the same tests on a real bitcoind, or with light nodes: see there.
-    setupFiles: [
-      'test/harness/property-seed.ts',
-      ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
-      ...(process.env.RUNNEL_CHAIN === 'p2p' ? ['test/harness/chain/on-p2p.ts'] : []),
-      ...(process.env.RUNNEL_FIRST_RUN ? ['test/harness/first-run/hooks.ts'] : []),
-      ...(process.env.RUNNEL_REPLAY === '1' ? ['test/harness/failover/with-replay.ts'] : []),
-    ],
-    // Transformed files are kept for the next run, which spares a single test file most of its time.
-    experimental: { fsModuleCache: true },
+    sequence: { setupFiles: 'list' },
+    tags: [{ name: 'long', description: '`./scripts/test` without arguments leaves these tests to `--all`.' }],
     pool: 'forks',
+    // Simulations make much garbage that dies young.
+    execArgv: ['--max-semi-space-size=64'],
     maxWorkers: 2,
     projects: [
       {
@@ -33,11 +36,14 @@ export default defineConfig({
           name: 'runnel',
           include: ['test/**/*.test.ts', ...isolated.map((files) => `!${files}`)],
           isolate: false,
+          // Node.js loads the modules itself. Vite's runner would reach every imported name through a getter.
+          experimental: { viteModuleRunner: false, nodeLoader: false },
+          setupFiles: ['test/harness/loader/register.mjs', ...setupFiles],
         },
       },
       {
         extends: true,
-        test: { name: 'isolated', include: isolated, isolate: true },
+        test: { name: 'isolated', include: isolated, isolate: true, setupFiles, experimental: { fsModuleCache: true } },
       },
     ],
   },

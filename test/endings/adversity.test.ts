@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { FULFILMENT_BLOCKS } from '../../machines/channel/ending/deadlines.ts';
 import { shownLive } from '../../src/api/answers/channels/shown-channel.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { localCommitment, type CommitmentRequest } from '../../machines/channel/commitments/requests.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { storyFaults } from '../harness/audit/story-faults.ts';
-import { sampled } from '../harness/effort.ts';
+import { longAfter, sampled } from '../harness/effort.ts';
 import { playPair } from '../harness/endings/pair.ts';
 import { casesOf, nameOf } from '../harness/endings/table.ts';
 
@@ -9,7 +9,8 @@ import { casesOf, nameOf } from '../harness/endings/table.ts';
  * with two whole nodes on one chain, from the opening to the last confirmation.
  */
 describe.each(['mutual', 'latest', 'revoked'] as const)('%s', (closing) => {
-  it.each(sampled(casesOf(closing)).map((end) => [nameOf(end), end] as const))('%s', async (_name, end) => {
-    expect(await playPair(end, async (mesh, facts) => storyFaults(mesh, facts))).toEqual([]);
-  });
+  for (const [index, end] of sampled(casesOf(closing)).entries())
+    it(nameOf(end), longAfter(2, index), async () => {
+      expect(await playPair(end, async (mesh, facts) => storyFaults(mesh, facts))).toEqual([]);
+    });
 });

@@ -1,4 +1,5 @@
 /** A downstream peer keeps a forwarder's transactions out of blocks until the HTLC upstream has expired. */
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { BroadcastRejectedError } from '../../src/bitcoin/chain/errors.ts';

@@ -1,4 +1,5 @@
 /** A node with no coin, one coin, or only unconfirmed change takes no risk that it cannot enforce. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';

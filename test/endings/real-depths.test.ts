@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';
 import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';

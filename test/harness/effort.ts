@@ -18,3 +18,8 @@ const SHARE = 5;
 /** The same fifth of them every time, or all. */
 export const sampled = <Case>(cases: readonly Case[]): readonly Case[] =>
   isThorough ? cases : cases.filter((_, index) => index % SHARE === 0);
+
+/** Returns the options of a case in a table. The first `count` cases are in every run, and the others are `long`. */
+export const longAfter = (count: number, index: number): { tags: string[] } => ({
+  tags: index < count ? [] : ['long'],
+});

@@ -152,24 +152,32 @@ describe('walks of two honest nodes', () => {
     fc.assert(fc.property(walkOf(MOVES), replay), { numRuns: WALKS, seed: SEED });
   });
 
-  it('do so too where they ask for quiescence, and then agree on commitments and initiator', { timeout: 0 }, () => {
-    fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
-  });
+  it(
+    'do so too where they ask for quiescence, and then agree on commitments and initiator',
+    { tags: 'long', timeout: 0 },
+    () => {
+      fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
+    },
+  );
 
-  it('do so on every funding where they splice, replace and lock', { timeout: 0 }, () => {
+  it('do so on every funding where they splice, replace and lock', { tags: 'long', timeout: 0 }, () => {
     fc.assert(fc.property(splicingWalkOf(MOVES / 2), replay), { numRuns: WALKS, seed: SEED });
     expect(locks).toBeGreaterThan(WALKS / 2);
   });
 
-  it('do so over a zero-conf channel, whose funding comes and goes', { timeout: 0 }, () => {
+  it('do so over a zero-conf channel, whose funding comes and goes', { tags: 'long', timeout: 0 }, () => {
     fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
   });
 
-  it('end with a close that both know on chain, whichever side pays for it and raises its fee', { timeout: 0 }, () => {
-    fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
-  });
+  it(
+    'end with a close that both know on chain, whichever side pays for it and raises its fee',
+    { tags: 'long', timeout: 0 },
+    () => {
+      fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
+    },
+  );
 
-  it.skipIf(WALKS < ALL_WALKS)('came to every state that honest nodes come to', () => {
+  it.skipIf(WALKS < ALL_WALKS)('came to every state that honest nodes come to', { tags: 'long' }, () => {
     expect(
       atomicStates()
         .filter((state) => !visited.has(state))

@@ -1,4 +1,5 @@
 /** Starts a node on damaged, mixed and earlier files while its peers are away, and looks at what it broadcasts. */
+// @module-tag long
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
 /** A node on several machines meets a log that was rolled back, damaged disks, and standbys that could not run it. */
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { detach, moveFromLog, moveToLog } from '../../src/features/failover/move.ts';
 import { WorkingCopy } from '../../src/features/failover/working-copy.ts';

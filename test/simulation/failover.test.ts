@@ -2,6 +2,7 @@
  * A node on several machines meets each kind of failure under load, on virtual time.
  * `RUNNEL_FAULTS=1000 npx vitest run test/simulation/failover.test.ts -t soak` plays that many random faults.
  */
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { nodeApi } from '../../src/features/all/node.ts';

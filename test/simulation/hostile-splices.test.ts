@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';

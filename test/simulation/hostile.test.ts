@@ -5,7 +5,7 @@ import { FeeMarket } from '../../src/devnet/testing/hostile/market.ts';
 import { lifeOf } from '../../src/devnet/testing/hostile/moves.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { FeeReserve } from '../../src/lightning/fees/fee-reserve.ts';
-import { effort } from '../harness/effort.ts';
+import { effort, longAfter } from '../harness/effort.ts';
 
 const LIVES = effort('RUNNEL_HOSTILE_LIVES', { quick: 12, thorough: 500 });
 /** In these lives a close without a deadline competes for a poor wallet's coins, or the reserve is unconfirmed change in pieces. */
@@ -15,15 +15,14 @@ const TIMEOUT_MS = 120_000;
 const calmMarket = (): FeeMarket => new FeeMarket({ usualPerKw: 1_000, floorPercent: 50 }, new Seeded('market'));
 
 describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
-  it.each([...Array.from({ length: LIVES }, (_, index) => index + 1), ...SHORT_OF_COINS])(
-    'takes nothing from the node in life %d',
-    async (seed) => {
+  const seeds = [...Array.from({ length: LIVES }, (_, index) => index + 1), ...SHORT_OF_COINS];
+  for (const [index, seed] of seeds.entries())
+    it(`takes nothing from the node in life ${seed}`, longAfter(5, index), async () => {
       const { faults, story } = await playLife(lifeOf(seed), {});
       expect(faults, story).toEqual([]);
-    },
-  );
+    });
 
-  it('names each seed in which a node loses a forward that it took without coins', async () => {
+  it('names each seed in which a node loses a forward that it took without coins', { tags: 'long' }, async () => {
     const careless = vi.spyOn(FeeReserve.prototype, 'backing').mockReturnValue('backed');
     onTestFinished(() => careless.mockRestore());
     const printed = { out: '', err: '' };

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterAll, describe, expect, it } from 'vitest';
 import { faultsOf, journalFaults, journalHashes } from '../../src/devnet/testing/simulated/invariants.ts';
 import { paymentsOf } from '../../src/devnet/testing/simulated/invariants/payments.ts';

@@ -2,6 +2,7 @@
  * Lets a laptop sleep at random moments, for minutes to days. No sleep may cost a channel that a restart would keep, and
  * no node may broadcast a revoked commitment.
  */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { revokedNumberOf } from '../../machines/channel/ending/spending.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';

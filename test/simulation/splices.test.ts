@@ -1,4 +1,5 @@
 /** Breaks a splice and its replacement at each of their steps, while payments go on. */
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';

@@ -1,4 +1,5 @@
 /** Tests a node whose machine sleeps, whose clock jumps, or whose network changes. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { LONGEST_POSTPONEMENT_MS, MEETING_MS } from '../../machines/waking/waking.machine.ts';
 import { payApi } from '../../src/api/answers/payments/pay-api.ts';

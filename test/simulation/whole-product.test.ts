@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { noEffects } from '../../src/devnet/testing/hostile/effects.ts';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { BLOB_BYTES } from '../../protocols/watchtower/lnd-blob.ts';
 import { LATE_BLOB_BLOCKS, SeenCommitments } from '../../src/features/tower/guests/seen-commitments.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { encodeOwnMessage } from '../../protocols/watchtower/own-messages.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import type { LndMessage } from '../../protocols/watchtower/lnd-messages.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { penaltyFeerate } from '../../machines/tower/revoked-state.ts';
 import { hexOf } from '../../protocols/hex.ts';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
 import { decodeMessage, type Message } from '../../protocols/wire/messages.ts';
-import { boltVectors } from '../harness/bolt-vectors.ts';
+import { boltVectors, NO_VECTORS } from '../harness/bolt-vectors.ts';
 import { addHtlc, type ChannelPair, type Party } from '../harness/channel/pair.ts';
 import {
   askToReplace,
@@ -110,7 +110,10 @@ const corrected = ({ message, from, fields = {} }: Step, before: readonly Step[]
     ? { ...fields, next_commitment_number: '12' }
     : fields;
 
-it.skipIf(process.env.RUNNEL_BOLT_VECTORS === undefined)('has the eleven flows', () => expect(flows).toHaveLength(11));
+it('the vectors of splices have eleven flows', ({ skip }) => {
+  skip(boltVectors('bolt02/splicing-flows.json') === undefined, NO_VECTORS);
+  expect(flows).toHaveLength(11);
+});
 
 it.each(flows)('$name, and the same fundings on both sides if the link is cut after any message', (flow) => {
   const pair = pairAtTen();

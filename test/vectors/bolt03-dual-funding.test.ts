@@ -1,7 +1,7 @@
 /** BOLT 3, "Appendix G: Dual Funded Transaction Test Vectors", has two nodes build one transaction. */
 import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays/from-string';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import {
   newConstruction,
   unsignedTransaction,
@@ -18,7 +18,7 @@ import {
 import { decodeWitness, encodeWitness, signsAll } from '../../machines/interactive/witnesses.ts';
 import { stepOnce, type Stepped } from '../../machines/payment/stepping.ts';
 import { hexOf } from '../../protocols/hex.ts';
-import { boltVectors } from '../harness/bolt-vectors.ts';
+import { boltVectors, NO_VECTORS } from '../harness/bolt-vectors.ts';
 
 const vector = boltVectors('bolt03-dual-funding.json');
 
@@ -74,7 +74,9 @@ function build(opener: Side, accepter: Side): [Side, Side] {
   }
 }
 
-describe.skipIf(vector === undefined)('the interactive transaction of BOLT 3', () => {
+describe('the interactive transaction of BOLT 3', () => {
+  beforeEach(({ skip }) => skip(vector === undefined, NO_VECTORS));
+
   it('is built by both sides, byte for byte', () => {
     for (const { state, data } of build(begin('opener'), begin('accepter'))) {
       const transaction = unsignedTransaction(data);

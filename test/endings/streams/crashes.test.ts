@@ -2,6 +2,7 @@
  * Each ending of a stream channel comes out the same, to the satoshi, wherever the process of either side ends.
  * `RUNNEL_CRASHES=all` tries every effect boundary, and a number so many of each ending and side.
  */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { isThorough, sampled } from '../../harness/effort.ts';

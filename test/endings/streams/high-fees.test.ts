@@ -1,4 +1,5 @@
 /** Fees are fifty times higher in the last 144 blocks of a stream channel, whose nodes have the main chain's margins. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { toMsat, type Sat } from '../../../protocols/units.ts';
 import { marginsOf } from '../../../src/lightning/streams/margins.ts';

@@ -1,4 +1,5 @@
 /** One transaction closes 50 stream channels, but no block takes it until the payer has the refund of one of them. */
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { expect, it } from 'vitest';
 import { refundClaim } from '../../../machines/stream/claims.ts';

@@ -11,13 +11,13 @@ import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import type { NodeApi } from '../../../src/features/all/contract.ts';
-import { nodeApi } from '../../../src/features/all/node.ts';
 import { digestOf } from '../../../src/features/failover/dump.ts';
 import { Failover } from '../../../src/features/failover/failover.ts';
 import type { CopyFolder, Host } from '../../../src/features/failover/host.ts';
 import type { LogStore } from '../../../src/features/failover/log-store.ts';
 import { moveToLog } from '../../../src/features/failover/move.ts';
 import type { Lead } from '../../../src/features/failover/term.ts';
+import { apiOfNode } from '../api/api-of.ts';
 import { MemoryLog, unreachable } from './memory-log.ts';
 
 export const LEASE_MS = 5_000;
@@ -90,7 +90,7 @@ export class Machine {
   }
 
   get api(): NodeApi {
-    return nodeApi(this.program.node);
+    return apiOfNode(this.program.node);
   }
 
   start(): this {
@@ -283,7 +283,7 @@ export class Machines {
       const [payer, payee] = random.shuffled(mesh.nodes) as [MeshNode, MeshNode];
       const amountMsat = random.pick([1_000n, 21_000n, 700_000n]);
       if (!payer.isReady || !payee.isReady) return;
-      const { invoice, paymentHash } = await nodeApi(payee.node).invoice({ amountMsat, description: 'load' });
+      const { invoice, paymentHash } = await apiOfNode(payee.node).invoice({ amountMsat, description: 'load' });
       if (payee.name === 'alice') this.#issued.add(paymentHash);
       const { node } = payer;
       const unsubscribe = node.options.events.subscribe((event) => {
@@ -291,7 +291,7 @@ export class Machines {
         if (event.status === 'succeeded' && payer.isUp) this.told.add(paymentHash);
         unsubscribe();
       });
-      await nodeApi(node).pay({ invoice, timeoutSeconds: 5 });
+      await apiOfNode(node).pay({ invoice, timeoutSeconds: 5 });
     };
     const next = (): void => {
       if (!this.#isBusy) return;

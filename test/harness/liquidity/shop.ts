@@ -4,9 +4,9 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { Input, NodeApi, Output } from '../../../src/features/all/contract.ts';
-import { nodeApi } from '../../../src/features/all/node.ts';
 import { defaultBuying, type BuyingSettings } from '../../../src/features/buying/settings.ts';
 import { defaultSelling } from '../../../src/features/selling/settings.ts';
+import { apiOfNode } from '../api/api-of.ts';
 
 export class Street {
   readonly mesh: Mesh;
@@ -60,7 +60,7 @@ export class Street {
   }
 
   get api(): NodeApi {
-    return nodeApi(this.shop.node);
+    return apiOfNode(this.shop.node);
   }
 
   /** Lists the states of the shop's purchases, oldest first. */
@@ -119,10 +119,15 @@ export class Street {
         ),
       ),
     );
-    const statuses = (): string[] => begun.map(({ paymentHash }) => payments.getPayment(paymentHash).status);
-    await this.mesh.until('the payments end', () => !statuses().includes('inFlight'));
+    const statusOf = ({ paymentHash }: (typeof begun)[number]): string => payments.getPayment(paymentHash).status;
+    // The condition is asked after each step, so it reads no payment again that has ended.
+    let ended = 0;
+    await this.mesh.until('the payments end', () => {
+      while (ended < begun.length && statusOf(begun[ended]!) !== 'inFlight') ended++;
+      return ended === begun.length;
+    });
     await this.mesh.runFor(1_000);
-    return statuses();
+    return begun.map(statusOf);
   }
 
   receivedMsat({ paymentHash }: { readonly paymentHash: string }): bigint | undefined {

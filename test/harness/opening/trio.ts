@@ -1,9 +1,9 @@
 import { Mesh, type MeshOptions, type OpenOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { NodeApi } from '../../../src/features/all/contract.ts';
-import { nodeApi } from '../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
+import { apiOfNode } from '../api/api-of.ts';
 
 /** Carol has an announced channel with Bob, who trusts Alice. */
 export interface Trio {
@@ -13,7 +13,7 @@ export interface Trio {
   readonly carol: MeshNode;
 }
 
-export const apiOf = ({ node }: MeshNode): NodeApi => nodeApi(node) as NodeApi;
+export const apiOf = ({ node }: MeshNode): NodeApi => apiOfNode(node) as NodeApi;
 
 export async function gatherTrio(seed: string, more: Partial<MeshOptions> = {}): Promise<Trio> {
   const mesh = await Mesh.create({ seed, nodes: ['alice', 'bob', 'carol'], trusts: { bob: ['alice'] }, ...more });

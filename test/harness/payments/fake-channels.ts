@@ -4,6 +4,7 @@ import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machi
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../../src/common/runtime/turn.ts';
+import type { Database } from '../../../src/common/storage/database.ts';
 import type { FakeNode } from './fixtures.ts';
 
 /**
@@ -35,6 +36,12 @@ export interface EndRow {
   readonly received: Readonly<Record<string, Held>>;
 }
 
+export function migrateFakes(database: Database): void {
+  database.migrate('fakes', [
+    { name: 'ends', sql: 'CREATE TABLE ends (channel_index INTEGER PRIMARY KEY, row TEXT NOT NULL) STRICT' },
+  ]);
+}
+
 /** A node's channels: rows in its database, messages to the peers once a turn is on disk. */
 export class FakeChannels implements TurnParticipant<ChannelTurnEvent> {
   readonly node: FakeNode;
@@ -43,9 +50,6 @@ export class FakeChannels implements TurnParticipant<ChannelTurnEvent> {
 
   constructor(node: FakeNode) {
     this.node = node;
-    node.database.migrate('fakes', [
-      { name: 'ends', sql: 'CREATE TABLE ends (channel_index INTEGER PRIMARY KEY, row TEXT NOT NULL) STRICT' },
-    ]);
     this.reset();
   }
 

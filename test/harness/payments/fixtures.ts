@@ -1,15 +1,16 @@
 import { toString } from 'uint8arrays';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import type { HtlcNotice } from '../../../machines/channel/effects.ts';
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { signChannelUpdate } from '../../../protocols/gossip/channel-update.ts';
-import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import { imageOf, type DatabaseImage } from '../../../src/adapters/sqlite/database-image.ts';
 import { TokenStore } from '../../../src/api/tokens/token-store.ts';
 import { Dispatcher } from '../../../src/common/runtime/dispatcher.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
+import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.ts';
 import type { ChannelDirectory, OwnChannel } from '../../../src/lightning/payments/directory.ts';
 import { PaymentHub } from '../../../src/lightning/payments/hub.ts';
 import type { PaymentsNotice, UnexpectedEvent } from '../../../src/lightning/payments/records.ts';
@@ -20,7 +21,7 @@ import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts
 import type { LocalChannel } from '../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../src/lightning/routing/router.ts';
 import { SettableClock } from '../settable-clock.ts';
-import { FakeChannels, type EndRow, type Message } from './fake-channels.ts';
+import { FakeChannels, migrateFakes, type EndRow, type Message } from './fake-channels.ts';
 
 export const CHAIN_HASH = sha256(new TextEncoder().encode('chain'));
 
@@ -32,13 +33,25 @@ export const DEFAULT_POLICY: ForwardingPolicy = {
   htlcMaximumMsat: 50_000_000n,
 };
 
+/** To run the migrations for each node would take longer than most tests. */
+let newImage: DatabaseImage | undefined;
+
+function makeNewImage(): DatabaseImage {
+  const loans = new DatabaseLoans();
+  const database = loans.take();
+  migrateFakes(database);
+  const image = imageOf(database);
+  loans.giveBack();
+  return image;
+}
+
 /** One node: a real hub, router and dispatcher over fake channels, and a database that outlives its crashes. */
 export class FakeNode {
   readonly name: string;
   readonly net: FakeNet;
   readonly secret: Uint8Array;
   readonly nodeId: string;
-  readonly database: Database = openDatabase({ path: ':memory:' });
+  readonly database: Database;
   readonly policies = new Map<number, ForwardingPolicy>();
   readonly olderFees = new Map<number, readonly Fees[]>();
   readonly notices: { channelIndex: number; notice: HtlcNotice }[] = [];
@@ -64,6 +77,7 @@ export class FakeNode {
 
   constructor(net: FakeNet, name: string) {
     this.net = net;
+    this.database = net.databases.take((newImage ??= makeNewImage()));
     this.name = name;
     this.secret = sha256(new TextEncoder().encode(name));
     this.nodeId = toString(secp256k1.publicKey(this.secret), 'hex');
@@ -276,6 +290,7 @@ interface Link {
 export class FakeNet {
   readonly clock = new SettableClock(1_800_000_000_000);
   readonly graph = new ChannelGraph();
+  readonly databases = new DatabaseLoans();
   height = 500;
   readonly #nodes = new Map<string, FakeNode>();
   readonly #links = new Map<string, Link>();
@@ -394,7 +409,9 @@ export class FakeNet {
   }
 
   close(): void {
-    for (const node of this.nodes) node.database.close();
+    // The next net must not get a database with a spy on it.
+    vi.restoreAllMocks();
+    this.databases.giveBack();
   }
 
   #announce(shortChannelId: bigint, from: string, to: string, capacityMsat: bigint): void {

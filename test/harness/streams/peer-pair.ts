@@ -3,8 +3,8 @@ import type { NodeEvent } from '../../../src/api/events.ts';
 import { COIN_SAT, COINS_PER_NODE, Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { NodeApi, Output } from '../../../src/features/all/contract.ts';
-import { nodeApi } from '../../../src/features/all/node.ts';
 import type { StreamMargins } from '../../../src/lightning/streams/margins.ts';
+import { apiOfNode } from '../api/api-of.ts';
 import { CAPACITY_SAT, walletSat, type StreamView } from './stream-pair.ts';
 
 export type StreamPaymentEvent = Extract<NodeEvent, { type: 'streampayment' }>;
@@ -54,7 +54,7 @@ export class PeerPair {
     name: Name,
     input: Parameters<NodeApi[Name]>[0],
   ): ReturnType<NodeApi[Name]> {
-    const method = nodeApi(node.node)[name] as (input: unknown) => Promise<unknown>;
+    const method = apiOfNode(node.node)[name] as (input: unknown) => Promise<unknown>;
     return method(input) as ReturnType<NodeApi[Name]>;
   }
 

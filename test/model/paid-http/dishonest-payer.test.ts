@@ -3,6 +3,7 @@
  * collects in the end, on chain and by Lightning: "Who trusts whom" in docs/building/paid-http.md, and "Who can lose what" in
  * docs/building/streams.md. Reorgs and old copies of data are not among its moves: test/endings/streams has those.
  */
+// @module-tag long
 import { afterAll, expect, it } from 'vitest';
 import { dishonestPayer } from '../../harness/dishonest/payer/life.ts';
 import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';

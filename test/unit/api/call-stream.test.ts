@@ -1,3 +1,4 @@
+// @module-tag long
 import { once } from 'node:events';
 import { setImmediate as nextPass } from 'node:timers/promises';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';

@@ -1,4 +1,5 @@
 /** The sentence and the lit transitions of each entry, over the whole journals of channels that end in different ways. */
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { chartChecks } from '../../harness/channel/chart-checks.ts';
 import {

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc, { type Arbitrary } from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';

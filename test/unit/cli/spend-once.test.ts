@@ -1,4 +1,5 @@
 /** No answer of the command line says "not done" while the money may have left. */
+// @module-tag long
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ApiError } from '../../../src/api/errors.ts';
 import { startMesh } from '../../../src/devnet/testing/testing.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { bech32 } from '@scure/base';
 /** The command line before a whole simulated node: what it prints must be what happened. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** Alice pays dave over bob and carol, or over the dearer erin. Whole nodes tell her who was slow and who garbled. */
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';

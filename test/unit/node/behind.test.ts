@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { closeChannel } from '../../../src/api/answers/closing/close-api.ts';
 import {

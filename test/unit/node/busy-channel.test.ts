@@ -1,4 +1,5 @@
 /** Tests payments and forwards that meet a channel further on which takes no HTLC for a moment. */
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MAX_QUEUED } from '../../../src/lightning/payments/payment-queue.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_PEER_SHARES, MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
 import { keepHtlcsApi } from '../../../src/api/answers/payments/keep-htlcs-api.ts';

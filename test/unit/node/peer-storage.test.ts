@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';

@@ -1,4 +1,5 @@
 /** The lower six parts of `src` need nothing of Node.js. */
+// @module-tag long
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

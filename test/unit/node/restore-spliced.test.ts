@@ -1,3 +1,4 @@
+// @module-tag long
 import { opcodes, Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';

@@ -1,4 +1,5 @@
 /** The log and the paywall read a URL as `psql` does. */
+// @module-tag long
 import { execFileSync } from 'node:child_process';
 import { chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Payments on simulated meshes, whose journals have a checkpoint after every 12 entries. */
+// @module-tag long
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sequenceApi } from '../../../../src/api/answers/payments/sequence-api.ts';

@@ -1,4 +1,5 @@
 /** A light chain waits while bytes come. Dishonest peers must not use that to blind it, or to keep a transaction back. */
+// @module-tag long
 import { concat } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { INVENTORY } from '../../../../protocols/bitcoin/messages.ts';

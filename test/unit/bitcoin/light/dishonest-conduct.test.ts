@@ -1,4 +1,5 @@
 /** Bitcoin peers that stall, flood or swallow transactions cost a light chain time, and nothing else. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { INVENTORY, type BitcoinMessage, type Command } from '../../../../protocols/bitcoin/messages.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';

@@ -2,6 +2,7 @@
  * Replays fee spikes against the estimator and the fee policy. The mempool is a model, not recorded data. In it, miners
  * take the highest feerates, nobody else replaces a transaction, nothing is evicted, and a claim displaces nothing.
  */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { FLOOR_FEERATE_PER_KW as FLOOR } from '../../../../protocols/feerate.ts';
 import { estimateFeeratePerKw, SAMPLED_BLOCKS, type FeeSample } from '../../../../src/bitcoin/light/fee-estimator.ts';

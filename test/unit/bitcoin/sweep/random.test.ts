@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import fc from 'fast-check';
 import { toString } from 'uint8arrays/to-string';

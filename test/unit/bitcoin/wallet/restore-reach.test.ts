@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { RESTORE_GAP } from '../../../../src/bitcoin/wallet/restore-reach.ts';

@@ -1,4 +1,5 @@
 /** Plays the lessons on meshes in this process. Each step checks its own result, so a run that is done has passed them. */
+// @module-tag long
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parseRoute } from '../../../../src/devnet/cluster/dashboard-route.ts';
 import { catalog, lessonNamed } from '../../../../src/devnet/cluster/lessons/catalog.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Block, Transaction, opcodes } from 'bitcoinjs-lib';
 import { concat, fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** The fixture for vitest, used as an app uses it. test/e2e/package.test.ts has tests that fail, in all runners. */
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MeshPool } from '../../../../src/devnet/testing/fixtures/mesh-pool.ts';
 import { reportText } from '../../../../src/devnet/testing/fixtures/report.ts';

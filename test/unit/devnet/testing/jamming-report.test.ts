@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { runCommandLine } from '../../../../src/cli/main.ts';
 import { compareJamming } from '../../../../src/devnet/testing/jamming/compare.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { journalHashes } from '../../../../src/devnet/testing/simulated/invariants.ts';

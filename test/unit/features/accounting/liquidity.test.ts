@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { encodeJson } from '../../../../protocols/json.ts';

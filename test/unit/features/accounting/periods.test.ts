@@ -1,4 +1,5 @@
 /** Two adjacent periods add up to the joint one, whatever has happened to the nodes. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { planOf, scenarioSchema } from '../../../../src/devnet/testing/scenarios/plan.ts';
 import { play } from '../../../../src/devnet/testing/scenarios/play.ts';

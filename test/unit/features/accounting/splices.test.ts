@@ -1,4 +1,5 @@
 /** The books, the wallet's history, the feed and the total balance follow a splice through each of its states. */
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { equals } from 'uint8arrays';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
@@ -89,11 +90,12 @@ describe('a channel with three splices', () => {
   it('verifies from each checkpoint, also in the middle of a splice', () => {
     const states = new Set<string>();
     for (const node of [alice, bob]) {
-      const places = checkpointsOf(channel, node);
+      const [places, entries] = [checkpointsOf(channel, node), channel.entriesOf(node)];
       for (const [at, from] of places.entries()) {
         states.add(renderState(from.snapshot.value.funding ?? 'single'));
         const to = places[at % 70 === 0 ? places.length - 1 : at + 1] ?? from;
-        expect(verifyTexts(between(channel, node, from, to)).failure, `from ${from.sequence}`).toBeUndefined();
+        const lines = channel.linesOf(node, entries.slice(from.sequence, to.sequence + 1), to.snapshot.data);
+        expect(verifyTexts(lines).failure, `from ${from.sequence}`).toBeUndefined();
       }
     }
     expect([...states].sort()).toEqual([

@@ -1,4 +1,5 @@
 /** The endings of test/endings/pair.test.ts compare their stories with the chain and the wallets too. */
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ungrouped } from '../../../../src/common/short-amounts.ts';

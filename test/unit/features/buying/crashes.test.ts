@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { sumOf } from '../../../../protocols/units.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';

@@ -1,4 +1,5 @@
 /** Tries to exceed the bounds of docs/operating/buying-liquidity.md. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { sumOf } from '../../../../protocols/units.ts';

@@ -1,4 +1,5 @@
 /** A shop hands out no payment request that cannot be paid without saying so, and no visitor or dead channel stops its sales. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';

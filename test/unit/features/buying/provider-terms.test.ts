@@ -1,4 +1,5 @@
 /** Providers of other implementations demand tokens, ask no reserve, and accept only short delays. */
+// @module-tag long
 import { expect, it, vi } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { decodeMessage, encodeMessage } from '../../../../protocols/wire/messages.ts';

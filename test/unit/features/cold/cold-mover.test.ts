@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';

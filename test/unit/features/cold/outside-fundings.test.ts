@@ -1,3 +1,4 @@
+// @module-tag long
 import { Psbt, type Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { SIGNING_BLOCKS } from '../../../../machines/batch/batch.ts';

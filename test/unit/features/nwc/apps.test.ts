@@ -1,4 +1,5 @@
 /** What honest wallet apps ask of a node, through a real relay. */
+// @module-tag long
 import type { Nip47Notification } from '@getalby/sdk/nwc';
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';

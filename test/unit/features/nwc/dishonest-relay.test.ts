@@ -1,4 +1,5 @@
 /** A relay repeats, holds back, forges and floods, and the node is killed in between. */
+// @module-tag long
 import { expect, it, vi } from 'vitest';
 import { connected, listening, nowSeconds, rawApp, soon } from '../../../harness/nwc/apps.ts';
 import { startRelay } from '../../../harness/nwc/relay.ts';

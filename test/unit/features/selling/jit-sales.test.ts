@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
 import { HOUR_MS, Market } from '../../../harness/liquidity/market.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { renderLiquiditySales } from '../../../../src/features/selling/commands.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { followFeed } from '../../../../src/cli/feed.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';

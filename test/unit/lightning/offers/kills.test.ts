@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';

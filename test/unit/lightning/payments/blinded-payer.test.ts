@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';

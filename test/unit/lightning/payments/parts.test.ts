@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { MPP_TIMEOUT_MS } from '../../../../machines/invoice/rules.ts';
 import { isThorough } from '../../../harness/effort.ts';

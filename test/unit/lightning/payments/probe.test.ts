@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../../harness/payments/fixtures.ts';

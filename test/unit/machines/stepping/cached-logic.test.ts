@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, raise, type AnyStateMachine, type AnyStateNode } from 'xstate';
 import { peerCopyMachine } from '../../../../machines/backup/peer-copy.machine.ts';

@@ -1,4 +1,5 @@
 /* Splices that a peer pins, that a reorg removes, or that no block can take. */
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import type { Addition } from '../../../../machines/interactive/construction.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 /* The peer has signed our splice in, and is away until our node has freed the coins. */

@@ -1,4 +1,5 @@
 /** One channel's trouble stays in that channel, however often its peer repeats a fault. */
+// @module-tag long
 import { equals, fromString } from 'uint8arrays';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { deadlineHeight } from '../../../../machines/channel/ending/deadlines.ts';

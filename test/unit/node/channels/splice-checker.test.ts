@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { Contribution } from '../../../../machines/channel/splice/splice-data.ts';
 import { feeFor } from '../../../../src/bitcoin/wallet/coin-selection.ts';

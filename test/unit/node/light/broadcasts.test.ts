@@ -1,4 +1,5 @@
 /** A light chain refuses no transaction, and its peers may lie about their mempools. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';

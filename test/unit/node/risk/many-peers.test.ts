@@ -1,4 +1,5 @@
 /** Tries the default limits on a hub with more channels than a simulated mesh could run. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../../machines/forwarding/circuit.ts';

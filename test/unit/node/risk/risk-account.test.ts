@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { renderBalance } from '../../../../src/cli/render/wallet.ts';
 import { Mesh, type MeshOptions } from '../../../../src/devnet/testing/simulated/mesh.ts';

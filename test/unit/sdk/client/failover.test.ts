@@ -1,4 +1,5 @@
 /** A client with several addresses, in front of daemons that hand over, die and freeze. */
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ALICE, BOB } from '../../../../src/api/contract/examples.ts';
 import { ApiError } from '../../../../src/api/errors.ts';

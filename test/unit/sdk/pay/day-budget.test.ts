@@ -1,4 +1,5 @@
 /** The limits of a day bound all money that leaves, by credit and through stream channels together. */
+// @module-tag long
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ApiError } from '../../../../src/api/api-error.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';

@@ -1,4 +1,5 @@
 /** What was paid for arrives, from the real paywall: behind checks of the app, behind a proxy, and if it is slow. */
+// @module-tag long
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';

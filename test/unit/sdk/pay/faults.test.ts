@@ -1,4 +1,5 @@
 /** Servers that lie or fail, and a node that does not answer in time. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { encodeJson, formatPaymentChallenge } from '../../../../protocols/http402/payment-scheme.ts';
 import { ApiError, ConnectionError } from '../../../../src/api/api-error.ts';

@@ -1,4 +1,5 @@
 /** What holds whatever is lost, repeated or done at the same time: spent ≤ authorized ≤ budget. */
+// @module-tag long
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sumOf } from '../../../../protocols/units.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { localChannelsOf, pairsOf } from '../../../../../scripts/bench/routing/graph-pairs.ts';
 import { HashSeeded } from '../../../../../src/devnet/testing/seeded.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { Route } from '../../../../../machines/payment/route.ts';
 import type { NodeId } from '../../../../../protocols/units.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { PeerPair } from '../../../../harness/streams/peer-pair.ts';
 import { CAPACITY_SAT, walletSat } from '../../../../harness/streams/stream-pair.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { complaintsOf } from '../../../../harness/streams/complaints.ts';
 import { connected } from '../../../../harness/streams/connected.ts';

@@ -1,4 +1,5 @@
 /** A server that lies gets three requests or three seconds signed, in whatever way it lies. */
+// @module-tag long
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parsePaymentCredential } from '../../../../../protocols/http402/payment-scheme.ts';
 import { problemOf } from '../../../../../protocols/http402/problems.ts';

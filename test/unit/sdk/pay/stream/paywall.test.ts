@@ -1,4 +1,5 @@
 /** The payer before Runnel's own paywall, without sockets between them. */
+// @module-tag long
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { payer, type Payer } from '../../../../../src/sdk/pay/payer.ts';
 import { closeChannel } from '../../../../../src/sdk/pay/stream/close-channel.ts';

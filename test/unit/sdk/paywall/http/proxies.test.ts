@@ -1,4 +1,5 @@
 /** What caches, compression and other versions of HTTP need of an answer. `test/e2e/nginx.test.ts` has a real proxy. */
+// @module-tag long
 import { createServer, request, type RequestListener, type ServerResponse } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { getRequestListener } from '@hono/node-server';

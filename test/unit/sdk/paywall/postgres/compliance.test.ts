@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterAll, beforeAll, describe } from 'vitest';
 import { paywallStoreCompliance } from '../../../../compliance/paywall-store.ts';
 import { hasPgBouncer, hasPostgres, PostgresServer, startPgBouncer } from '../../../../harness/postgres/postgres.ts';

@@ -1,4 +1,5 @@
 /** What only a store in PostgreSQL has to do. `compliance.test.ts` has the rest. */
+// @module-tag long
 import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../../../src/common/runtime/clock.ts';

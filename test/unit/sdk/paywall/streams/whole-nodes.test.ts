@@ -1,3 +1,4 @@
+// @module-tag long
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Fastify from 'fastify';
