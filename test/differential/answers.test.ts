@@ -35,7 +35,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     await world.pair.stop();
   });
 
-  it('answer what a node asks in the same words', { timeout: 120_000 }, async () => {
+  it("give the same answers to a node's calls", { timeout: 120_000 }, async () => {
     const { pair } = world;
     const tip = hashOf(await pair.same('tip', 'getbestblockhash'));
     const block = hashOf(await pair.same('block', 'getblockhash', pair.height - 1));

@@ -36,7 +36,7 @@ describe.skipIf(bitcoind === undefined)('with a full mempool, the embedded chain
     pair.expectSame(SEED);
   });
 
-  it('judge the same what pays about the floor', { timeout: 120_000 }, async () => {
+  it('accept and refuse the same transactions near the minimum feerate', { timeout: 120_000 }, async () => {
     const { pair, random } = world;
     const plans = Array.from({ length: 25 }, () =>
       world.paying('about the floor', [], [random.pick(world.purse)], [], someFeerate()),

@@ -52,7 +52,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it('limit the size of what hangs together', { timeout: 120_000 }, async () => {
+  it('have the same limit on the size of related transactions', { timeout: 120_000 }, async () => {
     const { pair, miner } = world;
     let coin = world.takeCoin();
     for (const count of [600, 900, 900, 600, 100, 30]) {
@@ -69,7 +69,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it('replace at most a hundred', { timeout: 120_000 }, async () => {
+  it('let a replacement evict at most 100 transactions', { timeout: 120_000 }, async () => {
     const { pair } = world;
     const heads: Coin[] = [];
     for (let i = 0; i < 5; i++) {

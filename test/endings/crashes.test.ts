@@ -47,7 +47,7 @@ describe.each(crashFlows.map((flow) => [flow.name, flow] as const))('%s', (name,
   }
 
   it(
-    'ends well without a mishap',
+    'ends without a fault if nothing crashes',
     async () => {
       const { faults, boundaries, commits } = await asItShouldBe();
       expect(faults).toEqual([]);

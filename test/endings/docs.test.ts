@@ -6,7 +6,7 @@ import { streamEndingsDocument } from '../harness/streams/endings/docs.ts';
 it.each([
   ['reference/channel-endings.md', endingsDocument],
   ['reference/stream-endings.md', streamEndingsDocument],
-])('docs/%s says what the tests hold', (name, write) => {
+])('docs/%s matches the tested cases', (name, write) => {
   const path = new URL(`../../docs/${name}`, import.meta.url);
   const document = write();
   if (process.env['RUNNEL_WRITE_DOCS'] !== undefined) writeFileSync(path, document);

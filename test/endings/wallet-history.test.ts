@@ -63,7 +63,7 @@ it('tells what channels cost and brought, to the sat, through a forced close and
     expect((await asked).transactions.every(({ channels }) => channels.length === 1)).toBe(true);
   }));
 
-it('tells a close together, and a withdrawal', () =>
+it("the wallet's history shows a cooperative close and a withdrawal", () =>
   trial('wallet history, a close together', async (pair) => {
     const { mesh, opener, accepter } = pair;
     await tell(mesh, opener, accepter, { type: 'close', scriptpubkey: undefined, feeratePerKw: 1_000 });

@@ -177,11 +177,15 @@ describe('walks of two honest nodes', () => {
     },
   );
 
-  it.skipIf(WALKS < ALL_WALKS)('came to every state that honest nodes come to', { tags: 'long' }, () => {
-    expect(
-      atomicStates()
-        .filter((state) => !visited.has(state))
-        .sort(),
-    ).toEqual(Object.keys(unreachable).sort());
-  });
+  it.skipIf(WALKS < ALL_WALKS)(
+    'together reach every state of the chart that honest nodes can reach',
+    { tags: 'long' },
+    () => {
+      expect(
+        atomicStates()
+          .filter((state) => !visited.has(state))
+          .sort(),
+      ).toEqual(Object.keys(unreachable).sort());
+    },
+  );
 });

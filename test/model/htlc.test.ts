@@ -110,14 +110,17 @@ describe('the HTLC chart', () => {
     );
   });
 
-  it.each([...configurations])('%s answers each event as the table has it', (_key, { snapshot, path }) => {
-    for (const event of events) {
-      const after = getNextSnapshot(htlcMachine, snapshot, event);
-      const expected = moves[snapshot.value][event.type] ?? snapshot.value;
-      expect(after.value, `${path.join(' ')} then ${event.type}`).toBe(expected);
-      if (expected === snapshot.value) expect(after.context).toEqual(snapshot.context);
-    }
-  });
+  it.each([...configurations])(
+    'in the state %s takes the transition that the table lists for each event',
+    (_key, { snapshot, path }) => {
+      for (const event of events) {
+        const after = getNextSnapshot(htlcMachine, snapshot, event);
+        const expected = moves[snapshot.value][event.type] ?? snapshot.value;
+        expect(after.value, `${path.join(' ')} then ${event.type}`).toBe(expected);
+        if (expected === snapshot.value) expect(after.context).toEqual(snapshot.context);
+      }
+    },
+  );
 
   it.each(live)('%s says which commitments it stands in, and who is to sign', (state) => {
     const { local, remote, awaits } = htlcFacts[state];

@@ -310,15 +310,15 @@ describe('a node on several machines', { timeout: 120_000 }, () => {
   });
 });
 
-describe('these tests', { timeout: 120_000 }, () => {
-  it('fail without the gate', async () => {
+describe('the checks of failover', { timeout: 120_000 }, () => {
+  it('find a fault if the gate is removed', async () => {
     const leader = await busy('late', 2, (made) => (made.hasGate = false));
     await wakeLate(leader);
     expect(leader.program.broadcasts.size).toBeGreaterThan(0);
     expect(await site.faults()).not.toEqual([]);
   });
 
-  it('fail without the fence', async () => {
+  it('find a fault if the fence is removed', async () => {
     const leader = await busy('late', 2, (made) => (made.log.isFenced = false));
     await wakeLate(leader);
     expect(leader.program.broadcasts.size).toBeGreaterThan(0);

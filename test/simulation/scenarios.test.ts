@@ -46,7 +46,7 @@ describe.each(Object.keys(shippedScenarios).filter(seedsOf))(
   'the shipped scenario %s',
   { timeout: TIMEOUT_MS },
   (name) => {
-    it('passes', async () => {
+    it('runs without a fault', async () => {
       const scenario = await loadScenario(name);
       for (let seed = 1; seed <= seedsOf(name); seed++)
         expect((await play(scenario, planOf(scenario, seed))).faults).toEqual([]);

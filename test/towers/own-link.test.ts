@@ -76,7 +76,7 @@ describe('the link to an own tower', () => {
     });
   });
 
-  it('notices a connection that has died without a word', async () => {
+  it('notices a connection that has died silently', async () => {
     const guarded = await Guarded.watched('silence');
     guarded.mesh.world.towers.silent.add('attic:9911');
     await guarded.mesh.runFor(45_000);

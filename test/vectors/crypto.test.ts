@@ -227,7 +227,7 @@ describe.each(implementations)('$implementation', (curve) => {
 });
 
 describe('all implementations', () => {
-  it('compute the same', () => {
+  it('give the same results for the same inputs', () => {
     fc.assert(
       fc.property(bytes32, secretKey, secretKey, (hash, a, b) => {
         // These sums would be zero, which is no key: all refuse it, as the cases above show.

@@ -21,6 +21,9 @@ afterAll(() => world.mesh.stop());
 
 it.each(seeds)('the seller collects all that it gives, seed %i', (seed) => playSeed(model, seed), SEED_TIMEOUT_MS);
 
-it.skipIf(seeds.length < QUICK_SEEDS)('money has moved in every way', () => {
-  expect(tally.missing(['served on credit', 'served by channel', 'announced', 'refunded', 'collected'])).toEqual([]);
-});
+it.skipIf(seeds.length < QUICK_SEEDS)(
+  'the seeds together reach sales on credit and by channel, announced payments, refunds and collected channels',
+  () => {
+    expect(tally.missing(['served on credit', 'served by channel', 'announced', 'refunded', 'collected'])).toEqual([]);
+  },
+);

@@ -16,6 +16,9 @@ afterAll(() => world.mesh.stop());
 
 it.each(seeds)('the buyer loses no more than it has risked, seed %i', (seed) => playSeed(model, seed), SEED_TIMEOUT_MS);
 
-it.skipIf(seeds.length < QUICK_SEEDS)('money has moved in every way, and the payer has met its limits', () => {
-  expect(tally.missing(['signed', 'paid', 'flowed', 'refunded', 'overcharged', 'budget_exceeded'])).toEqual([]);
-});
+it.skipIf(seeds.length < QUICK_SEEDS)(
+  'the seeds together reach signed totals, payments, streamed answers, refunds, overcharges and an exceeded budget',
+  () => {
+    expect(tally.missing(['signed', 'paid', 'flowed', 'refunded', 'overcharged', 'budget_exceeded'])).toEqual([]);
+  },
+);

@@ -97,7 +97,7 @@ describe('the commitments of a channel', () => {
     expect(commitments?.local.outputs.some(({ htlcId }) => htlcId !== undefined)).toBe(false);
   });
 
-  it('are there as well once the channel is over', async () => {
+  it('are still shown after the channel has closed', async () => {
     const here = withHtlc();
     const before = (await detailOf(here)).commitments;
     await here.close({ force: true });
@@ -230,7 +230,7 @@ describe('why a channel ended', () => {
     );
   });
 
-  it('is nothing to ask of a channel that is open', async () => {
+  it('is not told for a channel that is still open', async () => {
     const detail = await detailOf(world());
     expect(detail.why).toBeUndefined();
     expect(detail.closingTree).toBeUndefined();

@@ -150,7 +150,7 @@ describe('a close by force', () => {
     expect(here.bench.broadcasts).toHaveLength(1);
   });
 
-  it('is never made of a state that is not the latest', async () => {
+  it('never publishes an outdated commitment', async () => {
     const here = world();
     here.bench.disconnect('alice');
     here.bench.connect('alice');
@@ -177,7 +177,7 @@ describe('a close by force', () => {
     ]);
   });
 
-  it('is refused of a channel that is over', async () => {
+  it('is refused for a channel that has closed', async () => {
     const here = world();
     await here.close({ force: true });
     here.bench.block({ transactions: [here.bench.broadcasts[0] as Transaction] });
@@ -214,7 +214,7 @@ describe('a close together with the peer', () => {
     expect((await here.close({ force: true })).closingTxid).toBe(here.bench.broadcasts[0]?.getId());
   });
 
-  it('says nothing of that while the peer is there', async () => {
+  it('gives no warning while the peer is connected', async () => {
     expect((await world().close()).ifForced).toBeUndefined();
   });
 });

@@ -135,7 +135,7 @@ describe('hostile input', () => {
     );
   });
 
-  it('survives what is no HTTP', async () => {
+  it('that is not HTTP leaves the server running', async () => {
     await start();
     for (const bytes of [
       '\x00\x01\x02\r\n\r\n',

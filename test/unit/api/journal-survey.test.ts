@@ -59,7 +59,7 @@ describe('the transitions of a journal', () => {
     expect(added(whole, await api.transitions(9_000, 9_999))).toEqual({ from: 9_000, next: 9_000, taken: new Map() });
   });
 
-  it('are unusual only where something went wrong', async () => {
+  it('are marked as unusual only after a fault', async () => {
     const { transitions } = await chartOf('channel');
     const unusual = async ({ api, last }: Opened): Promise<string[]> => {
       const { taken } = added(undefined, await api.transitions(0, last));

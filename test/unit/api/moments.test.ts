@@ -148,7 +148,7 @@ describe('a moment of a channel', () => {
     expect(shown).toContain('1 of 100 confirmations');
   });
 
-  it('has the words for what there is not', async () => {
+  it('is refused with the reason if it does not exist', async () => {
     const { here } = lived;
     const total = lengthOf(here);
     await expect(momentOf(here, total)).rejects.toMatchObject({

@@ -113,7 +113,7 @@ describe('every kind of output in every state of its chart', () => {
   });
 });
 
-describe('the words', () => {
+describe('the text of a pending output', () => {
   const txid = sweep.txid;
   it.each<[string, OutputRow, Partial<Outlook>, string]>([
     ['a delay', row('to_local', 'waiting'), {}, '124 blocks until its delay ends, at height 244'],
@@ -212,7 +212,7 @@ describe('the words', () => {
       {},
       'our transaction is being made; the peer can take it from height 245, in 125 blocks',
     ],
-  ])('of %s', (_, one, changes, text) => {
+  ])('describes %s', (_, one, changes, text) => {
     expect(view(one, changes).text).toBe(text);
   });
 
@@ -228,7 +228,7 @@ describe('the words', () => {
     expect(view(cheated, {}, [stageOf(cheated, 'revoked_second_stage')]).text).toContain('we take its output');
   });
 
-  it('of a feerate', () => {
+  it('states a feerate', () => {
     expect([253, 1_000, 12_345, 0].map(perVbyte)).toEqual(['1.0 sat/vB', '4.0 sat/vB', '49.3 sat/vB', '0.0 sat/vB']);
   });
 });

@@ -102,7 +102,7 @@ describe('a probe through the API', () => {
     expect((await now(paymentHash)).status).toBe('arrived');
   });
 
-  it('says so where it stands in our own channel still', async () => {
+  it('reports that its HTLC is still in our own channel', async () => {
     alice!.loses = (type, to) => type === 'commitment_signed' && to === bob!.nodeId;
     const { paymentHash } = await begin(carol!.nodeId);
     await mesh.runFor(1_000);

@@ -93,7 +93,7 @@ describe('a token with limits', () => {
     expect([status, body.code]).toEqual([401, 'token_revoked']);
   });
 
-  it('hears only of what it may see', async () => {
+  it('gets only the events that its rights allow', async () => {
     const { secret } = await holding('invoice');
     const client = createClient({ url: server?.url ?? '', token: secret });
     const events = await client.events();

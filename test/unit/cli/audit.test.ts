@@ -110,7 +110,7 @@ describe('runnel audit verify and compare', () => {
     expect(stderr).toContain(`line ${at + 1}`);
   });
 
-  it('say that both ends agree, or where they part', async () => {
+  it('report that both ends agree, or the first difference', async () => {
     const [alice, bob] = [write('alice.audit', linesOf(ends[0])), write('bob.audit', linesOf(ends[1]))];
     expect(await runnel('audit', 'compare', alice, bob)).toMatchObject({ status: 0 });
     const other = auditedChannel(20, 12);

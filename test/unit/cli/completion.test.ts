@@ -77,7 +77,7 @@ describe('a command line is completed with', () => {
 
 const hasShell = (shell: string): boolean => spawnSync(shell, ['-c', 'true']).status === 0;
 
-describe('the script of', () => {
+describe('the completion script', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'runnel completion '));
@@ -106,7 +106,7 @@ describe('the script of', () => {
     return stdout;
   };
 
-  it.skipIf(!hasShell('bash'))('bash', async () => {
+  it.skipIf(!hasShell('bash'))('completes commands in bash', async () => {
     const press = (...words: string[]): string[] =>
       inShell(
         'bash',
@@ -125,7 +125,7 @@ describe('the script of', () => {
     expect(inShell('bash', ['-c'], 'cat called; ls')).toBe('<__complete><$(touch ran)><>bin\ncalled\nmy file\n');
   });
 
-  it.skipIf(!hasShell('zsh'))('zsh', async () => {
+  it.skipIf(!hasShell('zsh'))('completes commands in zsh', async () => {
     const script = await scriptOf('zsh');
     // The functions of zsh's completion system need a terminal, so these stand for them.
     const press = (...words: string[]): string[] =>
@@ -144,7 +144,7 @@ describe('the script of', () => {
     expect(inShell('zsh', ['-f', '-c'], 'cat called; ls')).toBe('<__complete><$(touch ran)><>bin\ncalled\nmy file\n');
   });
 
-  it.skipIf(!hasShell('fish'))('fish', async () => {
+  it.skipIf(!hasShell('fish'))('completes commands in fish', async () => {
     const script = await scriptOf('fish');
     const press = (line: string): string[] =>
       inShell('fish', ['--no-config', '-c'], `${script}\ncomplete -C '${line}'`).trim().split('\n');

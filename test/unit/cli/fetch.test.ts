@@ -115,7 +115,7 @@ describe('runnel fetch', () => {
     expect(withTls.stderr).toMatch(/does not speak https\n.*try http:/);
   });
 
-  it('says what went wrong', async () => {
+  it('prints the cause of a failed request', async () => {
     await open({ priceMsat: 250n });
     seller.disturb = () => new Response('gone', { status: 404 });
     expect(await runnel('fetch', shop.url)).toMatchObject({ status: 1, stdout: 'gone' });

@@ -34,7 +34,7 @@ it('calls a force close as `close` does', () => {
   expect(pendingWith({ state: 'failed' })).toContain('with bob: force closing');
 });
 
-it('counts one channel', () => {
+it('writes the singular for one channel', () => {
   const info = { ...exampleOutput('getinfo'), numGraphNodes: 2, numGraphChannels: 1 };
   expect(render('getinfo', info)).toMatch(/2 nodes, 1 channel$/m);
   const graph = exampleOutput('graph');

@@ -59,14 +59,14 @@ describe('runnel pending', () => {
     expect(cells(stdout, 'fee raised by')).toEqual(['fee raised by', `${bump.txid}, 1500 sat, both at 20.0 sat/vB`]);
   });
 
-  it('says that nothing is', async () => {
+  it('says so if nothing is pending', async () => {
     await start({
       pending: () => Promise.resolve({ ...pending, channels: [], deadlines: [], transactions: [], alarms: [] }),
     });
     expect((await runnel('pending')).stdout).toBe('Nothing is pending at height 109.\n');
   });
 
-  it('keeps what a peer wrote in its place', async () => {
+  it("does not let a peer's text break the layout", async () => {
     const reason = { by: 'remote' as const, code: 'error', text: 'ended by the peer: \u001b[2Jowned\nALARMS' };
     await start({
       pending: () =>

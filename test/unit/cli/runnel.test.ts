@@ -136,7 +136,7 @@ describe('what a verb asks the node', () => {
     [['invoice', '1', '--description', Buffer.from('Käse', 'latin1').toString()], 'argument 4 is not UTF-8'],
     [['decode', 'alice@example.com'], 'got a Lightning address (name@domain): `runnel pay` pays it'],
     [[], 'Usage: runnel'],
-  ])('nothing, where it is wrong: %j is status 2', async (args, message) => {
+  ])('is nothing if the arguments are wrong: %j exits with status 2', async (args, message) => {
     await start();
     const { status, stdout, stderr } = await runnel(...args);
     expect(stderr).toContain(message);
@@ -252,7 +252,7 @@ describe('what a verb says when it fails', () => {
     expect(JSON.parse(json.stderr)).toMatchObject({ code: error instanceof ApiError ? error.code : 'internal_error' });
   });
 
-  it('is status 6 before something that is no Runnel node', async () => {
+  it('is status 6 if the server is not a Runnel node', async () => {
     await start({ getinfo: () => Promise.resolve({} as never) });
     const { createServer } = await import('node:http');
     const other = createServer((_, response) => response.end('<html>'));

@@ -18,7 +18,7 @@ it.each([
   [['out', 'bob', 'all', address], { all: true, address }],
   [['out', 'bob', '--all', address], { all: true, address }],
   [['out', 'bob', `bitcoin:${address}?amount=0.0005`], { amountSat: 50_000n, address }],
-])('splice %j', async (words, input) => {
+])('`splice %j` sends the matching request to the node', async (words, input) => {
   await start();
   expect(await runnel('splice', ...words)).toMatchObject({ status: 0, stderr: '' });
   const name = words[0] === 'in' ? 'spliceIn' : 'spliceOut';

@@ -111,7 +111,7 @@ describe('runnel stream close', () => {
     expect(closed).toEqual([`${CHANNEL} at 750 msat`]);
   });
 
-  it('closes none by chance', async () => {
+  it('closes no channel that is not named clearly', async () => {
     const { status, stderr } = await runnel('stream', 'close', '');
     expect([status, closed]).toEqual([2, []]);
     expect(stderr).toContain('expected at least 4 digits');

@@ -24,7 +24,7 @@ describe('a feerate that somebody types', () => {
   ])('%s is %i sat per 1,000 weight units', (text, feeratePerKw) => expect(parseFeerate(text)).toBe(feeratePerKw));
 
   it.each(['', 'fast', '2.5', '-5', '10 btc', '1e3', '1,5sat/vB', 'sat/vB', '10sat', '10sat/vB/s'])(
-    'is none: %j',
+    'is refused: %j',
     (text) => expect(parseFeerate(text)).toBeUndefined(),
   );
 

@@ -28,7 +28,7 @@ describe('tables', () => {
     ).toEqual(['   SAT  B', '10      b', ' 2.500  b', ' -      b']);
   });
 
-  it('say what to do where they are empty', () => {
+  it('show a hint if they have no rows', () => {
     expect(table(['A'], [], 'nothing here')).toBe('nothing here');
   });
 

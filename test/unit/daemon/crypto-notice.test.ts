@@ -6,7 +6,7 @@ it.each([
   ['libsecp256k1', /by libsecp256k1$/],
   ['libsecp256k1-wasm', new RegExp(`WebAssembly.*${process.arch}`)],
   ['noble', new RegExp(`JavaScript.*${process.arch}`)],
-] as const)('the log says what signs: %s', (implementation, line) => {
+] as const)('the log names the implementation of secp256k1: %s', (implementation, line) => {
   const { logger, lines } = noteLog();
   logCrypto(logger, { implementation });
   expect(lines).toEqual([expect.stringMatching(line)]);

@@ -67,7 +67,7 @@ describe('a node that waits for its chain', () => {
     expect(log).toEqual(['stopped', 'released']);
   });
 
-  it('says what keeps it from starting for good', async () => {
+  it('reports an error that makes the start impossible', async () => {
     const { life, chain } = waiting();
     chain.reject(new Error('another network'));
     await expect(life.up).rejects.toThrow('another network');

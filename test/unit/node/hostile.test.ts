@@ -118,7 +118,7 @@ describe('a peer', () => {
     await expectWell(lone);
   });
 
-  it('breaks nothing by whatever bytes it sends', async () => {
+  it('cannot break the node with arbitrary bytes', async () => {
     const types = Object.values(MESSAGE_TYPE_NUMBERS);
     const typed = fc
       .tuple(fc.constantFrom(...types), fc.uint8Array({ maxLength: 300 }))
@@ -201,7 +201,7 @@ describe('a store that fails', () => {
   });
 });
 
-describe('the end', () => {
+describe('a node that stops', () => {
   it('leaves nobody waiting and does nothing more', async () => {
     const lone = await started('alice');
     const api = nodeApi(lone.node);

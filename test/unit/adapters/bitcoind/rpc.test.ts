@@ -6,7 +6,7 @@ import { Key, TestChain, output, spend } from '../../../harness/chain/fixtures.t
 const UNKNOWN = 'ab'.repeat(32);
 
 describe("bitcoind's calls", () => {
-  it('about the chain have its shapes', () => {
+  it('about the chain are answered with the fields that bitcoind gives', () => {
     const chain = TestChain.funded();
     expect(chain.call('getblockchaininfo')).toMatchObject({
       chain: 'regtest',
@@ -120,7 +120,7 @@ describe("bitcoind's calls", () => {
     expect(chain.call('gettxout', UNKNOWN, 0)).toBe(null);
   });
 
-  it('about the mempool', () => {
+  it('about the mempool are answered with the fields that bitcoind gives', () => {
     const chain = TestChain.funded();
     const parent = spend([chain.fund()], { feeSat: 500n, sequence: 0xffffffff });
     const child = spend([output(parent, 0, chain.miner)], { feeSat: 700n, sequence: 0xffffffff });
@@ -241,7 +241,7 @@ describe('the parameters of a call', () => {
     ['getblockcount', [1]],
     ['getblock', ['a', 1, 2]],
     ['generatetoaddress', [1]],
-  ])('must be as many as there are: %s %j', (method, params) => {
+  ])('are refused if there are too few or too many: %s %j', (method, params) => {
     const usage = new RegExp(`^${method}`);
     expect(chain.failure(method, ...params)).toEqual({ code: -1, message: expect.stringMatching(usage) });
   });
@@ -259,7 +259,7 @@ describe('the parameters of a call', () => {
     ['generatetoaddress', ['1', 'x']],
     ['generateblock', ['x', 'y']],
     ['invalidateblock', [{}]],
-  ])('must have their types: %s %j', (method, params) => {
+  ])('are refused if one has the wrong type: %s %j', (method, params) => {
     const message = expect.stringContaining('Wrong type passed');
     expect(chain.failure(method, ...params)).toEqual({ code: -3, message });
   });

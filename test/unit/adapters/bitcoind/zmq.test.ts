@@ -84,12 +84,12 @@ describe("a ZeroMQ publisher's bytes", () => {
       /more than 8 frames/,
       [greeting, ready, ...Array.from({ length: 9 }, () => frame(1, ascii('hashblock')))],
     ],
-  ])('that are %s end it', (_name, why, pieces) => {
+  ])('that are %s end the subscription', (_name, why, pieces) => {
     expect(() => read(...pieces)).toThrow(why);
     expect(() => read(...pieces)).toThrow(ZmqError);
   });
 
-  it('are nothing that breaks it, whatever they are', () => {
+  it('never crash the reader, even if they are random', () => {
     const start = fc.constantFrom(new Uint8Array(), greeting, concat([greeting, ready]));
     fc.assert(
       fc.property(start, fc.uint8Array({ maxLength: 600 }), (known, bytes) => {
@@ -138,7 +138,7 @@ afterEach(() => {
 });
 
 describe('a subscription', () => {
-  it('greets, subscribes and hears', async () => {
+  it('completes the handshake, subscribes and receives a notice', async () => {
     const publisher = new Publisher((socket) => socket.write(concat([greeting, ready])));
     const port = await publisher.listen();
     const told: string[] = [];
@@ -166,7 +166,7 @@ describe('a subscription', () => {
       (socket) => socket.write(greeting.subarray(0, 30), () => socket.resetAndDestroy()),
       /ECONNRESET|closed/,
     ],
-  ])('to somebody who says %s ends, once', async (_what, onConnection, why) => {
+  ])('ends once if the publisher sends %s', async (_what, onConnection, why) => {
     const port = await new Publisher(onConnection).listen();
     const ends: Error[] = [];
     subscribe({
@@ -184,7 +184,7 @@ describe('a subscription', () => {
     expect(ends.length).toBe(1);
   });
 
-  it('to nobody ends', async () => {
+  it('ends if nothing listens on the port', async () => {
     const publisher = new Publisher(() => {});
     const port = await publisher.listen();
     publisher.close();

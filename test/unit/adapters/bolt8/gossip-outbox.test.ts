@@ -112,7 +112,7 @@ it('a newer update takes the place of the one that waits though there is no more
   expect(outbox.take().at(-1)).toEqual(newer.gossip.raw);
 });
 
-it('what the node says itself has room always', () => {
+it("the node's own gossip is queued even if the outbox is full", () => {
   fill(ROOM);
   outbox.addOwn(news(100, { isFirst: true }));
   expect(last(2)).toEqual(['announcement', 'update']);

@@ -151,7 +151,7 @@ describe('what a peer is told of others (BOLT 7)', () => {
     expect(await told()).toEqual(['node_announcement']);
   });
 
-  it('is what the node says itself at once, filter or not', async () => {
+  it("includes the node's own gossip at once, with or without a filter", async () => {
     await tell(announcement(ourChannel, self, bob), self);
     await tell(nodeAnnouncement(self), self);
     await tell(update(ourChannel, self, bob), self);

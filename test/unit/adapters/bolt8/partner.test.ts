@@ -122,8 +122,8 @@ function sent(): Message[] {
   return found;
 }
 
-describe('a peer that takes nothing', () => {
-  it('has one flush wait for it at a time', async () => {
+describe('a peer that does not read', () => {
+  it('has at most one flush pending', async () => {
     partner.take(filter());
     await pass();
     pipe.isRead = false;
@@ -186,7 +186,7 @@ it('a peer is not told what some nodes hang up on, neither with a flush nor as a
 describe('a filter', () => {
   const types = (): string[] => sent().map(({ type }) => type);
 
-  it('of another chain asks for nothing of ours', async () => {
+  it('for another chain gets no gossip', async () => {
     partner.take(filter({ chainHash: new Uint8Array(32).fill(9) }));
     partner.tellLater(news(updateAt(100)));
     partner.flush();

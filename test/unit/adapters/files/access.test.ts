@@ -16,7 +16,7 @@ import { ask, fake, server, start, stop } from '../../../harness/api/http.ts';
 
 afterEach(stop);
 
-describe('who may ask', () => {
+describe("the API's access control", () => {
   it.each([
     ['no token', undefined, 'token_missing'],
     ['another scheme', `Basic ${TOKEN}`, 'token_missing'],

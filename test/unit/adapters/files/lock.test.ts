@@ -48,7 +48,7 @@ describe('the lock of a data folder', () => {
     expect(statSync(path).mode & 0o777).toBe(0o700);
   });
 
-  it('says who holds it, and is not taken by the question', () => {
+  it('names its holder to a caller that only asks, without being taken', () => {
     expect(lockHolder(folder)).toBeUndefined();
     const lock = lockDataFolder(folder);
     expect(lockHolder(folder)).toEqual({ pid: process.pid });
@@ -115,7 +115,7 @@ describe('the lock of a data folder', () => {
 });
 
 describe('a process of its own', () => {
-  it.each(['lock', 'open'])('that may not write the folder: %s', async (command) => {
+  it.each(['lock', 'open'])('is refused if it may not write the folder: %s', async (command) => {
     openDatabase({ path: join(folder, 'node.db') }).close();
     chmodSync(join(folder, 'node.db'), 0o444);
     chmodSync(folder, 0o555);
@@ -123,7 +123,7 @@ describe('a process of its own', () => {
     chmodSync(folder, 0o755);
   });
 
-  it('that may not create the database', async () => {
+  it('is refused if it may not create the database', async () => {
     chmodSync(folder, 0o555);
     expect(await start('open', 'unprivileged').next()).toMatchObject({ code: 'storage_readonly' });
     chmodSync(folder, 0o755);

@@ -75,7 +75,7 @@ describe('a transaction', () => {
     expect(count(open(path))).toBe(101);
   });
 
-  it('waits for nobody: another writer is an error', () => {
+  it('fails if another connection is writing', () => {
     const database = open(path);
     const other = new DatabaseSync(path);
     database.get('PRAGMA busy_timeout = 0');

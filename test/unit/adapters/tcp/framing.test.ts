@@ -32,7 +32,7 @@ describe('framing', () => {
     }
   });
 
-  it('finds them in any chunking, read at any time', () => {
+  it('reads the same messages however the bytes are split', () => {
     const message = fc.uint8Array({ minLength: 2, maxLength: 600 });
     const cut = fc.record({ size: fc.integer({ min: 1, max: 200 }), read: fc.boolean() });
     fc.assert(

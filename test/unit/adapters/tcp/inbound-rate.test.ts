@@ -73,7 +73,7 @@ describe('the connections that a host may make', () => {
     expect(admitted(rate, address)).toBe(perSecond);
   });
 
-  it('are its own', () => {
+  it('are counted apart from those of other hosts', () => {
     const rate = new InboundRate(clock, defaultNetworkLimits);
     admitted(rate, '203.0.113.5');
     expect(admitted(rate, '203.0.113.6')).toBe(64);

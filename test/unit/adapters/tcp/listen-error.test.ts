@@ -30,7 +30,7 @@ it.each([
   ],
   ['listen EACCES: permission denied /run/socket', 'permission denied /run/socket'],
   ['something else\nand where', 'something else'],
-])('says what the system says: %j', (text, why) => {
+])("passes on the system's error: %j", (text, why) => {
   const error = listenError(['/x', '/y'], new Error(text));
   expect(error.message).toBe(`could not listen on /x, /y: ${why}`);
   expect(hintOf(error)).toContain('--listen');

@@ -98,7 +98,7 @@ describe('a backend', () => {
     expect([outcome(), said]).toEqual(['usable', [away.message, expect.stringContaining('getblockchaininfo')]]);
   });
 
-  it('that is too old or elsewhere is refused', async () => {
+  it('that is too old or on another network is refused', async () => {
     expect((await check('main', [{ chain: 'test', initialblockdownload: true }])).outcome()).toBeInstanceOf(
       WrongNetworkError,
     );

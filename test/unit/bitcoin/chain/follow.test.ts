@@ -202,7 +202,7 @@ describe('following the chain', () => {
     ],
     ['no hex', () => 'xyz'],
     ['no text', () => 17],
-  ])('does not believe %s', async (_, lie) => {
+  ])('rejects %s', async (_, lie) => {
     const chain = TestChain.funded();
     const follower = new Follower(chain, tip(chain));
     chain.mine();
@@ -213,7 +213,7 @@ describe('following the chain', () => {
     expect((await follower.wait(30_000)).length).toBe(1);
   });
 
-  it('says nothing more once stopped', async () => {
+  it('emits no event after it is stopped', async () => {
     const chain = TestChain.funded();
     const follower = new Follower(chain, tip(chain));
     follower.onEvent = async () => follower.stop();

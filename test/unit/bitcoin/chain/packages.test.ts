@@ -25,7 +25,7 @@ describe('transactions that wait for a block', () => {
     expect(packageOf(nested, [first, second, child])).toEqual([nested]);
   });
 
-  it('are told apart from those that hang on them', () => {
+  it('are told apart from their descendants', () => {
     expect(firstOf([child, nested, second, first])).toEqual([second, first]);
   });
 

@@ -37,7 +37,7 @@ function someTransaction() {
 }
 
 describe('amounts', () => {
-  it('survive the way through JSON, all of them', () => {
+  it('are exact after a round trip through JSON', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2_100_000_000_000_000n }), (amountSat) => {
         expect(btcToSat(JSON.parse(JSON.stringify(satToBtc(amountSat))) as number)).toBe(amountSat);
@@ -67,7 +67,7 @@ describe('the chain over a backend', () => {
     await over(chain).broadcast(transaction);
   });
 
-  it('brings a parent in by what its child pays', async () => {
+  it('submits a parent together with the child that pays for it', async () => {
     const chain = TestChain.funded(8, { maxMempoolBytes: 12_000 });
     const node = over(chain);
     const filler = { script: new Key(9).script, value: 1_000n };
@@ -110,7 +110,7 @@ describe('the chain over a backend', () => {
     });
   });
 
-  it('passes on that the backend is away', async () => {
+  it('reports an unreachable backend', async () => {
     const away = new ChainUnavailableError('away');
     const node = answering({ sendrawtransaction: away, getblockchaininfo: away });
     await expect(node.broadcast(someTransaction())).rejects.toBeInstanceOf(ChainUnavailableError);
@@ -144,7 +144,7 @@ describe('the chain over a backend', () => {
     await expect(rate(0.000000001)).rejects.toBeInstanceOf(ChainAnswerError);
   });
 
-  it('does not believe answers of another shape', async () => {
+  it('rejects malformed answers', async () => {
     const bad: [string, unknown, (node: RpcChain) => Promise<unknown>][] = [
       ['getblockchaininfo', 'regtest', (node) => node.network()],
       ['getblockchaininfo', { chain: 'regtest', blocks: -1, bestblockhash: 'ab'.repeat(32) }, (node) => node.tip()],

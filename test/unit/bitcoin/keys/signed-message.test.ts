@@ -42,7 +42,7 @@ describe('a signed text', () => {
     }
   });
 
-  it('has no signer if its numbers are none of a signature', () => {
+  it("has no signer if the signature's numbers are invalid", () => {
     expect(messageSigner('hi', 'y'.repeat(104))).toBeUndefined();
     expect(messageSigner('hi', '9'.repeat(104))).toBeUndefined();
   });

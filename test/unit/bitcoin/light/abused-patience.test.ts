@@ -17,7 +17,7 @@ const [ENDLESS, FOR_50_SECONDS] = [junk(4_000_000), junk(50 * DRIP_RATE)];
 const peersOf = (world: LightWorld, count: number): TestPeer[] => Array.from({ length: count }, () => world.peer());
 const isAtTip = ({ blocks, truth }: LightWorld): boolean => blocks.at(-1)?.hash === truth.tip;
 
-describe('peers that drip', () => {
+describe('peers that answer very slowly', () => {
   it('cannot take up all three requests for a block', async () => {
     const world = new LightWorld();
     const drippers = peersOf(world, 3);

@@ -69,7 +69,7 @@ describe('weights', () => {
     }
   });
 
-  it('hold for every kind once it is signed', () => {
+  it('are estimated correctly for each kind of signed claim', () => {
     const every = [
       toLocal(ours),
       anchor(ours),
@@ -131,7 +131,7 @@ describe('what the peer signed of an HTLC transaction', () => {
     expect(() => claimSighash(unsigned(timeout), 1, timeout)).toThrow(RangeError);
   });
 
-  it('goes with others of the same lock time alone', () => {
+  it('is batched only with others of the same lock time', () => {
     expect(claimLockTime([timeout])).toBe(700);
     expect(() => claimLockTime([timeout, htlcTransaction(ours, 2n).claim])).toThrow(RangeError);
     expect(() => claimLockTime([success, timeout])).toThrow(RangeError);

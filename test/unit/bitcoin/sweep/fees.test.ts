@@ -155,7 +155,7 @@ describe('the address that sweeps pay to', () => {
 });
 
 describe('our commitment', () => {
-  it('goes alone where it pays enough by itself', async () => {
+  it('gets no child if its own fee is enough', async () => {
     const rig = new SweepRig();
     const closing = rig.close({ owner: 'us', feeratePerKw: 1_500 });
     await rig.update([], [bumpOf(closing)]);
@@ -258,7 +258,7 @@ describe('our commitment', () => {
   });
 });
 
-describe('what goes wrong', () => {
+describe('the sweeper', () => {
   it('makes a new transaction of what is left when a peer takes one output of several', async () => {
     const rig = new SweepRig();
     const htlcs = [0n, 1n].map((id) => htlcOf(id, 'received', 40_000n, rig.height + 4));

@@ -91,7 +91,7 @@ describe('the fee policy', () => {
     expect(at(999, 80_000)).toBe(50_000);
   });
 
-  it('lets a replacement pay what nodes ask of one', () => {
+  it('makes a replacement pay the increase that relay policy requires', () => {
     fc.assert(
       fc.property(
         fc.bigInt({ min: 100n, max: 1_000_000n }),
@@ -226,12 +226,12 @@ describe('grouping', () => {
     expect(mayStayTogether(group, at(HEIGHT))).toBe(false);
   });
 
-  it('leaves alone what is to be apart', () => {
+  it('does not batch claims that must stay apart', () => {
     const claims = [claimOf('delayed'), claimOf('delayed'), claimOf('delayed')];
     expect(sizes(claims, [outpointKey(claims[1]!.claim.outpoint)])).toEqual([1, 2]);
   });
 
-  it('takes nothing that costs more than it may', () => {
+  it('leaves out a claim that is not worth its fee', () => {
     expect(isEconomical(claimOf('anchor', { amountSat: 330n, witnessScript: new Uint8Array(40) }).claim, 253)).toBe(
       true,
     );

@@ -94,7 +94,7 @@ describe("the wallet's API", () => {
     expect(history.setLabel('00'.repeat(32), 'rent')).toBe(false);
   });
 
-  it('undoes what the chain refuses', async () => {
+  it('undoes a transaction that the chain refuses', async () => {
     const { rig, api, fate } = await setUp();
     fate.broadcast = new BroadcastRejectedError('00', 'min relay fee not met');
     await expect(api.withdraw({ address: payee.address, amountSat: 30_000n })).rejects.toThrow('min relay fee');

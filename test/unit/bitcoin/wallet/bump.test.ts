@@ -73,7 +73,7 @@ describe('a withdrawal that waits', () => {
     expect(rig.wallet.unconfirmedTransactions().map((each) => each.getId())).toEqual([made.txid]);
   });
 
-  it('of everything pays less to its payee', () => {
+  it('takes the higher fee from the amount if it sends everything', () => {
     const rig = new WalletChain();
     rig.deposit(30_000n, 20_000n);
     const { txid } = withdraw(rig, 'all');
@@ -84,7 +84,7 @@ describe('a withdrawal that waits', () => {
     expect(failure(() => rig.wallet.bumpTransaction(again.txid, 100_000)).code).toBe('insufficient_funds');
   });
 
-  it('of everything but the reserve leaves that as it is', () => {
+  it('keeps the reserve at a higher fee if it sends all the rest', () => {
     const rig = new WalletChain({ reserveSat: () => 10_000n });
     rig.deposit(30_000n);
     const made = bump(rig, withdraw(rig, 'all').txid, 3_000);
@@ -280,8 +280,8 @@ describe('the mutual close of a channel', () => {
   });
 });
 
-describe('what cannot be bumped', () => {
-  it('is told why', () => {
+describe('a transaction whose fee cannot be raised', () => {
+  it('is refused with the reason', () => {
     const rig = new WalletChain();
     rig.deposit(100_000n);
     const code = (txid: string): string => failure(() => rig.wallet.bumpTransaction(txid, 5_000)).code;

@@ -182,7 +182,7 @@ function ownedByBlocks(blocks: readonly Block[]): Map<string, bigint> {
 }
 
 describe('after whatever happened to the chain', () => {
-  it('the wallet has what its last state says: property', () => {
+  it("the wallet's coins are those of the final chain", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const scenario = new Scenario();

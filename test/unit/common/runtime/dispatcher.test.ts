@@ -54,7 +54,7 @@ describe('a turn', () => {
     expect(rows()).toEqual([1, 2]);
   });
 
-  it('lets what follows happen in the same turn', () => {
+  it('handles the events that it raises in the same turn', () => {
     const { dispatcher, rows, turn, log } = setUp((channelIndex, now) => {
       if (channelIndex < 3) now.dispatch(event(channelIndex + 1));
     });
@@ -96,7 +96,7 @@ describe('a turn', () => {
     expect(log.filter((line) => line === 'persist')).toHaveLength(4);
   });
 
-  it('is not tried for ever', () => {
+  it('is retried only a limited number of times', () => {
     const { dispatcher, log, rows, turn } = setUp((channelIndex) => {
       if (channelIndex === 2) throw new Error('a machine threw');
     });
@@ -168,7 +168,7 @@ describe('a turn', () => {
     expect(log.filter((line) => line === 'persist')).toHaveLength(3);
   });
 
-  it('takes nothing once stopped', async () => {
+  it('is refused after the dispatcher has stopped', async () => {
     const { dispatcher, rows, turn } = setUp();
     const waiting = dispatcher.inTurn(() => 1);
     dispatcher.stop();

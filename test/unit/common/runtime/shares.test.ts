@@ -23,7 +23,7 @@ it('strangers that fill their sum take nothing from peers with channels, and lea
   expect(['a', 'b', 'c', 'kept'].map((peer) => fill(peer))).toEqual([256, 1, 1, 256]);
 });
 
-it('peers with channels have a sum too', () => {
+it('peers with channels also share a total limit', () => {
   const { fill } = setUp();
   expect(Array.from({ length: 10 }, (_, i) => fill(`kept ${i}`)).slice(7)).toEqual([256, 1, 1]);
 });

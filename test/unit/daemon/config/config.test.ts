@@ -181,7 +181,7 @@ describe('the configuration', () => {
     expect(config.lightning).toMatchObject({ listen: ['[::]:9735'], announce: ['ln.example:9735'] });
   });
 
-  it("follows the network to its bitcoind's port", () => {
+  it("takes bitcoind's default port from the network", () => {
     expect(loadConfig({ dataDir, flags: { network: 'signet' } }).config.chain.rpcUrl).toBe('http://127.0.0.1:38332');
   });
 
@@ -320,7 +320,7 @@ describe('the configuration', () => {
     ]);
   });
 
-  it('tells a file that cannot be read', () => {
+  it('reports a file that cannot be read', () => {
     rmSync(dataDir, { recursive: true });
     writeFileSync(dataDir, '');
     expect(problems().join('')).toMatch(/cannot be read/);

@@ -63,7 +63,7 @@ describe('the log', () => {
     expect(text).toMatch(/ERROR failed\nError: boom\n {4}at /);
   });
 
-  it('survives what JSON cannot hold', () => {
+  it('does not throw on values that have no JSON form', () => {
     const circular: Record<string, unknown> = {};
     circular.self = circular;
     const deep = { a: { b: { c: { d: { e: 1n } } } } };

@@ -16,12 +16,12 @@ const until = (check: () => unknown): Promise<unknown> => vi.waitFor(check, { ti
 const statesIn = (answer: { body: unknown }): unknown =>
   (answer.body as { nodes: { name: string; state: string }[] }).nodes.map(({ name, state }) => `${name} ${state}`);
 
-describe('who may meddle with a cluster', () => {
+describe('a request that changes a cluster', () => {
   beforeAll(async () => void (await startRig()));
   afterAll(stopRig);
 
   const paths = ['/cluster/mesh', '/nodes/alice/v1/info'];
-  it.each(paths)('is none without the token: %s', async (path) => {
+  it.each(paths)('is refused without the token: %s', async (path) => {
     const none = await ask('GET', path, { headers: { authorization: undefined } });
     expect([none.status, none.body.code, none.body.hint]).toEqual([
       401,
@@ -46,7 +46,7 @@ describe('who may meddle with a cluster', () => {
     expect(rig.alice.calls('getinfo')).toEqual([]);
   });
 
-  it('is the page that it serves itself', async () => {
+  it("is accepted from the cluster's own page", async () => {
     const origin = `http://127.0.0.1:${rig.server.port}`;
     expect((await ask('GET', '/cluster/mesh', { headers: { origin } })).status).toBe(200);
     const { status, body, headers } = await ask('GET', '/dashboard.json', { headers: { authorization: undefined } });
@@ -60,7 +60,7 @@ describe('the mesh', () => {
   beforeEach(async () => void (await startRig()));
   afterEach(stopRig);
 
-  it('is told whole', async () => {
+  it('is returned with all its nodes and channels', async () => {
     expect(await mesh()).toEqual({
       phase: 'ready',
       nodes: [
@@ -75,7 +75,7 @@ describe('the mesh', () => {
     });
   });
 
-  it('answers what was done to it', async () => {
+  it('returns the result of each action', async () => {
     expect(statesIn(await post('/cluster/nodes/bob/kill'))).toEqual(['alice up', 'bob down']);
     expect(statesIn(await ask('POST', '/cluster/nodes/bob/restart'))).toEqual(['alice up', 'bob up']);
     expect(statesIn(await post('/cluster/nodes/bob/stop'))).toEqual(['alice up', 'bob down']);
@@ -114,7 +114,7 @@ describe('the mesh', () => {
     expect((await post('/cluster/mine', { blocks: 1 })).body.phase).toBe('ready');
   });
 
-  it('has its payments for show, and counts them', async () => {
+  it('runs demo payments and counts them', async () => {
     expect((await post('/cluster/traffic', { perSecond: 100 })).body.traffic.perSecond).toBe(100);
     await until(async () => expect((await mesh()).traffic.succeeded).toBeGreaterThan(3));
     expect((await post('/cluster/traffic', { perSecond: 0 })).body.traffic).toMatchObject({ perSecond: 0, failed: 0 });
@@ -206,7 +206,7 @@ describe('a link', () => {
     expect([links, allLinks]).toEqual([[{ ...both, isCut: false, shape }], linkProfiles.lan]);
   });
 
-  it('that does not come to be mended says why', async () => {
+  it('that cannot be mended is reported with the reason', async () => {
     await stopRig();
     const refuse = (): never => {
       throw new ApiError('unavailable', 'peer_unreachable', 'nobody there');

@@ -135,7 +135,7 @@ describe('the life of a node', () => {
     expect([node.state, node.failure]).toEqual(['down', new Error('waited in vain')]);
   });
 
-  it('takes nothing where nothing runs', () => {
+  it('ignores commands while no process runs', () => {
     const node = new FakeProcess();
     node.send('kill', 'stop', 'kill');
     expect([node.state, node.orders, node.started]).toEqual(['down', [], 0]);

@@ -33,7 +33,7 @@ describe('the plan of payments', () => {
     );
   });
 
-  it('has only the lengths that there are', () => {
+  it('uses only route lengths that the mesh has', () => {
     expect(new Set(planOf('star', 5, 8).plan.map(({ hops }) => hops))).toEqual(new Set([1, 2]));
     expect(new Set(planOf('line', 2, 8).plan.map(({ hops }) => hops))).toEqual(new Set([1]));
     expect(planOf('mesh', 5, 0).plan).toEqual([]);

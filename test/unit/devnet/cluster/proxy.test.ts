@@ -266,7 +266,7 @@ describe('what passes through', () => {
 });
 
 describe('a node that does not run', () => {
-  it('is said not to, with what to do', async () => {
+  it('is reported as stopped, with the next step', async () => {
     await rig.bob.restart();
     await rig.bob.kill();
     const { status, body } = await ask('GET', '/nodes/bob/v1/info');

@@ -59,7 +59,7 @@ describe('the topologies', () => {
   });
 });
 
-it('a distance that there is no way for is absent', () => {
+it('unconnected nodes have no distance', () => {
   const edges: Edge[] = [{ opener: 0, accepter: 1, capacitySat: 5n }];
   expect(distancesFrom(0, edges, 6n)).toEqual(new Map([[0, 0]]));
   expect(distancesFrom(1, edges, 5n)).toEqual(

@@ -35,7 +35,7 @@ function mesh(pay: () => Promise<typeof payment> = () => Promise.resolve(payment
 
 const seconds = (count: number): Promise<unknown> => vi.advanceTimersByTimeAsync(count * 1_000);
 
-describe('payments for show', () => {
+describe('demo payments', () => {
   it('are as many a second as were asked for, small, and between two different nodes', async () => {
     const { nodes, paid } = mesh();
     const traffic = new Traffic(nodes, new HashSeeded('test'));

@@ -62,7 +62,7 @@ describe('a block', () => {
     expect(block.getId()).toBe(chain.tip);
   });
 
-  it('from elsewhere is taken, once', () => {
+  it('that is submitted is accepted, and a second time called a duplicate', () => {
     const chain = TestChain.funded();
     const hex = changed(chain, [spend([chain.fund()])], () => {});
     expect(chain.call('submitblock', hex)).toBe(null);
@@ -80,7 +80,7 @@ describe('a block', () => {
     expect(chain.call('submitblock', child)).toBe('bad-prevblk');
   });
 
-  it('must have done its work', () => {
+  it('is refused without enough proof of work', () => {
     const chain = TestChain.funded();
     const idle = changed(
       chain,
@@ -294,7 +294,7 @@ describe('a block', () => {
     expect(chain.mempool).toEqual([]);
   });
 
-  it('cannot be read from other bytes', () => {
+  it('is not decoded from malformed bytes', () => {
     const chain = TestChain.funded();
     const hex = changed(chain, [], () => {});
     for (const bad of ['', '00', 'zz', hex.slice(0, 160), hex.slice(0, -2)]) {

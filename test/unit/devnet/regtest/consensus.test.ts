@@ -61,7 +61,7 @@ describe('a transaction by itself', () => {
 describe('a spend', () => {
   const coin = (amountSat: bigint): Coin => ({ amountSat, script: new Uint8Array(0), height: 1, isCoinbase: false });
 
-  it('cannot take in more than there is', () => {
+  it('is refused if its inputs exceed the money supply', () => {
     const made = describeTransaction(transaction());
     expect(checkSpend(made, [coin(5_000n)], 10)).toBe(4_000n);
     expect(() => checkSpend(made, [coin(MAX_MONEY_SAT), coin(1n)], 10)).toThrow('bad-txns-inputvalues-outofrange');

@@ -6,7 +6,7 @@ import { TestChain, output, spend } from '../../../harness/chain/fixtures.ts';
 const chunk = (feeSat: bigint, vsize: number) => ({ feeSat, vsize });
 
 describe('what a miner prefers', () => {
-  it('is what earns more in some space and less in none', () => {
+  it('is the choice that earns more at some size and less at none', () => {
     const old = [chunk(1_000n, 100), chunk(100n, 100)];
     expect(improves([chunk(1_200n, 100)], old)).toBe(true);
     expect(improves([chunk(1_001n, 100)], old)).toBe(false);

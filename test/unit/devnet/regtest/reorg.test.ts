@@ -185,7 +185,7 @@ describe('a reorg', () => {
     expect(chain.call('gettxout', coin.txid, 0)).not.toBe(null);
   });
 
-  it('gives time locks their old meaning back', () => {
+  it('judges time locks by the earlier tip again', () => {
     const chain = TestChain.funded();
     const { mediantime } = chain.call('getblockchaininfo');
     chain.clock.advance(10_000_000);

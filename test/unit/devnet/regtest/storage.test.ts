@@ -114,7 +114,7 @@ describe('a chain in a folder', () => {
     expect(heightWith(false)).toBe(103);
   });
 
-  it('may be open once', () => {
+  it('cannot be opened twice', () => {
     openFolder();
     expect(() => new ChainFolder(path)).toThrow(StorageError);
   });

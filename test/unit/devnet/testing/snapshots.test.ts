@@ -82,7 +82,7 @@ describe('a snapshot', () => {
     expect(await mesh.faults()).toEqual([]);
   });
 
-  it('serves only its own mesh, and ends what is under way', async () => {
+  it('is refused by another mesh, and its restore ends pending calls', async () => {
     const [one, other] = [await meshFor({ nodes: ['alice'] }), await meshFor({ nodes: ['alice'] })];
     const here = await one.snapshot();
     await expect(other.revert(here)).rejects.toMatchObject({ code: 'snapshot_unknown' });

@@ -242,7 +242,7 @@ describe('a first checkpoint', () => {
     ).toBe('audit_spend');
   });
 
-  it('is of no more than what a channel has', () => {
+  it('is refused if its balances exceed the capacity', () => {
     const { data } = checkpoint.event.snapshot;
     const large: readonly Partial<ChannelData>[] = [
       { funding: { ...data.funding!, outputIndex: 2 ** 40 } },
@@ -282,7 +282,7 @@ describe('a header', () => {
     expect(report.channel?.shortChannelId).not.toBe('0x0x1');
   });
 
-  it('is not read where it is as long as no header is', () => {
+  it('is refused if it is too long', () => {
     const [first, ...rest] = linesOf(ends[0]);
     expect(() =>
       verifyTexts([`{"header":{"format":"runnel-audit","x":[${'{},'.repeat(500_000)}{}]}}`, ...rest]),

@@ -72,7 +72,7 @@ const withSmallHex = (file: Uint8Array): string =>
     .replaceAll(/(?<="\$x":")[0-9a-fA-F]+/g, (hex) => hex.toLowerCase());
 
 describe('an audit file', () => {
-  it('holds as it is, in each of its parts', () => {
+  it('verifies in each of its parts if nothing is changed', () => {
     expect(segments.length).toBeGreaterThan(10);
     for (const segment of segments) {
       expect(verifyTexts(segment.lines)).toMatchObject({ holds: true });

@@ -149,7 +149,7 @@ describe('an audit file', () => {
     expect(checked.entries).toBe(at + 1);
   });
 
-  it('with a preimage that is none does not hold', () => {
+  it('with a wrong preimage does not verify', () => {
     const [, end] = ends;
     const entries = entriesOf(end).map(({ entry }) => entry);
     const at = entries.findIndex((entry) => entry.event.type === 'removeHtlc');
@@ -171,11 +171,11 @@ describe('a file that somebody else made', () => {
     ['is one number', '7\n'],
     ['is null', 'null\n'],
     ['is not UTF-8', Uint8Array.of(0xff, 0xfe, 0x0a)],
-  ])('that %s is none', (_name, content) => {
+  ])('that %s is refused as no audit file', (_name, content) => {
     expect(() => verifyAudit(inFile(content))).toThrow(AuditError);
   });
 
-  it('that cannot be read is none', () => {
+  it('that cannot be read is refused as no audit file', () => {
     expect(() => verifyAudit(join(folder, 'missing'))).toThrow(expect.objectContaining({ code: 'audit_unreadable' }));
     expect(() => verifyAudit(folder)).toThrow(expect.objectContaining({ code: 'audit_unreadable' }));
   });
@@ -322,7 +322,7 @@ describe('a file that somebody else made', () => {
     expect(told).toContain('audit_malformed');
   });
 
-  it('with nonsense in its header is told so', () => {
+  it('with a malformed header is refused with that reason', () => {
     const [end] = ends;
     const [line, ...others] = linesOf(end);
     const { header, signatures } = decodeJson(line!) as { header: object; signatures: HeaderSignatures };
@@ -340,7 +340,7 @@ describe('a file that somebody else made', () => {
     }
   });
 
-  it('is of the chain that it says', () => {
+  it('of the test channel is on regtest', () => {
     expect(ends[0].channel.data.chainHash).toEqual(REGTEST_CHAIN_HASH);
   });
 });

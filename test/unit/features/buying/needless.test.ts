@@ -72,7 +72,7 @@ describe('a provider that is back after half an hour when the shop asks for its 
     expect([next.jit, next.inboundWarning, await street.pay(next)]).toEqual([undefined, undefined, ['succeeded']]);
   });
 
-  it('sells none to the rule', async () => {
+  it('sells no second channel to the rule for inbound liquidity', async () => {
     const street = await openShop(50_000n);
     await street.configure({ keepInboundSat: 200_000n });
     const asked = cutUntilAsked(street);

@@ -116,7 +116,7 @@ describe('open invoices', { timeout: 120_000 }, () => {
     for (const each of orders) expect(await street.pay(each)).toEqual(['succeeded']);
   });
 
-  it('give the third a warning if the node may not buy', async () => {
+  it('make the third invoice carry a warning if the node may not buy a channel', async () => {
     const street = await openShop();
     await street.configure({ maxPriceSat: 0n });
     await street.mesh.until('the channel is back', () => [...street.shop.node.channels.all()][0]!.isUsable);

@@ -160,7 +160,7 @@ describe('a tower refuses, says why and hangs up', () => {
     expect(bare.fatal).toEqual([]);
   });
 
-  it('any garbled message, or takes it, and never fails', async () => {
+  it('on a garbled message unless it is valid, and never throws', async () => {
     const bare = await BareTower.start();
     const drill: OwnMessage = { type: 'drill', funding: fundingOf(0), commitment: bytes(4) };
     const samples = [hello, watch(0), cover(0, 0, 1_000), drill].map(encodeOwnMessage);

@@ -120,7 +120,7 @@ describe('a file with the 24 words', () => {
     }
   });
 
-  it('must be there', () => {
+  it('is refused if it is missing', () => {
     expect(() => readWrittenSeed(join(folder, 'none')).words).toThrow(
       expect.objectContaining({ code: 'file_unreadable' }),
     );

@@ -30,7 +30,7 @@ function codeOf(changed: string, owner = alice): string {
 const seal = (value: unknown): string => encodeBackup(value as BackupContent, alice, nonce);
 
 describe('a channel backup', () => {
-  it('comes back as it was', () => {
+  it('is the same after encoding and decoding', () => {
     expect(decodeBackup(text, alice)).toEqual(content);
     expect(decodeBackup(text.trimEnd(), alice)).toEqual(content);
     const empty = contentOf('alice', []);
@@ -63,7 +63,7 @@ describe('a channel backup', () => {
     expect(blobs.filter((blob) => blob.length === 64).every((blob) => txids.includes(blob))).toBe(true);
   });
 
-  it('is refused if any one of its bytes is another', () => {
+  it('is refused if any byte is changed', () => {
     for (let at = 0; at < text.length - 1; at++) {
       const flipped = String.fromCharCode(text.charCodeAt(at) ^ 1);
       const changed = text.slice(0, at) + flipped + text.slice(at + 1);
@@ -107,7 +107,7 @@ describe('a channel backup', () => {
     expect(padded.filter((each) => each.endsWith('='))).toHaveLength(2);
   });
 
-  it('of another seed, network or version is called so', () => {
+  it('of another seed, network or version is refused with that reason', () => {
     expect(codeOf(encodeBackup(contentOf('bob', []), ownerOf('bob'), nonce))).toBe('backup_of_another_seed');
     expect(codeOf(encodeBackup(content, ownerOf('alice', 'signet'), nonce))).toBe('backup_of_another_network');
     expect(codeOf(text.replace(' v1 ', ' v3 '))).toBe('backup_version');
@@ -125,7 +125,7 @@ describe('a channel backup', () => {
     expect(codeOf(text.padEnd(MAX_BACKUP_BYTES + 1, 'A'))).toBe('backup_damaged');
   });
 
-  it('is no backup, whatever else it is', () => {
+  it('is not read from arbitrary bytes', () => {
     fc.assert(fc.property(fc.string({ maxLength: 200 }), (other) => codeOf(other) === 'backup_damaged'));
     fc.assert(
       fc.property(fc.base64String({ maxLength: 300 }), (base64) => {

@@ -195,7 +195,7 @@ describe('an update', () => {
   });
 });
 
-describe('a peer that goes', () => {
+describe('a peer that disconnects', () => {
   it('and comes back soon was never gone, however often we are told', () => {
     const { announcer, disabled, clock } = setUp();
     announcer.setChannel(channel());
@@ -206,7 +206,7 @@ describe('a peer that goes', () => {
     expect(disabled()).toEqual([false]);
   });
 
-  it('and stays away is known to the world after a while', () => {
+  it('and stays away has its channel announced as disabled after a delay', () => {
     const { announcer, disabled, clock } = setUp();
     announcer.setChannel(channel());
     for (let i = 0; i < 5; i++) {
@@ -265,7 +265,7 @@ describe('a peer that goes', () => {
     expect(flags).toEqual([2, 0]);
   });
 
-  it('with the channel closing is gone at once', () => {
+  it('while the channel closes has it announced as disabled at once', () => {
     const { announcer, disabled, clock } = setUp();
     announcer.setChannel(channel());
     announcer.removeChannel(CHANNEL);

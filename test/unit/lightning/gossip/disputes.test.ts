@@ -39,7 +39,7 @@ const end = encodeMessage({ type: 'reply_short_channel_ids_end', chainHash: CHAI
 const settled = () => new Promise((resolve) => setTimeout(resolve, 5));
 
 describe('an update that is not signed by the node that we know', () => {
-  it('counts against who made it up', async () => {
+  it('counts against the peer that forged it', async () => {
     const { ours } = await twoViews();
     const liar = new GossipNode(7, { chain: ours.chain });
     await liar.learn(CHANNEL, alice, bob);
@@ -212,7 +212,7 @@ describe('an update that is not signed by the node that we know', () => {
     expect(ours.service.store.channel(CHANNEL)).toBeUndefined();
   });
 
-  it('counts against who forges in a sync that was due', async () => {
+  it('counts against a peer that forges it in a scheduled sync', async () => {
     const { ours } = await twoViews();
     ours.peers.set('p', {
       async *onSyncRequest() {

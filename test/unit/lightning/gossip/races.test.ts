@@ -219,7 +219,7 @@ describe('an announcement that comes while lies about the same channel are check
     expect(await honest).toBe('accept');
   });
 
-  it('waits behind no more than so many', async () => {
+  it('waits behind a bounded number of them', async () => {
     const { node, open } = await heldUp();
     const lies = Array.from({ length: 33 }, (_, i) =>
       node.service.onGossip(announcement(CHANNEL, carol, keysOf(30 + i)), `liar ${i}`),

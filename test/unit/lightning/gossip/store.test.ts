@@ -135,7 +135,7 @@ describe('what was accepted', () => {
   });
 });
 
-describe('the image of all there is', () => {
+describe('the stored image of the graph', () => {
   const open = (): (() => Database) => {
     const folder = mkdtempSync(join(tmpdir(), 'runnel-gossip-'));
     folders.push(folder);
@@ -156,7 +156,7 @@ describe('the image of all there is', () => {
     return { fromRows: known(new GossipNode(9, { database })), fromImage };
   };
 
-  it('says what the messages say', async () => {
+  it('gives the same graph as the stored messages', async () => {
     const node = await network({ database: open()() });
     await node.hear(nodeAnnouncement(carol, { timestamp: START + 1, features: encodeFeatureBits([100]) }));
     await node.hear(
@@ -380,7 +380,7 @@ describe('a channel of which nothing is heard', () => {
     expect([...node.graph.shortChannelIds()]).toEqual([OTHER]);
   });
 
-  it('has two weeks from its announcement to say something', async () => {
+  it('is kept for two weeks after its announcement', async () => {
     const node = new GossipNode(9);
     node.chain.fund(CHANNEL, alice, bob);
     await node.hear(announcement(CHANNEL, alice, bob));

@@ -92,7 +92,7 @@ describe('channels that do not exist', () => {
     expect(novice.chain.lookups).toBeLessThanOrEqual(10 + 128);
   });
 
-  it('end it over several queries too', async () => {
+  it('end the sync even if they are spread over several queries', async () => {
     const novice = new GossipNode(9, { limits: { maxFalseChannels: 10, syncBatch: 4 } });
     const scids = invented(12);
     const queries = [0, 4, 8].map((from) => [
@@ -118,7 +118,7 @@ describe('channels that do not exist', () => {
     expect(await novice.hear(announcement(scids[0]!, alice, bob))).toBe('accept new');
   });
 
-  it('do not keep out those that do, in the same place', async () => {
+  it('do not keep out real channels with the same id', async () => {
     const novice = new GossipNode(9);
     novice.chain.fund(scid(100), alice, bob);
     for (let i = 0; i < 3; i++)
@@ -144,7 +144,7 @@ describe('channels that do not exist', () => {
 });
 
 describe('an honest peer', () => {
-  it('may know what we do not: messages of odd types', async () => {
+  it('may send unknown messages of odd types', async () => {
     const novice = new GossipNode(9);
     novice.chain.fund(scid(100), alice, bob);
     const odd = Uint8Array.of(0x7f, 0xff, 1);

@@ -226,7 +226,7 @@ describe('an update that says the same again', () => {
 describe('a newer announcement of a node', () => {
   const renewed = (number: number) => nodeAnnouncement(keysOf(number), { timestamp: START + 60, alias: 'elsewhere' });
 
-  it('is learned by who was away when it was made', async () => {
+  it('reaches a node that was offline when it was made', async () => {
     const { veteran, novice } = await setUp(10);
     await novice.service.syncWith(veteran.keys.nodeId);
     await veteran.hear(renewed(11));
@@ -289,7 +289,7 @@ describe('a newer announcement of a node', () => {
   });
 });
 
-describe('the times of catching up', () => {
+describe('periodic syncs', () => {
   it('are on connecting, then at growing intervals, with a few peers', async () => {
     const novice = new GossipNode(9, {
       limits: { maxSyncPeers: 2, minSyncIntervalMs: 1_000, maxSyncIntervalMs: 4_000 },
@@ -316,7 +316,7 @@ describe('the times of catching up', () => {
     expect(asked).toHaveLength(12);
   });
 
-  it('come to every peer, also of many', async () => {
+  it('reach every peer, even if there are many', async () => {
     const novice = new GossipNode(9, {
       limits: { maxSyncPeers: 3, minSyncIntervalMs: 1_000, maxSyncIntervalMs: 1_000 },
     });

@@ -274,7 +274,7 @@ describe('a node_announcement', () => {
   });
 });
 
-describe('what is no gossip', () => {
+describe('a message that is not valid gossip', () => {
   const nonsense: [string, string, Uint8Array][] = [
     ['nothing', 'reject malformed', new Uint8Array()],
     ['one byte', 'reject malformed', Uint8Array.of(1)],
@@ -361,7 +361,7 @@ describe('floods', () => {
     expect(await node.hear(update(CHANNEL, bob, alice))).toBe('accept new');
   });
 
-  it('of what comes too early are bounded', async () => {
+  it('of messages that come too early fill only a bounded queue', async () => {
     const node = setUp({ maxPending: 3 });
     for (let n = 0; n < 20; n++) await node.hear(update(CHANNEL, alice, bob, { timestamp: START + n }));
     for (let n = 0; n < 3; n++) await node.hear(update(scid(120 + n), alice, bob));

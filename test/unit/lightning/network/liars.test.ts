@@ -19,7 +19,7 @@ function lie(times: number, nodeId = 'mallory'): void {
   for (let i = 0; i < times; i++) liars.lied(nodeId);
 }
 
-describe('who lies', () => {
+describe('a peer that sends false gossip', () => {
   it('is not heard for ten minutes after the third lie, which is told once', () => {
     lie(2);
     expect(liars.isDistrusted('mallory')).toBe(false);
@@ -32,7 +32,7 @@ describe('who lies', () => {
     expect(liars.isDistrusted('mallory')).toBe(false);
   });
 
-  it('is not heard for longer when it goes on', () => {
+  it('stays distrusted for longer if it goes on', () => {
     lie(3);
     clock.advance(9 * MINUTE);
     lie(1);

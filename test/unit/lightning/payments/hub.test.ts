@@ -61,7 +61,7 @@ describe('paying an invoice over a hop', () => {
     }
   });
 
-  it('tells what happened, once it is on disk', async () => {
+  it('publishes its events only after they are stored', async () => {
     const net = lineOf(BALANCE);
     const invoice = await invoiceOf(net, 'carol', 1_000n);
     await after(net, net.node('alice').hub.pay({ invoice }));
@@ -296,7 +296,7 @@ describe('a payment that meets obstacles', () => {
     expect(bob.hub.listForwards().feeMsat).toBe(1_100n);
   });
 
-  it('ends when the payee says no', async () => {
+  it('fails for good if the payee rejects it', async () => {
     const net = diamond(BALANCE);
     const carol = net.node('carol');
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
@@ -313,7 +313,7 @@ describe('a payment that meets obstacles', () => {
     expect(net.node('bob').hub.listForwards({ status: 'failed' }).forwards[0]?.failureCode).toBe('downstream');
   });
 
-  it('tries no longer than it may', async () => {
+  it('stops trying after its timeout', async () => {
     const net = diamond(500n);
     const invoice = await invoiceOf(net, 'carol', 1_000_000n);
     const begun = net.node('alice').hub.pay({ invoice, timeoutSeconds: 5 });
@@ -403,7 +403,7 @@ describe('an invoice', () => {
     expect(hub.liveActors.invoices).toBe(0);
   });
 
-  it('says what it is', async () => {
+  it('encodes the terms that it was made with', async () => {
     const net = lineOf(BALANCE);
     const { hub } = net.node('carol');
     const text = await invoiceOf(net, 'carol', 1_234n, 'tea');
@@ -425,7 +425,7 @@ describe('an invoice', () => {
     });
   });
 
-  it('leads the payer over channels that nobody knows', async () => {
+  it('has route hints for unannounced channels', async () => {
     const net = newNet();
     net.open('alice', 'bob', BALANCE, BALANCE);
     net.open('bob', 'carol', BALANCE, BALANCE, { isPrivate: true });

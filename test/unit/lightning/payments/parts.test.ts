@@ -93,7 +93,7 @@ describe('a payment that no channel carries alone', () => {
 
   for (const victim of ['alice', 'bob', 'dave'])
     for (const [fate, befall] of Object.entries(fates)) {
-      it(`ends alike everywhere, whenever ${victim} is ${fate}`, () => {
+      it(`has the same outcome on all nodes, at whichever step ${victim} is ${fate}`, () => {
         let paidTimes = 0;
         for (let steps = 0; ; steps += isThorough ? 1 : 3) {
           const net = diamond();

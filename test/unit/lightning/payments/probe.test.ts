@@ -90,7 +90,7 @@ describe('a probe', () => {
     expectNothingLeft(net);
   });
 
-  it('comes to a peer too, over our own channel alone', async () => {
+  it('reaches a direct peer over our own channel', async () => {
     const net = line();
     const found = await probe(net, { target: net.node('bob').nodeId, amountMsat: AMOUNT });
     expect(found).toMatchObject({ status: 'arrived', attempts: [{ route: { totalFeeMsat: 0n } }] });
@@ -200,7 +200,7 @@ describe('that a probe has arrived', () => {
     expect(isBelieved(1, { type: 'temporary_node_failure' })).toBe(false);
   });
 
-  it('is not taken from a node on the way that says so', async () => {
+  it('is not believed if a forwarding node claims it', async () => {
     const net = line(0n);
     const bob = net.node('bob');
     const handle = bob.channels.handle.bind(bob.channels);

@@ -23,7 +23,7 @@ async function rebalance(net: FakeNet, request: RebalanceRequest) {
   return alice.hub.getPayment((await begun).paymentHash);
 }
 
-describe('a circle', () => {
+describe('a circular payment', () => {
   it('moves what can be sent from one channel to another, for the fees of the nodes between', async () => {
     const net = triangle();
     const payment = await rebalance(net, { amountMsat: 20_000_000n, from: TO_BOB, to: TO_CAROL, maxFeeMsat: 100_000n });

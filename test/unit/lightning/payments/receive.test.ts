@@ -280,7 +280,7 @@ describe('a payment in several parts', () => {
     return sender.onion([['bob', final(sender.net, amountMsat, { paymentData })]], invoice.paymentHash);
   };
 
-  it('is taken when all of it is there, and not before', async () => {
+  it('is settled only when all parts have arrived', async () => {
     const net = lineOf(BALANCE);
     const sender = new Sender(net);
     const invoice = await invoiceOf(net, 1_000n);

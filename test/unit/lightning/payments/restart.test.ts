@@ -131,7 +131,7 @@ describe('a restart that finds a question without its answer', () => {
     }
   });
 
-  it('looks again for a way that it was looking for', () => {
+  it('repeats an interrupted search for a route', () => {
     const net = line();
     const [alice, bob, carol] = ['alice', 'bob', 'carol'].map((name) => net.node(name)) as [
       FakeNode,

@@ -82,7 +82,7 @@ function setUp(database = openDatabase({ path: ':memory:' })) {
 }
 
 describe('a connection', () => {
-  it('says init first, and is up once both have', () => {
+  it('sends init first, and is up once both sides have sent it', () => {
     const { manager, log, link, say, sent } = setUp();
     link(alice);
     expect(sent()).toEqual([{ ...init }]);

@@ -175,7 +175,7 @@ describe('open_channel', () => {
     expect(bench.clock.pending).toBe(0);
   });
 
-  it('of any values is accepted or refused, and never more', () => {
+  it('with arbitrary values is accepted or refused, and never throws', () => {
     fc.assert(
       fc.property(arbitraries.open_channel, fc.boolean(), (message, isPlausible) => {
         const bench = benchWith('mallory');

@@ -33,7 +33,7 @@ const route: Route = {
 };
 
 describe('a route', () => {
-  it('tells its HTLCs, the one that we offer first', () => {
+  it('lists its HTLCs, beginning with the one that we offer', () => {
     expect(htlcsOf(route)).toEqual([
       { amountMsat: 1005n, cltvExpiry: 158 },
       { amountMsat: 1000n, cltvExpiry: 118 },

@@ -56,7 +56,7 @@ describe('a mutual close (BOLT 2, "Legacy Closing Negotiation: closing_signed")'
   it.each([
     ['below what nodes relay', 1, 253],
     ['as asked', 2_000, 2_000],
-  ])('has a fee %s', (_name, asked, used) => {
+  ])('agrees on a fee %s', (_name, asked, used) => {
     const pair = paid(300_000_000n);
     pair.alice.send(close(asked));
     pair.settle();

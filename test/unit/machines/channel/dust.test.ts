@@ -51,7 +51,7 @@ describe('received HTLCs too small for an output', () => {
     expect(excess(paid(amounts, [], { alice: 354n, bob: 1_000n }))).toEqual([1n]);
   });
 
-  it('do not make one with an output too many', () => {
+  it('do not cause an HTLC with an output to be refused', () => {
     expect(excess(paid([300_000n, 300_000n, 300_000n, 50_000_000n]))).toEqual([]);
   });
 });

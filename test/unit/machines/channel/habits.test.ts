@@ -63,7 +63,7 @@ describe('an error after which the peer keeps the channel', () => {
     },
   );
 
-  it.each(['internal error: out of disk', 'Internal error', ''])('is no other one, as "%s"', (text) => {
+  it.each(['internal error: out of disk', 'Internal error', ''])('is not assumed for the text "%s"', (text) => {
     const { alice } = normal();
     alice.send({ type: 'message', message: error(alice, text) });
     expect(alice.state('lifecycle')).toBe('failed');
@@ -123,7 +123,7 @@ describe('a channel whose mutual close is in a block', () => {
     expect(pair.bob.told('broadcastClosing').length).toBe(before);
   });
 
-  it('is spoken of again after a reorg took the block out', () => {
+  it('is reestablished again after a reorg removed the block', () => {
     const { alice } = closed();
     alice.send({ type: 'disconnected' });
     alice.send({ type: 'fundingSpent', transaction: alice.data.fundingSpend!.transaction, blockHeight: 200, depth: 0 });
@@ -131,7 +131,7 @@ describe('a channel whose mutual close is in a block', () => {
     expect(onTheWay(alice)).toEqual(['channel_reestablish']);
   });
 
-  it('was spoken of in journals of the first edition', () => {
+  it('was still reestablished in journals of the first edition', () => {
     expect(onTheWay(closed(firstEdition).alice)).toEqual(['channel_reestablish']);
   });
 });

@@ -170,7 +170,7 @@ describe('closingSignedByRemote', () => {
     }
   });
 
-  it('refuses everything else', () => {
+  it('refuses a signature that fits no closing transaction', () => {
     const withoutAlice = buildClosing(asBob(parameters), 500n, 'remote');
     const otherFee = buildClosing(asBob(parameters), 501n);
     const whole = buildClosing(asBob(parameters), 500n);

@@ -305,14 +305,14 @@ describe('keys', () => {
     }
   });
 
-  it('are refused when the point is none', () => {
+  it('are refused for an invalid point', () => {
     expect(() => deriveCommitmentKeys('anchors', new Uint8Array(33), alice.basepoints, bob.basepoints)).toThrow(
       CryptoError,
     );
   });
 });
 
-describe('what cannot be built', () => {
+describe('building a commitment fails for', () => {
   const spec = specOf([htlc({ id: 0n })]);
 
   it.each<[string, CommitmentSpec]>([

@@ -301,7 +301,7 @@ describe('the chart of a forwarding circuit', () => {
     });
   }
 
-  it('says of each state what it is', () => {
+  it('has a description of each state', () => {
     for (const state of states) expect(forwardingMachine.states[state]!.description).toMatch(/ \(BOLT \d+, .+\)$/);
   });
 

@@ -239,7 +239,7 @@ describe('the chart of an invoice', () => {
     });
   }
 
-  it('says of each state what it is', () => {
+  it('has a description of each state', () => {
     for (const state of states) expect(invoiceMachine.states[state]!.description).toMatch(/ \(BOLT \d+, .+\)$/);
   });
 

@@ -263,9 +263,9 @@ function spending({ outpoint, amountSat }: OutputRow, witness: readonly Uint8Arr
   return transaction;
 }
 
-describe('whatever stands in blocks, and is taken out of them again', () => {
+describe('after random spends and reorgs', () => {
   it.each(Array.from({ length: SEEDS }, (_, index) => index))(
-    'what is told of HTLCs costs nothing (%i)',
+    'the reported outcomes of HTLCs lose no money (%i)',
     (seed) => {
       // Of a revoked commitment all is ours, whatever is told upstream.
       const mayCheat = seed % 4 === 0;

@@ -76,7 +76,7 @@ describe('an output of a commitment in block 100', () => {
     expect(changes(row('to_local'), 400)).toEqual([[243, 'claimable']]);
   });
 
-  it('to_remote rests for one block', () => {
+  it('to_remote is claimable for the next block', () => {
     expect(changes(row('to_remote'), 400)).toEqual([[100, 'claimable']]);
   });
 

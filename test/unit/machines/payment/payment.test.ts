@@ -144,7 +144,7 @@ describe('the chart of a payment', () => {
     });
   }
 
-  it('says of each state what it is', () => {
+  it('has a description of each state', () => {
     for (const state of states) expect(paymentMachine.states[state]!.description).toMatch(/ \(BOLT \d+, .+\)$/);
   });
 
@@ -168,7 +168,7 @@ describe('the chart of a payment', () => {
     });
   });
 
-  it('tells the time being up from a refusal', () => {
+  it('distinguishes a timeout from a rejection', () => {
     const after = (event: PaymentEvent) =>
       dataOf(reactionOf((emit) => restorePayment('waiting', dataIn.waiting, emit), event).actor).failure?.code;
     expect(after(events.failedLate)).toBe('timeout');

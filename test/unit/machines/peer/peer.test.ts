@@ -323,7 +323,7 @@ describe('reconnection', () => {
     expect(waits).toEqual(['timer 1000', 'timer 2000', 'timer 4000', 'timer 8000']);
   });
 
-  it('is for wanted peers alone', () => {
+  it('is tried only for wanted peers', () => {
     const machine = at('up.heard');
     expect(machine.send({ type: 'linkDown' })).toEqual(['peerDown']);
     expect(name(machine)).toBe('down');
@@ -394,7 +394,7 @@ describe('a peer that the user keeps apart', () => {
     ['connecting', [{ type: 'want' }]],
     ['waiting', [{ type: 'want' }, { type: 'connectFailed' }]],
     ['initializing', [{ type: 'linkUp' }]],
-  ] satisfies [string, PeerEvent[]][])('is so from where it is %s', (from, events) => {
+  ] satisfies [string, PeerEvent[]][])('is kept apart from the state %s', (from, events) => {
     const machine = new Machine();
     machine.send(...events);
     expect(machine.link).toBe(from);

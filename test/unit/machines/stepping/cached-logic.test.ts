@@ -84,7 +84,7 @@ describe.each([
   forwardingMachine,
   peerMachine,
   peerCopyMachine,
-])('the chart $id', (chart) => {
+])('the chart $id with cached steps', (chart) => {
   it('asks the same guards, runs the same actions and reaches the same states as with XState alone', () => {
     const plain = walk(chart, (machine) => machine);
     const trace = walk(chart, cachedLogic);

@@ -32,7 +32,7 @@ const terms: StreamTerms = {
 const payout = { script: Uint8Array.of(0, 20, ...new Uint8Array(20)), amountSat: 1_000n };
 
 describe('the script of a stream channel', () => {
-  it('is what it says in words, whatever the height', () => {
+  it('matches its documented opcodes at any height', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 499_999_999 }), (expiryHeight) => {
         const { payeeKey, payerKey, refundKey } = terms;

@@ -54,7 +54,7 @@ describe('the entries that tell of a channel’s end', () => {
     expect(journal.read - read).toBe(151);
   });
 
-  it('are found by two who look at once', async () => {
+  it('are found by two concurrent callers', async () => {
     const journal = new Journal();
     journal.grow(500, 'normal');
     journal.grow(500, 'failed');

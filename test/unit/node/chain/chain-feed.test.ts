@@ -63,7 +63,7 @@ describe.each(['without a restart', 'restarted after each block'])('a funding, %
     if (!isRestarted) expect(typesSent(node.bench, left)).toEqual(['channel_ready']);
   });
 
-  it('is counted no further than anybody asks', () => {
+  it('has its confirmations counted only up to the depth that is needed', () => {
     const node = setUp();
     node.block(node.alice.funding);
     node.run(5);

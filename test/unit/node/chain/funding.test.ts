@@ -84,7 +84,7 @@ describe('the coins of an opening', () => {
     expect(wallet.balance()).toMatchObject({ confirmedSat: 0n, reservedSat: 0n });
   });
 
-  it('that do not suffice are said so', () => {
+  it('are reported as insufficient if they are too few', () => {
     const { funding, events } = setUp();
     funding.fund(new Map([[3, { ...request, amountSat: 2_000_000n }]]));
     expect(events).toEqual([[3, { type: 'fundingUnavailable', reason: expect.stringContaining('sat') }]]);

@@ -90,7 +90,7 @@ describe('channels that are opened together', () => {
     });
   });
 
-  it.each(['accept_channel', 'funding_signed'])('all come to nothing if a %s is lost with its link', async (lost) => {
+  it.each(['accept_channel', 'funding_signed'])('are all cancelled if a %s is lost with its link', async (lost) => {
     const party = await gather(`lost ${lost}`);
     const { mesh, alice } = party;
     const carol = mesh.named('carol');

@@ -111,7 +111,7 @@ describe('a fee that follows the balance', () => {
     expect(told()!.timestamp).toBe(timestamp);
   });
 
-  it('waits on where it waited before a restart', async () => {
+  it('keeps its waiting time across a restart', async () => {
     await follow();
     await move(300_000n);
     await move(300_000n);

@@ -119,7 +119,7 @@ describe('what the operator chooses', () => {
     expect(policyChanges(following, { followBalance: false })).toEqual({ feeProportionalMillionths: 100 });
   });
 
-  it('is refused where it means nothing', () => {
+  it('is refused if it is invalid', () => {
     expect(() => policyChanges(STANDARD, { followBalance: true, minPpm: 1 })).toThrow(
       'expected the lowest and the highest fee',
     );

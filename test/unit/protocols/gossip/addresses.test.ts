@@ -147,7 +147,7 @@ describe('host:port', () => {
     'short.onion:1',
     ':1',
     '@:1',
-  ])('%s is none', (text) => {
+  ])('%s is refused', (text) => {
     expect(fromHostPort(text)).toBeUndefined();
   });
 });

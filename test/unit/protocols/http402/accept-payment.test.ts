@@ -14,6 +14,6 @@ test.each([
   ['tempo/charge', []],
   ['lightning', []],
   ['', []],
-])('Accept-Payment: %s', (header, accepted) => {
+])('the header Accept-Payment: %s is parsed', (header, accepted) => {
   expect(acceptedOffers(header, [charge, session])).toEqual(accepted);
 });

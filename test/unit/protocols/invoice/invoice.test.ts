@@ -274,7 +274,7 @@ function withHighS(text: string): string {
   return bech32.encode(prefix, [...all.slice(0, -104), ...words(signature)], false);
 }
 
-describe('whatever the text', () => {
+describe('for arbitrary text', () => {
   const valid = encodeInvoice(
     { ...minimal, amountMsat: 1n, features: encodeFeatureBits([8, 14, 17]), paymentMetadata: Uint8Array.of(1) },
     sign,
@@ -305,7 +305,7 @@ describe('whatever the text', () => {
     fc.assert(fc.property(text, alwaysInvoiceError), { numRuns: 500 });
   });
 
-  it('nor if the checksum and the signature are right', () => {
+  it('a valid checksum and signature lead to no other error', () => {
     const word = fc.nat({ max: 31 });
     const tagged = fc
       .tuple(fc.constantFrom(...TAG_LETTERS), fc.array(word, { maxLength: 120 }))
@@ -321,7 +321,7 @@ describe('whatever the text', () => {
     );
   });
 
-  it('nor if the signature is any 104 words', () => {
+  it('a signature of any 104 words leads to no other error', () => {
     const { prefix, words: all } = bech32.decode(valid, false);
     const signature = fc.array(fc.nat({ max: 31 }), { minLength: 104, maxLength: 104 });
     fc.assert(

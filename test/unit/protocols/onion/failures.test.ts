@@ -72,7 +72,7 @@ describe('failure messages', () => {
     ['4016fd00010000', { type: 'unknown', code: 0x4016, data: fromString('fd00010000', 'hex') }],
     ['40', { type: 'unknown', code: 0, data: Uint8Array.of(0x40) }],
     ['', { type: 'unknown', code: 0, data: none }],
-  ])('%s, which is not what it says, is unknown', (bytes, expected) => {
+  ])('%s, which is malformed, is read as unknown', (bytes, expected) => {
     expect(decodeFailure(fromString(bytes, 'hex'))).toEqual(expected);
   });
 

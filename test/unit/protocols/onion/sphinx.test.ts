@@ -76,7 +76,7 @@ describe('packets', () => {
     expect(peelAll(onionFor([largest]).packet, 1)[0]?.payload).toEqual(largest);
   });
 
-  it('hold no more than fits', () => {
+  it('refuse payloads that exceed their size', () => {
     expect(() => onionFor([new Uint8Array(1266)])).toThrow(
       expect.objectContaining({ code: 'onion_too_large', details: { length: 1301, limit: 1300 } }),
     );

@@ -41,7 +41,7 @@ function damaged(original: Uint8Array): fc.Arbitrary<Uint8Array> {
 describe("the messages of lnd's watchtower", () => {
   const samples = Object.values(vectors.messages).map(bytesOf);
 
-  it('are unknown to peers', () => {
+  it('are not decoded as messages between peers', () => {
     for (const sample of samples) expect(() => decodeMessage(sample)).toThrow(UnknownMessageError);
   });
 

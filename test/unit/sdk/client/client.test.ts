@@ -140,14 +140,14 @@ describe('the client', () => {
     });
   });
 
-  it('tells a wrong token', async () => {
+  it('reports a wrong token', async () => {
     await start();
     const client = createClient({ url: server?.url ?? '', token: 'b2'.repeat(32) });
     await expect(client.getinfo()).rejects.toMatchObject({ kind: 'unauthorized', code: 'token_wrong' });
     await expect(client.events()).rejects.toMatchObject({ kind: 'unauthorized', code: 'token_wrong' });
   });
 
-  it('tells that no node answers', async () => {
+  it('reports that no node answers', async () => {
     await start();
     const url = server?.url ?? '';
     await server?.close();
@@ -171,7 +171,7 @@ describe('the client', () => {
     server = undefined;
   });
 
-  describe('before something that is no Runnel node', () => {
+  describe('a client of a server that is not a Runnel node', () => {
     let other: Server | undefined;
     afterEach(() => other?.close());
 
@@ -194,7 +194,7 @@ describe('the client', () => {
       await expect(client.getinfo()).rejects.toMatchObject({ code: 'bad_answer' });
     });
 
-    it('does not carry the token where it is sent on to', async () => {
+    it('does not send the token after a redirect', async () => {
       const client = await answering(302, '');
       await expect(client.getinfo()).rejects.toMatchObject({ code: 'unreachable' });
     });
@@ -257,7 +257,7 @@ describe('the stream of events', () => {
     });
   });
 
-  it('refuses types that there are not', async () => {
+  it('refuses unknown event types', async () => {
     const client = await start();
     await expect(client.events(['blocks' as never])).rejects.toMatchObject({
       kind: 'invalid',
@@ -320,7 +320,7 @@ describe('the stream of events', () => {
     again.close();
   });
 
-  it('closes on a client that talks', async () => {
+  it('is closed if the client sends a message', async () => {
     await start();
     const socket = await webSocket({ headers: { authorization: `Bearer ${TOKEN}` } });
     const closed = new Promise((resolve) => socket.on('close', resolve));

@@ -4,8 +4,8 @@ import { errorOf, market } from '../../../harness/pay/market.ts';
 
 const QUOTE = 'https://api.example/quote';
 
-describe('what is left at a host', () => {
-  it('is told, and comes back on request', async () => {
+describe('unused credit at a host', () => {
+  it('is reported, and refunded on request', async () => {
     const { wallet, server, fetch, credits, refund } = market({ priceMsat: 250n }, { creditMsat: 5_000n });
     await fetch(QUOTE);
     expect(await credits()).toEqual([{ host: 'api.example', leftMsat: 4_750n }]);
@@ -23,12 +23,12 @@ describe('what is left at a host', () => {
     expect(await payer({ node: wallet, fetch: server.fetch }).refund('api.example')).toEqual({ refundedMsat: 4_750n });
   });
 
-  it('is nothing where nothing was paid', async () => {
+  it('is zero if nothing was paid', async () => {
     const { refund, credits } = market({ priceMsat: 250n });
     expect([await credits(), await refund('api.example')]).toEqual([[], { refundedMsat: 0n }]);
   });
 
-  it('is not waited for without end', async () => {
+  it('is awaited only until a timeout', async () => {
     const { server, fetch, refund } = market({ priceMsat: 250n }, { creditMsat: 5_000n, timeoutSeconds: 1 });
     await fetch(QUOTE);
     server.disturb = ({ signal }) =>

@@ -12,7 +12,7 @@ const lost = (): never => {
   throw new ConnectionError('unreachable', 'http://127.0.0.1:9737', 'the connection ended before the node answered');
 };
 
-describe('a lost answer makes nobody pay twice', () => {
+describe('the payer does not pay twice after a lost answer', () => {
   it('of the node, after the payment', async () => {
     const { wallet, fetch } = market({ priceMsat: 250n });
     wallet.disturb = (settle) => (settle(), lost());

@@ -71,7 +71,7 @@ describe('a tool that costs money', () => {
     expect(payment).toMatchObject({ msat: 400n, leftMsat: 500n, paidMsat: 0n });
   });
 
-  it('may be far away', async () => {
+  it('is paid on a remote server too', async () => {
     const server = createServer((request, response) => {
       const transport = new StreamableHTTPServerTransport();
       void toolServer(pay)

@@ -15,7 +15,7 @@ describe('a request that costs money', () => {
     expect(server.served).toBe(1);
   });
 
-  it('takes the credit of the one before', async () => {
+  it('uses the credit that an earlier request left', async () => {
     const { wallet, server, fetch } = market({ priceMsat: 300n });
     for (let count = 0; count < 3; count++) await fetch(QUOTE);
     expect([wallet.paidMsat, server.served, server.requests.length]).toEqual([1_000n, 3, 4]);

@@ -176,7 +176,7 @@ describe('a credit', () => {
     expect((await sell()()).status).toBe(402);
   });
 
-  it('opens only to who paid for it', async () => {
+  it('can be used only by its payer', async () => {
     const ask = sell();
     const [mine, theirs] = [await ask(), await ask()];
     const myCredential = payFor(shop, mine);

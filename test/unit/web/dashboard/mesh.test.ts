@@ -157,7 +157,7 @@ describe('the layout', () => {
     expect(hitAt(scene, 5_000, 5_000)).toBeUndefined();
   });
 
-  it('bounds what runs along it', () => {
+  it('limits the number of animated payments', () => {
     const layout = new Layout();
     layout.take(mesh);
     const particles = new Particles();

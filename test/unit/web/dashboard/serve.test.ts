@@ -62,7 +62,7 @@ describe('the files of the dashboard', () => {
     '/charts/..\\secret',
     '/assets/',
     '/charts/x',
-  ])('%s is no file of it', async (url) => {
+  ])('do not include %s', async (url) => {
     const { statusCode, body } = await app.inject({ url });
     expect(statusCode).toBeGreaterThanOrEqual(400);
     expect(body).not.toContain('not for the public');

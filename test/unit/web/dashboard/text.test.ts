@@ -105,7 +105,7 @@ describe('the address', () => {
     ['#/channel/%zz', { view: 'channel', id: '%zz' }],
   ])('%s', (hash, route) => expect(parseRoute(hash)).toEqual(route));
 
-  it('says any route so that it can be read again', () => {
+  it('encodes any route so that it is parsed back the same', () => {
     const named = new Set(['channel', 'payment', 'sequence', 'chart']);
     const part = fc
       .string({ minLength: 1, maxLength: 12, unit: 'grapheme' })

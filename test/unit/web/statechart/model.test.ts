@@ -77,7 +77,7 @@ describe.each(charts)('the chart $name', ({ name, chart, machine }) => {
     }
   });
 
-  it('is told whole in Mermaid', () => {
+  it('is complete in Mermaid', () => {
     const mermaid = renderMermaid(chart);
     const lines = mermaid.split('\n');
     expect(lines[0]).toBe('stateDiagram-v2');

@@ -97,7 +97,7 @@ describe('an invoice with blinded paths', () => {
     expect(await ended(first)).toBe('fulfilled');
   });
 
-  it('gives up a lone part in the words of every failure', async () => {
+  it('fails an incomplete payment with the same message as any other failure', async () => {
     const { long, paymentHash } = await invoice();
     expect(await send(over(long, paymentHash, AMOUNT / 2n))).toBe(MASKED);
   });

@@ -242,7 +242,7 @@ describe('a failure of a route to a blinded path', () => {
     expect(pathsOf(routesFor(withAdvice(request, advice), 16, each))).toEqual([1]);
   });
 
-  it('before the path is that of a channel as ever', () => {
+  it('at a hop before the path is blamed on that channel', () => {
     const { findings } = world().router.reportOutcome(failed(0, { type: 'unknown_next_peer' }));
     expect(findings.map(({ kind, shortChannelId }) => [kind, shortChannelId])).toEqual([
       ['failed', 2n],

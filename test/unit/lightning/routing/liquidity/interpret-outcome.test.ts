@@ -99,7 +99,7 @@ function updateFor(edge: ChannelDirection, signer: number, changes: Partial<Edge
 }
 
 describe('a payment that succeeds', () => {
-  it('teaches where the money went, and is over', () => {
+  it('updates the liquidity estimates of its route, and is final', () => {
     const { router, route, chance } = setUp();
     expect(verdictOf(router.reportOutcome({ type: 'settled', route }))).toEqual({ retry: false, exclude: {} });
     const opposite = { ...CAROL_DAVE, direction: CAROL_DAVE.direction === 0 ? (1 as const) : (0 as const) };
@@ -308,7 +308,7 @@ describe('what the payee answers', () => {
     expect(verdictOf(advice)).toEqual({ retry: true, exclude: { nodes: [carol] } });
   });
 
-  it('may pass: another route is tried', () => {
+  it('leads to another route if the failure is temporary', () => {
     const { router, route } = setUp();
     expect(verdictOf(router.reportOutcome(failed(route, 2, { type: 'mpp_timeout' })))).toEqual({
       retry: true,

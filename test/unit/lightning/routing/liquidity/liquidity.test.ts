@@ -25,7 +25,7 @@ function setUp() {
   return { clock, liquidity, chance };
 }
 
-describe('what is believed of a channel', () => {
+describe('the liquidity estimate of a channel', () => {
   it('is, without knowledge, that its balance lies anywhere', () => {
     const { chance } = setUp();
     expect(chance(there, 0)).toBe(1);
@@ -96,7 +96,7 @@ describe('what is believed of a channel', () => {
     expect(chance(there, 100_001)).toBe(0);
   });
 
-  it('is refuted by the opposite experience', () => {
+  it('is replaced by an outcome that contradicts it', () => {
     const { liquidity, chance } = setUp();
     liquidity.lacked(there, 100_000n);
     liquidity.carried(there, 200_000n);

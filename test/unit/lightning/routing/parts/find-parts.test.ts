@@ -128,7 +128,7 @@ describe('a payment in parts', () => {
     for (const sum of [sums.get('5/1')!, sums.get('6/0')!]) expect(sum).toBeLessThanOrEqual(450_000n);
   });
 
-  it('counts what parts that are out hold already', () => {
+  it('counts the liquidity that parts in flight hold', () => {
     const graph = new ChannelGraph();
     channel(graph, 3n, 'bob', 'dave', 1_000n);
     channel(graph, 4n, 'carol', 'dave', 450n);

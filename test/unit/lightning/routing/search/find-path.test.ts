@@ -501,7 +501,7 @@ describe('no route', () => {
   });
 });
 
-describe('a request that means nothing', () => {
+describe('an invalid request', () => {
   const hint = {
     nodeId: nodeNamed('bob'),
     shortChannelId: 1n,

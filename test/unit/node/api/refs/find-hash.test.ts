@@ -30,7 +30,7 @@ describe('a payment hash', () => {
     );
   });
 
-  it('is not known where none begins so', () => {
+  it('is not found if no hash has that prefix', () => {
     expect(() => findHash(finding(), 'probe', 'abcd')).toThrow(expect.objectContaining({ code: 'probe_unknown' }));
     expect(() => findHash(finding(), ['payment', 'invoice'], 'abcd')).toThrow(
       expect.objectContaining({

@@ -95,7 +95,7 @@ describe('a payer with a node', () => {
     }
   });
 
-  it('opens none without being told so', async () => {
+  it('opens no channel unless its options ask for one', async () => {
     const { wallet, fetch } = market({ budget: { perDaySat: 50_000n } });
     await fetch(QUOTE);
     for (const bought of wallet.bought.values()) bought.amountMsat = 20_000_000n;

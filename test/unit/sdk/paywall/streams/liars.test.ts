@@ -60,7 +60,7 @@ describe('a payer that lies gets nothing', () => {
     expect(shop.streams.channels.size).toBe(0);
   });
 
-  it('for a payload that is none', async () => {
+  it('for a malformed payload', async () => {
     const payer = new StreamPayer(await ask());
     await expectRefused(payer.open(PRICE, { payerKey: 'ab' }), 'malformed-credential');
     await expectRefused(payer.open(PRICE, { payerKey: `02${'ff'.repeat(32)}` }), 'verification-failed');

@@ -33,7 +33,7 @@ it('a token that may only pay opens a channel, and none to a payee on another ch
   expect(await fundOn(terms.network)).toMatchObject({ state: 'funding' });
 });
 
-it('who reads an old proof cannot close the channel', async () => {
+it('a reader of an old proof cannot close the channel', async () => {
   const { fetch: shop, offer } = sell(10_000n);
   const offered = await offer();
   const purse = await fund(URL_OF_QUOTE, offered);
