@@ -148,19 +148,6 @@ describe('a turn', () => {
     expect(log.slice(-3)).toEqual(['release 1', 'failed: broken', 'release 2']);
   });
 
-  it('lets everything else leave when one thing fails to', () => {
-    const { dispatcher, log, turn } = setUp((channelIndex, now) => {
-      if (channelIndex !== 1) return;
-      now.afterCommit(() => {
-        throw new Error('broken');
-      });
-    });
-    dispatcher.submit(event(1));
-    dispatcher.submit(event(2));
-    turn();
-    expect(log.slice(-3)).toEqual(['release 1', 'failed: broken', 'release 2']);
-  });
-
   it('bounds how many events share a commit', () => {
     const { dispatcher, log, turn } = setUp();
     for (let i = 0; i < 600; i++) dispatcher.submit(event(i));
