@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { LongestFirst } from './test/harness/longest-first.ts';
 
 /**
  * These files each get a process of their own. LDK's library may be loaded only once in a process. The test of BOLT 3's
@@ -21,7 +22,7 @@ export default defineConfig({
     hookTimeout: 60_000,
     // `expect.poll` gives up after a second by default, which a busy machine may need for a single answer.
     expect: { poll: { timeout: 20_000 } },
-    sequence: { setupFiles: 'list' },
+    sequence: { setupFiles: 'list', sequencer: LongestFirst },
     tags: [{ name: 'long', description: '`./scripts/test` without arguments leaves these tests to `--all`.' }],
     pool: 'forks',
     // Simulations make much garbage that dies young.
