@@ -9,7 +9,7 @@ const isolated = ['test/interop/**/*.test.ts', 'test/vectors/bolt03-keys.test.ts
 
 /** The variables run the same tests on a real bitcoind, or with light nodes: see these files. */
 const setupFiles = [
-  'test/harness/setup.ts',
+  'test/harness/property-seed.ts',
   ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
   ...(process.env.RUNNEL_CHAIN === 'p2p' ? ['test/harness/chain/on-p2p.ts'] : []),
   ...(process.env.RUNNEL_FIRST_RUN ? ['test/harness/first-run/hooks.ts'] : []),
@@ -24,6 +24,8 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     sequence: { setupFiles: 'list', sequencer: LongestFirst },
     tags: [{ name: 'long', description: '`./scripts/test` without arguments leaves these tests to `--all`.' }],
+    // Vite keeps transformed files for the next run, which spares a single test file most of its time.
+    experimental: { fsModuleCache: true },
     pool: 'forks',
     // Simulations make much garbage that dies young.
     execArgv: ['--max-semi-space-size=64'],
@@ -35,16 +37,20 @@ export default defineConfig({
         // An `exclude` of its own would make the project ignore that of the command line.
         test: {
           name: 'runnel',
-          include: ['test/**/*.test.ts', ...isolated.map((files) => `!${files}`)],
+          include: ['test/**/*.test.ts', '!test/e2e/**', ...isolated.map((files) => `!${files}`)],
           isolate: false,
           // Node.js loads the modules itself. Vite's runner would reach every imported name through a getter.
           experimental: { viteModuleRunner: false, nodeLoader: false },
-          setupFiles: ['test/harness/loader/register.mjs', ...setupFiles],
+          setupFiles: ['test/harness/loader/register.mjs', 'test/harness/setup.ts', ...setupFiles],
         },
       },
       {
         extends: true,
-        test: { name: 'isolated', include: isolated, isolate: true, setupFiles, experimental: { fsModuleCache: true } },
+        test: { name: 'e2e', include: ['test/e2e/**/*.test.ts'], isolate: false, setupFiles },
+      },
+      {
+        extends: true,
+        test: { name: 'isolated', include: isolated, isolate: true, setupFiles },
       },
     ],
   },

@@ -7,7 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
-const SETUP = /^(vitest\.config\.ts|package(-lock)?\.json|test\/harness\/(setup\.ts|loader\/))/;
+const SETUP =
+  /^(vitest\.config\.ts|package(-lock)?\.json|test\/harness\/(property-seed\.ts|remembered-curve\.ts|setup\.ts|loader\/))/;
 /** These tests read sources and pages as text. */
 const READERS = /^test\/(docs\/|vectors\/.*citation)/;
 const CODE = /\.(tsx?|mjs)$/;
@@ -29,6 +30,6 @@ const changesSetup = [...concerned].some((path) => SETUP.test(path));
 // The loop also visits what it adds.
 for (const path of concerned) for (const user of users.get(path) ?? []) concerned.add(user);
 
-const isAll = changesSetup || concerned.has('test/harness/setup.ts');
 for (const path of code.filter((each) => /^test\/.*\.test\.ts$/.test(each)))
-  if (isAll || concerned.has(path) || (concerned.size > 0 && READERS.test(path))) process.stdout.write(`${path}\n`);
+  if (changesSetup || concerned.has(path) || (concerned.size > 0 && READERS.test(path)))
+    process.stdout.write(`${path}\n`);

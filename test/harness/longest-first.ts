@@ -5,9 +5,6 @@ const LONGEST = [
   'e2e/package',
   'e2e/failover',
   'e2e/recorded-histories',
-  'simulation/failover',
-  'unit/adapters/postgres/postgres-log',
-  'simulation/whole-product',
   'e2e/mesh-kinds',
   'e2e/tutorial',
   'e2e/audit-viewer',
@@ -23,6 +20,9 @@ const LONGEST = [
   'e2e/first-sale',
   'e2e/nat',
   'e2e/nat-light',
+  'simulation/failover',
+  'unit/adapters/postgres/postgres-log',
+  'simulation/whole-product',
 ];
 
 function rankOf({ moduleId }: TestSpecification): number {

@@ -1,3 +1,2 @@
-/** Runs before each test file. What it imports runs only once in a process. */
-import './property-seed.ts';
+/** Runs before each test file without processes. What it imports runs only once in a worker. */
 import './remembered-curve.ts';

@@ -1,4 +1,5 @@
 /** Tests whole nodes on virtual time over links that are slow, muted or cut. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { faultsOf, journalHashes } from '../../src/devnet/testing/simulated/invariants.ts';
 import { paymentsOf } from '../../src/devnet/testing/simulated/invariants/payments.ts';

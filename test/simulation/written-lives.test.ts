@@ -1,4 +1,5 @@
 /** Plays short lives that random ones have led to. They are written out, so that they outlast any change of the draws. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { equals } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';

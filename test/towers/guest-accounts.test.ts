@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { towerApi } from '../../src/daemon/tower-api.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';

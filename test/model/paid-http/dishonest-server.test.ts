@@ -2,6 +2,7 @@
  * A dishonest server before the real payer, which has a node, a purse or both. Whatever the server does, the buyer pays
  * no more than its budget, and loses no more than "Who trusts whom" in docs/building/paid-http.md says.
  */
+// @module-tag long
 import { afterAll, expect, it } from 'vitest';
 import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
 import { dishonestServer } from '../../harness/dishonest/server/life.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { createActor, type AnyTransitionDefinition } from 'xstate';
 import { channelMachine } from '../../../machines/channel/channel.machine.ts';

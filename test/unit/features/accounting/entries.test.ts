@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { sumOf, toMsat } from '../../../../protocols/units.ts';
 import { startInProcess } from '../../../../src/devnet/testing/in-process/mesh.ts';

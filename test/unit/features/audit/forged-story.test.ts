@@ -1,4 +1,5 @@
 /** The maker of a file knows the format and has its own keys. It must not get its words or accusations into the story. */
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { negotiated } from '../../../../machines/channel/context.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import type { HoldTerms } from '../../../../src/lightning/payments/invoice-maker.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../../protocols/units.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { afterEach, describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** A light node gets only the blocks that match its scripts. Whatever concerns it must be in one of those. */
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { RETURN_MS } from '../../../../machines/backup/peer-copy.machine.ts';

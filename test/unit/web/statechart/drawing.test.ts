@@ -1,4 +1,5 @@
 /** The drawings: whole, without overlaps, and the ones in docs/reference/statecharts byte for byte what the machines give now. */
+// @module-tag long
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';

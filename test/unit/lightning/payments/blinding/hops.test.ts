@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
