@@ -1,6 +1,7 @@
-import { overviewOf, type OverviewApiParts } from '../api/answers/overview-api.ts';
+import { overviewOf } from '../api/answers/overview-api.ts';
 import { channelState } from '../api/contract/channel-state.ts';
 import { spliceState } from '../api/contract/splice-types.ts';
+import type { ApiNode } from '../api/core-parts.ts';
 /** The numbers that Prometheus reads of a node. */
 import { alarmAdvice } from '../features/all/contract.ts';
 import type { ChannelStore } from '../lightning/channels/channel-store.ts';
@@ -17,12 +18,12 @@ import { countEach, type Metric } from './metrics.ts';
 type Facts = ReturnType<typeof factsOf>;
 
 /** The metrics read these parts of a node. */
-export interface Measurable extends OverviewApiParts {
-  readonly options: OverviewApiParts['options'] & { readonly network: Pick<Network, 'reachability'> };
+export interface Measurable extends ApiNode {
+  readonly options: ApiNode['options'] & { readonly network: Pick<Network, 'reachability'> };
   readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
   readonly graph: Pick<ChannelGraph, 'nodeCount' | 'channelCount'>;
-  readonly gossip: OverviewApiParts['gossip'] & Pick<GossipService, 'tally'>;
-  readonly payments: OverviewApiParts['payments'] & Pick<PaymentHub, 'purchases' | 'laneCounts'>;
+  readonly gossip: ApiNode['gossip'] & Pick<GossipService, 'tally'>;
+  readonly payments: ApiNode['payments'] & Pick<PaymentHub, 'purchases' | 'laneCounts'>;
   readonly messenger: Pick<Messenger, 'counts'>;
   readonly sales: Pick<Sales, 'total'>;
 }

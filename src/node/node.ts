@@ -1,4 +1,5 @@
 import { hexOf } from '../../protocols/hex.ts';
+import type { NodeOptions, StreamRows } from '../api/core-parts.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
 import { joined } from '../common/joined.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
@@ -24,13 +25,12 @@ import { createNetwork } from './create/network.ts';
 import { createOffers } from './create/offers.ts';
 import { createPayments } from './create/payments.ts';
 import { createPeerStreams } from './create/peer-streams.ts';
-import { createStreams, loadStreams, type StreamRows } from './create/streams.ts';
+import { createStreams, loadStreams } from './create/streams.ts';
 import { createTowers } from './create/towers.ts';
 import type { AnyFeature } from './feature.ts';
 import { gatedOptions } from './gate/gated-options.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
-import type { NodeOptions } from './node-options.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** A node: all its parts, and the methods that start and stop them together. */

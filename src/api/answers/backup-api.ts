@@ -1,18 +1,11 @@
 import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
-import type { Backups } from '../../lightning/backup/backups.ts';
-import type { LightningOptions } from '../../lightning/options.ts';
 import type { NodeApi } from '../contract.ts';
-
-/** The parts of a node that these methods use. */
-export interface BackupApiParts {
-  readonly backups: Pick<Backups, 'current' | 'verify'>;
-  readonly options: Pick<LightningOptions, 'chainName'>;
-}
+import type { ApiNode } from '../core-parts.ts';
 
 /** The API's methods for the channel backup. */
-export function backupApi({ backups, options }: BackupApiParts): Pick<NodeApi, 'exportbackup' | 'verifybackup'> {
+export function backupApi({ backups, options }: ApiNode): Pick<NodeApi, 'exportbackup' | 'verifybackup'> {
   return {
     exportbackup: async () => {
       const { text, numChannels } = backups.current();

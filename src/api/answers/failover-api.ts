@@ -1,13 +1,11 @@
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Doubts } from '../../lightning/channels/doubts.ts';
 import type { NodeApi } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
 import { findLiveChannel } from './refs/find-channel.ts';
 
-export function failoverApi(
-  node: Parameters<typeof findLiveChannel>[0] & { readonly doubts: Doubts },
-): Pick<NodeApi, 'handover' | 'confirmstate'> {
+export function failoverApi(node: ApiNode): Pick<NodeApi, 'handover' | 'confirmstate'> {
   return {
     // The daemon of a node with a log answers this itself.
     handover: async () => {

@@ -3,20 +3,18 @@ import { termsAt } from '../../../machines/channel/simple-close/closes.ts';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../machines/interactive/weights.ts';
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';
-import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../bitcoin/wallet/spender.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { Splicer } from '../../lightning/channels/splicing/splicer.ts';
 import { closingFeerate } from '../../lightning/fees/feerates.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
 import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-orders.ts';
-import { waitingTxid, type CloseParts } from './closing/close-api.ts';
+import { waitingTxid } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
 import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';
 import { replacementOf } from './closing/replace-close.ts';
@@ -25,32 +23,12 @@ import { findWaitingTransaction } from './refs/find-transaction.ts';
 import { forceCloseWarning, spendingWarning } from './reserve-warnings.ts';
 import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
 
-/** The parts of a node that this method uses. */
-export interface FeeEstimatesParts extends CloseParts {
-  readonly sweeper: CloseParts['sweeper'] & Pick<Sweeper, 'estimateRaise'>;
-  readonly splicer: Pick<Splicer, 'preview' | 'mostOutSat'>;
-  readonly wallet: CloseParts['wallet'] &
-    Pick<
-      Wallet,
-      | 'rehearse'
-      | 'reserve'
-      | 'reserveCoins'
-      | 'buildSend'
-      | 'buildMerge'
-      | 'fundTransaction'
-      | 'bumpTransaction'
-      | 'reports'
-      | 'recordTransaction'
-      | 'payoutScript'
-    >;
-}
-
 type Estimate = Output<'estimatefee'>;
 
 const REFERENCE = 'estimate';
 
 /** The API's method that says what a transaction would cost. Nothing of what it tries is kept. */
-export function feeEstimatesApi(node: FeeEstimatesParts): Pick<NodeApi, 'estimatefee'> {
+export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   const { wallet, sweeper, options } = node;
   const { chain } = options;
 

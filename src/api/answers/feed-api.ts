@@ -2,17 +2,15 @@ import type { Hangup } from '../../common/hangup.ts';
 import { hasType, type FeedFilter, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import type { NodeApi } from '../contract.ts';
 import { DEFAULT_FEED_LIMIT, feedTypes, type FeedType } from '../contract/feed.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
 import { heardBy } from '../events.ts';
 import { isAllowed, requireRight, type Right } from '../rights.ts';
-import type { TokenStore } from '../tokens/token-store.ts';
 import type { Token } from '../tokens/token.ts';
-import { feedEvents, type FeedEventParts } from './events/feed-events.ts';
-
-export type FeedApiParts = FeedEventParts & { readonly moneyFeed: MoneyFeed; readonly tokens: TokenStore };
+import { feedEvents } from './events/feed-events.ts';
 
 /** The API's method that reads the feed. */
-export function feedApi(node: FeedApiParts): Pick<NodeApi, 'feed'> {
+export function feedApi(node: ApiNode): Pick<NodeApi, 'feed'> {
   const { moneyFeed, tokens, options } = node;
   const eventsOf = feedEvents(node);
   return {
@@ -58,11 +56,7 @@ function filterOf(asked: readonly FeedType[] | undefined, caller: Token | undefi
 }
 
 /** Resolves when the feed grows, the time is over, or the caller has gone. */
-function nextEntry(
-  { moneyFeed, options: { clock } }: FeedApiParts,
-  deadlineMs: number,
-  hangup?: Hangup,
-): Promise<void> {
+function nextEntry({ moneyFeed, options: { clock } }: ApiNode, deadlineMs: number, hangup?: Hangup): Promise<void> {
   return new Promise((resolve) => {
     const wake = (): void => {
       cancel();

@@ -4,24 +4,16 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
-import type { GossipStore } from '../../lightning/gossip/store.ts';
-import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import type { EdgePolicy } from '../../lightning/routing/graph/channel.ts';
 import type { NodeApi, Output } from '../contract.ts';
-import type { NodeNames } from './reads.ts';
-import { findNode, type KnownNodes } from './refs/find-node.ts';
+import type { ApiNode } from '../core-parts.ts';
+import { findNode } from './refs/find-node.ts';
 
 type GraphNode = Output<'graph'>['nodes'][number];
 type GraphChannel = Output<'graph'>['channels'][number];
 
-/** The parts of a node that `graph` uses. */
-export interface GraphApiParts extends KnownNodes {
-  readonly graph: Pick<ChannelGraph, 'channel' | 'channelsOf' | 'nodeIds' | 'policy' | 'shortChannelIds'>;
-  readonly gossip: NodeNames['gossip'] & { readonly store: Pick<GossipStore, 'nodeAnnouncement'> };
-}
-
 /** The API's view of the network as gossip describes it. */
-export function graphApi(node: GraphApiParts): Pick<NodeApi, 'graph'> {
+export function graphApi(node: ApiNode): Pick<NodeApi, 'graph'> {
   const { graph } = node;
   return {
     graph: async ({ nodeId: ref }) => {
@@ -37,7 +29,7 @@ export function graphApi(node: GraphApiParts): Pick<NodeApi, 'graph'> {
   };
 }
 
-function channelView({ graph }: GraphApiParts, scid: bigint): GraphChannel[] {
+function channelView({ graph }: ApiNode, scid: bigint): GraphChannel[] {
   const channel = graph.channel(scid);
   if (channel === undefined) return [];
   const [policy1, policy2] = [graph.policy(scid, 0), graph.policy(scid, 1)].map(
@@ -68,7 +60,7 @@ function policyView(policy: EdgePolicy): NonNullable<GraphChannel['policy1']> {
   };
 }
 
-function nodeView(node: Pick<GraphApiParts, 'gossip'>, nodeId: NodeId): GraphNode {
+function nodeView(node: Pick<ApiNode, 'gossip'>, nodeId: NodeId): GraphNode {
   const gossip = knownNode(node.gossip.store, nodeId);
   if (gossip === undefined) return { nodeId, addresses: [] };
   const { alias, rgbColor, features, timestamp } = gossip.message;

@@ -1,17 +1,13 @@
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 /** Tells the maker of an invoice or an offer whether it can be paid. */
-import type { Obstacle, Slots } from '../../lightning/slots.ts';
+import type { Obstacle } from '../../lightning/slots.ts';
 import type { Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { isAllowed } from '../rights.ts';
 import type { Token } from '../tokens/token.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 import { defined, newInvoiceView } from './payments/payment-views.ts';
-import type { NodeNames } from './reads.ts';
-
-export interface InboundParts extends NodeNames {
-  readonly slots: Slots;
-}
 
 type Notes = Pick<Output<'invoice'>, 'unpayable' | 'inboundWarning'>;
 
@@ -30,7 +26,7 @@ export function obstacleNotes(obstacle: Obstacle | undefined, caller: Token | un
   return { unpayable: true, inboundWarning: `this ${what} cannot be paid ${reason}` };
 }
 
-function jitNote(node: InboundParts, paymentHash: string): Pick<Output<'invoice'>, 'jit'> {
+function jitNote(node: ApiNode, paymentHash: string): Pick<Output<'invoice'>, 'jit'> {
   const purchase = node.slots.purchases.get(paymentHash);
   if (purchase?.kind !== 'jit') return {};
   const { provider, priceMsat, feePpm, leaseBlocks } = purchase;
@@ -39,7 +35,7 @@ function jitNote(node: InboundParts, paymentHash: string): Pick<Output<'invoice'
 
 /** Returns the channel that a new invoice buys, or else the warning if it cannot be paid. */
 export const inboundNotes = (
-  node: InboundParts,
+  node: ApiNode,
   { paymentHash, amountMsat }: Pick<Output<'invoice'>, 'paymentHash' | 'amountMsat'>,
   caller: Token | undefined,
 ): Notes & Pick<Output<'invoice'>, 'jit'> => ({
@@ -49,7 +45,7 @@ export const inboundNotes = (
 
 /** Shows an earlier invoice. If the caller may make invoices, one that cannot be paid is first written anew. */
 export async function renewedView(
-  node: InboundParts,
+  node: ApiNode,
   stored: InvoiceRecord,
   caller: Token | undefined,
 ): Promise<Output<'invoice'>> {

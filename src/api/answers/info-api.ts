@@ -1,41 +1,14 @@
 import { isEnding } from '../../../machines/channel/lifecycle.ts';
 import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
-import type { NodeId } from '../../../protocols/units.ts';
-import type { Chain } from '../../bitcoin/chain/chain.ts';
-import type { ChainFeed } from '../../lightning/chain/chain-feed.ts';
-import type { ChainFollower } from '../../lightning/chain/chain-follower.ts';
-import type { Waking } from '../../lightning/chain/waking.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
-import type { Network } from '../../lightning/network/network.ts';
-import type { LightningOptions } from '../../lightning/options.ts';
-import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
-import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import type { NodeApi } from '../contract.ts';
-import type { TorInfo } from '../contract/node.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { alarmsOf } from './closing/pending-api.ts';
-import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
-import type { RaisedAlarms } from './reads.ts';
+import { graphSyncOf } from './graph-sync-view.ts';
 
-/** The parts of a node that `getinfo` uses. */
-export interface InfoApiParts extends RaisedAlarms, GraphSyncParts {
-  readonly nodeId: NodeId;
-  readonly options: Pick<LightningOptions, 'chainName' | 'chainHash' | 'profile' | 'dialable' | 'rates'> & {
-    readonly tor?: (() => TorInfo) | undefined;
-    readonly network: Pick<Network, 'listenAddresses' | 'reachability'>;
-    readonly chain: Pick<Chain, 'light'>;
-  };
-  readonly waking: Pick<Waking, 'isChainOld'>;
-  readonly feed: Pick<ChainFeed, 'tip' | 'height'>;
-  readonly follower: Pick<ChainFollower, 'tip'>;
-  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
-  readonly peers: Pick<PeerManager, 'list'>;
-  readonly graph: Pick<ChannelGraph, 'nodeCount' | 'channelCount'>;
-}
+export const infoApi = (node: ApiNode): Pick<NodeApi, 'getinfo'> => ({ getinfo: () => getinfo(node) });
 
-export const infoApi = (node: InfoApiParts): Pick<NodeApi, 'getinfo'> => ({ getinfo: () => getinfo(node) });
-
-async function getinfo(node: InfoApiParts): ReturnType<NodeApi['getinfo']> {
+async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
   const { network, chainName, chainHash, profile, dialable = (address) => [address] } = node.options;
   const { light } = node.options.chain;
   const tor = node.options.tor?.();

@@ -1,54 +1,28 @@
 import { isEnding, isPendingOpen } from '../../../machines/channel/lifecycle.ts';
-import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
-import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { LightningOptions } from '../../lightning/options.ts';
-import type { PaymentHub } from '../../lightning/payments/hub.ts';
-import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { streamTotals } from '../../lightning/streams/money.ts';
-import type { Streams } from '../../lightning/streams/streams.ts';
 import type { NodeApi, Output } from '../contract.ts';
-import { channelBalances, type ChannelMoney } from './channels/channel-balances.ts';
+import type { ApiNode } from '../core-parts.ts';
+import { channelBalances } from './channels/channel-balances.ts';
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf } from './closing/pending-api.ts';
-import { coverOf, type CoverParts } from './cover-view.ts';
-import { graphSyncOf, type GraphSyncParts } from './graph-sync-view.ts';
-import type { OwnChannels, RaisedAlarms } from './reads.ts';
-import { riskView, type RiskViewParts } from './risk-view.ts';
+import { coverOf } from './cover-view.ts';
+import { graphSyncOf } from './graph-sync-view.ts';
+import { riskView } from './risk-view.ts';
 
 type Overview = Output<'overview'>;
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
-/** The parts of a node that `overview` uses. */
-export interface OverviewApiParts extends ChannelMoney, RaisedAlarms, RiskViewParts {
-  readonly gossip: ChannelMoney['gossip'] & GraphSyncParts['gossip'];
-  readonly nodeId: NodeId;
-  readonly channels: OwnChannels['channels'];
-  readonly streams: Pick<Streams, 'all' | 'steps'>;
-  readonly towers: CoverParts['towers'];
-  readonly peers: Pick<PeerManager, 'list' | 'features' | 'isUp'>;
-  readonly payments: Pick<
-    PaymentHub,
-    'countForwards' | 'earnedSince' | 'forwardTotals' | 'listInvoices' | 'listPayments'
-  >;
-  readonly wallet: Pick<
-    Wallet,
-    'balance' | 'expects' | 'feeReserve' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
-  >;
-  readonly options: Pick<LightningOptions, 'chainName' | 'channelPolicy' | 'clock' | 'profile'> & {
-    readonly chain: Pick<Chain, 'light'>;
-  };
-}
-
-export const overviewApi = (node: OverviewApiParts): Pick<NodeApi, 'overview'> => ({
+export const overviewApi = (node: ApiNode): Pick<NodeApi, 'overview'> => ({
   overview: async () => overviewOf(node),
 });
 
 /** The overview is also the source of the metrics. */
-export function overviewOf(node: OverviewApiParts): Overview {
+export function overviewOf(node: ApiNode): Overview {
   const { payments, peers, options } = node;
   const { light } = options.chain;
   const here = hereOf(node);

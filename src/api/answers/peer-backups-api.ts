@@ -1,16 +1,12 @@
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Backups } from '../../lightning/backup/backups.ts';
-import type { PeerStorage } from '../../lightning/backup/peer-storage.ts';
 import type { NodeApi } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { aliasOf } from './channels/shown-channel.ts';
-import type { NodeNames } from './reads.ts';
-
-type Parts = NodeNames & { readonly peerStorage: PeerStorage; readonly backups: Backups; readonly height: number };
 
 const seconds = (timeMs: number): number => Math.floor(timeMs / 1_000);
 
 /** The API's method for the backup's copies at peers. */
-export function peerBackupsApi(node: Parts): Pick<NodeApi, 'peerbackups'> {
+export function peerBackupsApi(node: ApiNode): Pick<NodeApi, 'peerbackups'> {
   const peer = (nodeId: NodeId) => {
     const alias = aliasOf(node, nodeId);
     return { nodeId, ...(alias !== undefined && { alias }) };

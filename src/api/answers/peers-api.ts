@@ -1,23 +1,15 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
-import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import type { NodeApi, Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
 import { aliasOf } from './channels/shown-channel.ts';
-import { findNode, findPeer, type KnownNodes } from './refs/find-node.ts';
+import { findNode, findPeer } from './refs/find-node.ts';
 
 type PeerMethods = Pick<NodeApi, 'connect' | 'disconnect' | 'peers'>;
 
-/** The parts of a node that these methods use. */
-export interface PeersApiParts extends KnownNodes {
-  readonly peers: Pick<PeerManager, 'admit' | 'connect' | 'disconnect' | 'keepApart' | 'list' | 'name' | 'unname'>;
-  readonly chosenPeers: Pick<Set<NodeId>, 'add' | 'has'>;
-  readonly channels: Pick<ChannelManager, 'all' | 'ofPeer'>;
-}
-
 /** The API's methods for peers. */
-export function peersApi(node: PeersApiParts): PeerMethods {
+export function peersApi(node: ApiNode): PeerMethods {
   const view = (nodeId: NodeId): Output<'peers'>['peers'][number] => {
     const peer = node.peers.list().find((known) => known.nodeId === nodeId);
     const alias = aliasOf(node, nodeId);

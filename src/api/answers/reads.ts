@@ -1,7 +1,4 @@
-/**
- * Interfaces for what the API's methods read of a node. Each method asks for no more than it uses, so that a test can
- * give it just that. A `Node` offers all of it.
- */
+/** Interfaces for views that read little of a node, so that a caller or a test can give just that. */
 import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';

@@ -1,24 +1,19 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
-import type { FeeReserve as Coins, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { FeeReserve as Coins } from '../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import type { NodeApi, Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import type { Token } from '../tokens/token.ts';
-import { inboundNotes, type InboundParts } from './inbound-warning.ts';
-
-export interface ReserveParts {
-  readonly wallet: Pick<Wallet, 'feeReserve'>;
-  readonly reserve: Pick<FeeReserve, 'inFlightSat' | 'forceClose' | 'receivableMsat' | 'maxUnbackedSat'>;
-}
+import { inboundNotes } from './inbound-warning.ts';
 
 export interface Warned {
   readonly reserveWarning?: string;
 }
 
 /** Warns if the wallet has spent coins of the reserve since it had the coins `before`. */
-export function spendingWarning({ wallet, reserve }: ReserveParts, before: Coins): Warned {
+export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Warned {
   const after = wallet.feeReserve();
   const shortage = feeReserveWarning(after);
   if (before.neededSat === 0n || after.availableSat >= before.availableSat || shortage === undefined) return {};
@@ -30,7 +25,7 @@ export function spendingWarning({ wallet, reserve }: ReserveParts, before: Coins
 }
 
 /** Warns if the wallet could not pay for the claims that a force close of the channel makes necessary. */
-export function forceCloseWarning({ wallet, reserve }: ReserveParts, channel: LiveChannel): Warned {
+export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveChannel): Warned {
   const { feeSat, htlcs } = reserve.forceClose(channel);
   const { availableSat } = wallet.feeReserve();
   if (htlcs.length === 0 || availableSat >= feeSat) return {};
@@ -42,7 +37,7 @@ export function forceCloseWarning({ wallet, reserve }: ReserveParts, channel: Li
 }
 
 /** Adds the warning to the methods that spend the wallet's coins, and to invoices that cannot be paid. */
-export function withReserveWarnings(node: ReserveParts & InboundParts, api: NodeApi): NodeApi {
+export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
   const spending =
     <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result & Warned> => {

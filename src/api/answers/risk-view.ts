@@ -1,11 +1,7 @@
-import type { LimitedSum, RiskAccount } from '../../lightning/risk/risk-account.ts';
+import type { LimitedSum } from '../../lightning/risk/risk-account.ts';
 import type { Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { aliasOf } from './channels/shown-channel.ts';
-import type { NodeNames } from './reads.ts';
-
-export interface RiskViewParts extends NodeNames {
-  readonly risk: Pick<RiskAccount, 'totalSat' | 'report'>;
-}
 
 type Risk = Required<NonNullable<Output<'balance'>['risk']>>;
 
@@ -24,7 +20,7 @@ const sumView = ({ totalSat, partsSat, countedSat, limitSat }: LimitedSum): Omit
 });
 
 /** Returns the money at risk with its parts and peers. */
-export function riskView(node: RiskViewParts): Risk {
+export function riskView(node: ApiNode): Risk {
   const report = node.risk.report();
   const peers = Array.from(report.peers, ([nodeId, sum]) => {
     const alias = aliasOf(node, nodeId);

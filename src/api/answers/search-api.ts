@@ -2,25 +2,23 @@ import { uniqueIdsOf } from '../../../machines/channel/announcement/short-ids.ts
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { NodeApi } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { txidsOf } from '../search/channel-txids.ts';
 import { foundOf, isId, type Match } from '../search/matches.ts';
 import { comparable, readQuery, type Query } from '../search/query.ts';
 import { namesOf } from '../sequence/trace-journal.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from './channels/shown-channel.ts';
 import { ALL_TRANSACTIONS } from './closing/wallet-transactions.ts';
-import { traceChannels, type SequenceApiParts } from './payments/sequence-api.ts';
+import { traceChannels } from './payments/sequence-api.ts';
 import { labelOf as channelLabel } from './refs/find-channel.ts';
 import { labelOf as hashLabel } from './refs/find-hash.ts';
-import { knownIds, type KnownNodes } from './refs/find-node.ts';
-
-type Parts = SequenceApiParts & KnownNodes & { readonly wallet: Pick<Wallet, 'listTransactions'> };
+import { knownIds } from './refs/find-node.ts';
 
 const HASH_DIGITS = 64;
 
 /** The API's search. */
-export function searchApi(node: Parts): Pick<NodeApi, 'search'> {
+export function searchApi(node: ApiNode): Pick<NodeApi, 'search'> {
   return {
     search: async ({ query: text }) => {
       const query = readQuery(text);
@@ -38,7 +36,7 @@ export function searchApi(node: Parts): Pick<NodeApi, 'search'> {
   };
 }
 
-function paymentsOf({ payments }: Parts, query: Query): Match[] {
+function paymentsOf({ payments }: ApiNode, query: Query): Match[] {
   const { digits } = query;
   if (digits === undefined || digits.first.length > HASH_DIGITS) return [];
   return (['payment', 'probe', 'invoice', 'forward'] as const)
@@ -51,7 +49,7 @@ function paymentsOf({ payments }: Parts, query: Query): Match[] {
 }
 
 /** Finds the HTLCs of which the node has no record: those in flight, and by their whole hash those in the journals. */
-async function htlcsOf(node: Parts, query: Query, channels: readonly ShownChannel[]): Promise<Match[]> {
+async function htlcsOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Promise<Match[]> {
   const { first = '' } = query.digits ?? {};
   // Other bytes than payment hashes are in a journal too, so only a replay shows that there was such an HTLC.
   const traces = first.length === HASH_DIGITS ? (await traceChannels(node, bytesOf(first))).traces : [];
@@ -67,7 +65,7 @@ async function htlcsOf(node: Parts, query: Query, channels: readonly ShownChanne
 }
 
 /** Finds nodes by their id or by a part of their alias. Those whose whole alias was given come first. */
-function nodesOf(node: Parts, query: Query, channels: readonly ShownChannel[]): Match[] {
+function nodesOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Match[] {
   const ids = new Set([...knownIds(node), ...channels.map(({ snapshot }) => hexOf(snapshot.data.remoteNodeId))]);
   const isExact = ({ text }: Match): number => Number(comparable(text) === query.name);
   return [...ids]
@@ -76,14 +74,14 @@ function nodesOf(node: Parts, query: Query, channels: readonly ShownChannel[]): 
     .sort((a, b) => isExact(b) - isExact(a));
 }
 
-function channelOf(node: Parts, query: Query, shown: ShownChannel, peers: ReadonlySet<NodeId>): Match[] {
+function channelOf(node: ApiNode, query: Query, shown: ShownChannel, peers: ReadonlySet<NodeId>): Match[] {
   const { data } = shown.snapshot;
   const { channelId, peerId } = namesOf(data);
   const isNamed = isId(query, channelId) || uniqueIdsOf(data).some((id) => formatScid(id) === query.shortChannelId);
   return isNamed || peers.has(peerId) ? [{ kind: 'channel', id: channelId, text: channelLabel(node, shown) }] : [];
 }
 
-function transactionsOf(node: Parts, query: Query, channels: readonly ShownChannel[]): Match[] {
+function transactionsOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Match[] {
   if (query.digits === undefined) return [];
   const ofChannels = channels.flatMap((shown) =>
     [...txidsOf(shown.snapshot.data)]

@@ -4,24 +4,17 @@ import { readTowerAddress } from '../../common/input/tower-address.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import type { LightningOptions } from '../../lightning/options.ts';
 import type { TowerCheck } from '../../lightning/towers/tower-store.ts';
-import type { Towers, TowerStanding } from '../../lightning/towers/towers.ts';
+import type { TowerStanding } from '../../lightning/towers/towers.ts';
 import type { NodeApi, Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
 import { coverOf, exposedChannels, totalOf, type CoverParts } from './cover-view.ts';
 
 type TowerView = Output<'towers'>['towers'][number];
 
-/** The parts of a node that the methods about its towers use. */
-export interface TowersApiParts extends CoverParts {
-  readonly options: CoverParts['options'] & Pick<LightningOptions, 'dialable'>;
-  readonly towers: Pick<Towers, 'list' | 'find' | 'add' | 'remove' | 'check'>;
-}
-
 const SAME_MACHINE = 'the tower is on this machine, so whatever takes the machine away takes the tower too';
 
-export const towersApi = (
-  node: TowersApiParts,
-): Pick<NodeApi, 'towers' | 'addtower' | 'checktowers' | 'removetower'> => ({
+export const towersApi = (node: ApiNode): Pick<NodeApi, 'towers' | 'addtower' | 'checktowers' | 'removetower'> => ({
   towers: async () => ({ towers: node.towers.list().map((tower) => towerView(node, tower)), cover: coverOf(node) }),
 
   async addtower({ address: text, name, own = false }) {

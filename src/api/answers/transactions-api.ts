@@ -1,49 +1,26 @@
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
-import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainRpcError, ChainUnavailableError, NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
 import type { Movement } from '../../bitcoin/wallet/history.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { NodeApi, Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
-import {
-  transactionsOf,
-  transactionsOfChannels,
-  type ChannelTransactions,
-  type TransactionParts,
-} from './channels/channel-transactions.ts';
+import { transactionsOf, transactionsOfChannels, type ChannelTransactions } from './channels/channel-transactions.ts';
 import { punisherOf } from './closing/punisher.ts';
 import { sweepFees } from './closing/sweep-fees.ts';
-import type { NodeNames } from './reads.ts';
 import { findChannel } from './refs/find-channel.ts';
 import { findWalletTransaction } from './refs/find-transaction.ts';
-import {
-  streamTransactions,
-  type StreamTransaction,
-  type StreamTransactionParts,
-} from './trade/stream-transactions.ts';
+import { streamTransactions, type StreamTransaction } from './trade/stream-transactions.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
-
-/** The parts of a node that read and keep the times of blocks. */
-export interface BlockTimeParts {
-  readonly wallet: Pick<Wallet, 'history'>;
-  readonly options: { readonly chain: Pick<Chain, 'blockTime'>; readonly clock: Clock };
-}
-
-export type TransactionsApiParts = TransactionParts &
-  StreamTransactionParts &
-  BlockTimeParts &
-  NodeNames & { readonly wallet: Pick<Wallet, 'listTransactions' | 'tipHeight'> };
 
 const DEFAULT_LIMIT = 100;
 /** The time of a block, which the history can do without, is waited for this long. */
 const TIME_PATIENCE_MS = 2_000;
 
 /** The API's history of the on-chain wallet. */
-export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'transactions' | 'labeltx'> {
+export function transactionsApi(node: ApiNode): Pick<NodeApi, 'transactions' | 'labeltx'> {
   const viewsOf = transactionViews(node);
   return {
     transactions: async ({ since, until, channel, limit = DEFAULT_LIMIT, offset = 0, cursor }) => {
@@ -71,7 +48,7 @@ export function transactionsApi(node: TransactionsApiParts): Pick<NodeApi, 'tran
 }
 
 /** Returns the function that shows the wallet's transactions, with what they did for channels. */
-export function transactionViews(node: TransactionsApiParts): (movements: readonly Movement[]) => WalletTransaction[] {
+export function transactionViews(node: ApiNode): (movements: readonly Movement[]) => WalletTransaction[] {
   const channelsNow = transactionsOfChannels(node);
   return (movements) => {
     const channels = channelsNow();
@@ -97,7 +74,7 @@ export function transactionViews(node: TransactionsApiParts): (movements: readon
  * times. So it fails if transactions are to be chosen by time.
  */
 export async function readBlockTimes(
-  { wallet, options }: BlockTimeParts,
+  { wallet, options }: ApiNode,
   areNeeded: boolean,
   heights: readonly number[] = wallet.history.heightsWithoutTime(),
 ): Promise<void> {

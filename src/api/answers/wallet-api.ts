@@ -1,30 +1,22 @@
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
-import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { LightningOptions } from '../../lightning/options.ts';
+import type { FundedTransaction } from '../../bitcoin/wallet/wallet.ts';
 import type { NodeApi } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
 import { channelBalances } from './channels/channel-balances.ts';
-import { channelSplicedBy, replaceSplice, type ReplaceSpliceParts } from './channels/replace-splice.ts';
+import { channelSplicedBy, replaceSplice } from './channels/replace-splice.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
-import { raiseFee, type RaiseFeeParts } from './closing/raise-fee.ts';
+import { raiseFee } from './closing/raise-fee.ts';
 import { onchainBalance } from './overview-api.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
-import { riskView, type RiskViewParts } from './risk-view.ts';
+import { riskView } from './risk-view.ts';
 
 /** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
 export const WITHDRAW_TARGET_BLOCKS = 6;
 
-/** The parts of a node that these methods use. */
-export interface WalletApiParts extends RaiseFeeParts, RiskViewParts {
-  readonly wallet: Wallet;
-  readonly splicer: ReplaceSpliceParts['splicer'];
-  readonly peers: ReplaceSpliceParts['peers'];
-  readonly options: RaiseFeeParts['options'] & Pick<LightningOptions, 'clock'>;
-}
-
 /** The API's methods for the on-chain wallet. */
 export function walletApi(
-  node: WalletApiParts,
+  node: ApiNode,
 ): Pick<NodeApi, 'newaddress' | 'balance' | 'utxos' | 'withdraw' | 'consolidate' | 'bumpfee'> {
   const { chain, clock } = node.options;
   let withdrawals = 0;

@@ -2,27 +2,23 @@ import { sumOf } from '../../../protocols/units.ts';
 import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
 import { rateView } from '../../api/answers/payments/rates-api.ts';
 import type { NodeNames } from '../../api/answers/reads.ts';
-import { readBlockTimes, type BlockTimeParts } from '../../api/answers/transactions-api.ts';
+import { readBlockTimes } from '../../api/answers/transactions-api.ts';
+import type { ApiNode } from '../../api/core-parts.ts';
 import { invalidRequest } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
 import { timeInZone } from '../../common/local-time.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 import type { Input, Output } from '../all/contract.ts';
-import { Books, type BooksSources, type Cutoff, type Period } from './books.ts';
+import { Books, type Cutoff, type Period } from './books.ts';
 import type { methods } from './contract.ts';
 import { JournalReceipts } from './journal-receipts.ts';
 import { statementOf } from './statement.ts';
 import { Sums, sumsOf } from './sums.ts';
 
-export type BooksApiParts = Pick<BooksSources, 'nodeId' | 'channelStore' | 'streamStore' | 'wallet'> &
-  BlockTimeParts &
-  NodeNames & { readonly height: number; readonly options: Pick<NodeOptions, 'database'> };
-
 /** A payee behind blinded paths may have a new key for each invoice, so there is no end to their number. */
 const MOST_COUNTERPARTIES = 1_000;
 
 /** The API's methods for the books. */
-export function booksApi(node: BooksApiParts): Answers<typeof methods> {
+export function booksApi(node: ApiNode): Answers<typeof methods> {
   const journalReceipts = new JournalReceipts(node.channelStore);
   /** The pages of a report share the books that were read for it. */
   let last: Books | undefined;
@@ -82,7 +78,7 @@ const cursorOf = ({ cutoff }: Books, fromMs: number): string => `${cutoff.timeMs
 const nameOf = (node: NodeNames, counterparty: string | undefined): string | undefined =>
   counterparty !== undefined && /^0[23][0-9a-f]{64}$/.test(counterparty) ? aliasOf(node, counterparty) : undefined;
 
-async function summaryOf(node: BooksApiParts, books: Books, period: Period): Promise<Output<'books'>> {
+async function summaryOf(node: ApiNode, books: Books, period: Period): Promise<Output<'books'>> {
   const { accounts, byCounterparty } = await statementOf(books, period);
   const total = (field: 'openingMsat' | 'remainderMsat' | 'closingMsat') => sumOf(accounts.map((each) => each[field]));
   const ranked = [...byCounterparty]

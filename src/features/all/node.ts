@@ -1,10 +1,10 @@
 /** Makes a node with all features, as daemons, test meshes and the simulation run it. */
+import type { NodeOptions as CoreOptions } from '../../api/core-parts.ts';
 import { joined, type All } from '../../common/joined.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import type { AnyFeature } from '../../node/feature.ts';
 import { nodeApi as apiOf } from '../../node/node-api.ts';
 import { CORE_MIGRATIONS } from '../../node/node-migrations.ts';
-import type { NodeOptions as CoreOptions } from '../../node/node-options.ts';
 import { createNode as createWith, type Node as CoreNode } from '../../node/node.ts';
 import * as features from '../features.ts';
 import { featureOptionsOf, featureSettings, type NodeApi } from './contract.ts';

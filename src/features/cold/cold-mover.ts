@@ -1,21 +1,15 @@
 import { RunnelError } from '../../../protocols/errors.ts';
-import { broadcastBooked, type BroadcastParts } from '../../api/answers/closing/broadcast-booked.ts';
-import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { broadcastBooked } from '../../api/answers/closing/broadcast-booked.ts';
 import { backoff, type Tasks } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Own } from '../../node/feature.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 import type * as contract from './contract.ts';
 import { waitingMoves } from './hot-money.ts';
 import { MovePlanner, sourceName, type Plan, type PlannerParts, type Step } from './move-planner.ts';
 import type { ColdRule } from './settings.ts';
 
-export interface MoverParts extends PlannerParts, BroadcastParts {
-  readonly options: Pick<NodeOptions, 'logger'>;
-  readonly tasks: Tasks;
-  readonly chain: Chain;
+export interface MoverParts extends PlannerParts {
   readonly alarms: Own<typeof contract>['alarms'];
-  readonly follower: { readonly isCurrent: boolean };
 }
 
 /** A source failed so often in a row, and is left alone until this height. */

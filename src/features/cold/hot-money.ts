@@ -5,17 +5,13 @@ import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { sumOf, toSatFloor, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import type { CoreParts } from '../../api/core-parts.ts';
 import { feerateOf } from '../../bitcoin/sweep/fee-policy.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { leastFeerateAfter } from '../../lightning/channels/splicing/splice-plans.ts';
 import { leadingSplice } from '../../lightning/channels/splicing/splice-progress.ts';
 
-export interface HotParts {
-  readonly wallet: Wallet;
-  readonly channels: Pick<ChannelManager, 'all'>;
-}
+type HotParts = Pick<CoreParts, 'wallet' | 'channels'>;
 
 export interface HotMoney {
   readonly walletSat: Sat;

@@ -1,19 +1,16 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import type { CoreParts } from '../../api/core-parts.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor, INPUT_WEIGHT, P2WPKH_SCRIPT_LENGTH, transactionWeight } from '../../bitcoin/wallet/coin-selection.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { nameOf } from '../../lightning/chain/endings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { Splicer } from '../../lightning/channels/splicing/splicer.ts';
-import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
-import { hotMoneyAfterMoves, openChannels, waitingMoves, type HotParts, type Move } from './hot-money.ts';
+import { hotMoneyAfterMoves, openChannels, waitingMoves, type Move } from './hot-money.ts';
 import type { ColdRule } from './settings.ts';
 
-export interface PlannerParts extends HotParts {
-  readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
-  readonly splicer: Pick<Splicer, 'preview' | 'mostOutSat' | 'splice'>;
-  readonly reserve: Pick<FeeReserve, 'inFlightSat'>;
+export interface PlannerParts extends Omit<CoreParts, 'alarms'> {
+  readonly chain: Chain;
   /** Says why a channel must stay as large as it is, if its peer has paid for that. */
   readonly leaseOf: (channel: LiveChannel) => string | undefined;
 }

@@ -14,6 +14,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/api-error.ts';
+import type { CoreParts } from '../../api/core-parts.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import {
   psbtError,
@@ -23,27 +24,14 @@ import {
   withFundings,
   type UnsignedPsbt,
 } from '../../bitcoin/cold/funding-psbt.ts';
-import type { Alarms } from '../../common/alarms/alarms.ts';
-import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import type { Tasks } from '../../common/runtime/tasks.ts';
 import { PATIENCE_BLOCKS } from '../../lightning/chain/unconfirmed.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { ChannelOpener, OpenRequest } from '../../lightning/channels/opening/channel-opener.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
+import type { OpenRequest } from '../../lightning/channels/opening/channel-opener.ts';
 import { paysChannels, sharesCoins, type OutsideFunding, type OutsideStore } from './outside-store.ts';
 
-export interface OutsideParts {
-  readonly options: Pick<NodeOptions, 'chain' | 'logger' | 'channelPolicy'>;
+export interface OutsideParts extends CoreParts {
   readonly outsideStore: OutsideStore;
-  readonly tasks: Tasks;
-  readonly opener: Pick<ChannelOpener, 'open'>;
-  readonly channels: Pick<ChannelManager, 'get'>;
-  readonly dispatcher: Pick<Dispatcher, 'inTurn' | 'submit'>;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly feed: { readonly height: number };
-  readonly follower: { readonly isCurrent: boolean };
 }
 
 const STRAY_ADVICE =

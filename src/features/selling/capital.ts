@@ -21,8 +21,6 @@ export const SHORTAGES = {
 
 export type Shortage = keyof typeof SHORTAGES;
 
-type CapitalParts = Pick<ProviderParts, 'wallet' | 'alarms' | 'channels' | 'options'>;
-
 /** The budget counts these amounts. */
 interface BudgetUse {
   /** Paid channels have cost this beyond their prices. */
@@ -37,13 +35,13 @@ const capacityOf = (sales: readonly Sale[]): Sat => sumOf(sales.map(({ capacityS
 
 /** Holds the provider to the limits that its owner and its wallet set. */
 export class Capital {
-  readonly #parts: CapitalParts;
+  readonly #parts: ProviderParts;
   readonly #settings: SellingSettings;
   readonly #sales: ChannelSales;
   /** The budget had no room for this amount when it was last asked. */
   #refusedRiskSat: Sat = 0n;
 
-  constructor(parts: CapitalParts, settings: SellingSettings, sales: ChannelSales) {
+  constructor(parts: ProviderParts, settings: SellingSettings, sales: ChannelSales) {
     this.#parts = parts;
     this.#settings = settings;
     this.#sales = sales;

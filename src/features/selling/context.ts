@@ -1,6 +1,5 @@
-import type { EndingParts } from '../../api/answers/reads.ts';
+import type { CoreParts } from '../../api/core-parts.ts';
 import type { Own } from '../../node/feature.ts';
-import type { NodeParts } from '../../node/node-parts.ts';
 import type { Capital } from './capital.ts';
 import type * as contract from './contract.ts';
 import type { SaleFeerates } from './sale-feerates.ts';
@@ -8,22 +7,7 @@ import type { ChannelSales } from './sales.ts';
 import type { SellingSettings } from './settings.ts';
 
 /** A provider uses these parts of its node. */
-export type ProviderParts = Omit<EndingParts, 'height'> &
-  Pick<
-    NodeParts,
-    | 'options'
-    | 'dispatcher'
-    | 'channels'
-    | 'opener'
-    | 'wallet'
-    | 'feed'
-    | 'peers'
-    | 'waking'
-    | 'lsps'
-    | 'payments'
-    | 'risk'
-  > &
-  Pick<Own<typeof contract>, 'alarms'>;
+export type ProviderParts = Omit<CoreParts, 'alarms'> & Pick<Own<typeof contract>, 'alarms'>;
 
 /** The files of this folder share these. */
 export interface Selling extends ProviderParts {

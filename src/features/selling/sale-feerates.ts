@@ -1,7 +1,7 @@
 import { LSPS_CODES, LspsRefusal } from '../../../protocols/lsps/errors.ts';
+import type { NodeOptions } from '../../api/core-parts.ts';
 import type { OpenRequest } from '../../lightning/channels/opening/channel-opener.ts';
 import { commitmentFeerate } from '../../lightning/fees/feerates.ts';
-import type { NodeOptions } from '../../node/node-options.ts';
 
 /** A sold channel's funding pays for a confirmation within this many blocks. */
 export const CONFIRMS_WITHIN_BLOCKS = 6;

@@ -1,14 +1,13 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { alarmEvent } from '../../api/answers/events/channel-events.ts';
+import type { ChainParts, CoreParts, NodeOptions } from '../../api/core-parts.ts';
 import { persistentChain } from '../../bitcoin/chain/backend.ts';
-import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
 import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../common/alarms/alarms.ts';
 import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
-import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
 import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
@@ -17,71 +16,19 @@ import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
-import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
-import type { Slots } from '../../lightning/slots.ts';
-import type { Streams } from '../../lightning/streams/streams.ts';
-import type { NodeOptions } from '../node-options.ts';
-
-/**
- * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
- * time.
- */
-export interface ChainParts {
-  /** The chain as a start uses it: each question is repeated until there is an answer. */
-  readonly startChain: Pick<Chain, 'tip' | 'blockAt'>;
-  readonly alarms: Alarms;
-  readonly chainAlarms: ChainAlarms;
-  readonly wallet: Wallet;
-  readonly reserve: FeeReserve;
-  readonly closingScript: SpareScript;
-  readonly feed: ChainFeed;
-  readonly follower: ChainFollower;
-  readonly funding: Funding;
-  readonly trustedFundings: TrustedFundings;
-  readonly sweeper: Sweeper;
-  readonly endings: Endings;
-  readonly fees: FeeUpdater;
-  readonly feeEstimate: FeeEstimate;
-}
 
 /** Makes the parts that work with the chain. When `stopping` is aborted, no call waits for the chain any longer. */
 export function createChain(
-  options: Pick<
-    NodeOptions,
-    | 'database'
-    | 'signer'
-    | 'chain'
-    | 'chainName'
-    | 'clock'
-    | 'logger'
-    | 'events'
-    | 'addressGap'
-    | 'schedule'
-    | 'channelPolicy'
-    | 'maxUnbackedSat'
-    | 'cold'
-  >,
-  {
-    channels,
-    streams,
-    dispatcher,
-    moneyFeed,
-    slots,
-  }: {
-    readonly channels: ChannelManager;
-    readonly streams: Streams;
-    readonly dispatcher: Dispatcher;
-    readonly moneyFeed: MoneyFeed;
-    readonly slots: Slots;
-  },
+  options: NodeOptions,
+  earlier: Pick<CoreParts, 'channels' | 'streams' | 'dispatcher' | 'moneyFeed' | 'slots'>,
   stopping: AbortSignal,
 ): ChainParts {
   const { database, signer, chain, chainName, clock, logger, events, schedule, cold } = options;
+  const { channels, streams, dispatcher, moneyFeed, slots } = earlier;
   const startChain = persistentChain(chain, { clock, signal: stopping });
   const alarms = new Alarms({
     logger,

@@ -1,17 +1,11 @@
-import type { NodeId } from '../../../protocols/units.ts';
+import type { ChannelParts, CoreParts, NetworkParts, NodeOptions } from '../../api/core-parts.ts';
 import { Dialler } from '../../lightning/onion-messages/dialler.ts';
 import { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import { Surroundings } from '../../lightning/onion-messages/surroundings.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { ChannelParts } from './channels.ts';
-import type { NetworkParts } from './network.ts';
-
-type Earlier = { readonly nodeId: NodeId } & Pick<ChannelParts, 'channels'> &
-  Pick<NetworkParts, 'peers' | 'waking' | 'isNeeded' | 'gossip'>;
 
 export function createMessenger(
   { network, signer, clock, randomBytes, logger }: NodeOptions,
-  { nodeId: self, waking, channels, peers, isNeeded, gossip }: Earlier,
+  { nodeId: self, waking, channels, peers, isNeeded, gossip }: ChannelParts & NetworkParts & Pick<CoreParts, 'nodeId'>,
 ): Messenger {
   const around = new Surroundings({
     self,

@@ -1,7 +1,14 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type {
+  ChainParts,
+  ChannelParts,
+  CoreParts,
+  NetworkParts,
+  NodeOptions,
+  StreamRows,
+} from '../../api/core-parts.ts';
 import type { StorageError } from '../../common/storage/database.ts';
 import { Backups } from '../../lightning/backup/backups.ts';
 import { Waking } from '../../lightning/chain/waking.ts';
@@ -10,7 +17,6 @@ import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
 import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
 import { Discovery } from '../../lightning/discovery/discovery.ts';
-import type { Announcer } from '../../lightning/gossip/announcer.ts';
 import type { Stake } from '../../lightning/gossip/direct-gossip.ts';
 import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
 import { createAnnouncer } from '../../lightning/gossip/own/announcing.ts';
@@ -19,7 +25,7 @@ import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.t
 import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
 import { initFeatures, nodeFeatures, asChosen } from '../../lightning/peers/offered-features.ts';
-import { peerLog, type PeerLog } from '../../lightning/peers/peer-log.ts';
+import { peerLog } from '../../lightning/peers/peer-log.ts';
 import { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../lightning/peers/peer-store.ts';
 import { BalanceFees } from '../../lightning/policies/balance-fees.ts';
@@ -27,46 +33,12 @@ import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { LiquidityStore } from '../../lightning/routing/liquidity/liquidity-store.ts';
 import { Liquidity } from '../../lightning/routing/liquidity/liquidity.ts';
 import { Router } from '../../lightning/routing/router.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { ChainParts } from './chain.ts';
-import type { ChannelParts } from './channels.ts';
-import type { StreamRows } from './streams.ts';
 
-/** The node's peers, the network as gossip describes it, and what the node announces of itself. */
-export interface NetworkParts {
-  readonly peers: PeerManager;
-  /** Absent if the node looks for no peers by itself. */
-  readonly discovery: Discovery | undefined;
-  readonly waking: Waking;
-  /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
-  readonly isKept: (nodeId: NodeId) => boolean;
-  /** Whether the connection to the peer serves a channel or a purchase, or the user chose it. */
-  readonly isNeeded: (nodeId: NodeId) => boolean;
-  readonly backlog: Backlog;
-  readonly peerLog: PeerLog;
-  /** The peers that the user connected to by their full id. The network also dials peers that nobody chose. */
-  readonly chosenPeers: Set<NodeId>;
-  readonly opener: ChannelOpener;
-  readonly accepter: ChannelAccepter;
-  readonly backups: Backups;
-  readonly graph: ChannelGraph;
-  readonly liquidity: Liquidity;
-  readonly liquidityStore: LiquidityStore;
-  readonly router: Router;
-  readonly gossip: GossipService;
-  readonly updates: ChannelUpdates;
-  readonly announcer: Announcer;
-  readonly announcements: OwnAnnouncements;
-  readonly balanceFees: BalanceFees;
-}
-
-type Earlier = { readonly nodeId: NodeId; readonly dispatcher: Dispatcher } & StreamRows &
-  Pick<ChannelAccepterOptions, 'isJit' | 'risk'> &
-  Pick<ChannelParts, 'channels' | 'policies'> &
-  Pick<
-    ChainParts,
-    'startChain' | 'wallet' | 'closingScript' | 'feed' | 'follower' | 'alarms' | 'funding' | 'feeEstimate'
-  >;
+type Earlier = ChannelParts &
+  StreamRows &
+  ChainParts &
+  Pick<CoreParts, 'nodeId' | 'dispatcher' | 'risk'> &
+  Pick<ChannelAccepterOptions, 'isJit'>;
 
 export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
   const { database, clock, chainHash, network, logger, randomBytes, peerTiming, feeUpdateRate, weights } = options;

@@ -1,19 +1,12 @@
 import { offerEvent, payoutEvent } from '../../api/answers/payments/offer-views.ts';
+import type { CoreParts, NodeOptions } from '../../api/core-parts.ts';
 import { OfferHub } from '../../lightning/offers/offer-hub.ts';
-import type { Messenger } from '../../lightning/onion-messages/messenger.ts';
-import type { PaymentHub } from '../../lightning/payments/hub.ts';
-import type { Rates } from '../../lightning/rates/rates.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { ChannelParts } from './channels.ts';
-
-interface Earlier extends Pick<ChannelParts, 'channels'> {
-  readonly payments: PaymentHub;
-  readonly rates: Rates;
-  readonly messenger: Messenger;
-}
 
 /** Makes the part for offers and payouts (BOLT 12). */
-export function createOffers(options: NodeOptions, { payments, rates, messenger, channels }: Earlier): OfferHub {
+export function createOffers(
+  options: NodeOptions,
+  { payments, rates, messenger, channels }: Pick<CoreParts, 'payments' | 'rates' | 'messenger' | 'channels'>,
+): OfferHub {
   const { database, clock, randomBytes, signer, chainHash, events, logger } = options;
   return new OfferHub({
     database,

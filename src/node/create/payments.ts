@@ -1,40 +1,24 @@
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
-import type { NodeId } from '../../../protocols/units.ts';
 import { nodeName } from '../../api/answers/channels/shown-channel.ts';
 import { expiryEntry } from '../../api/answers/events/expiry-entry.ts';
 import { paymentEntry } from '../../api/answers/events/feed-events.ts';
 import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api/answers/events/payment-events.ts';
-import type { TokenStore } from '../../api/tokens/token-store.ts';
-import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { ChainParts, ChannelParts, CoreParts, NetworkParts, NodeOptions } from '../../api/core-parts.ts';
 import type { Migration } from '../../common/storage/database.ts';
-import type { MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { channelDirectory } from '../../lightning/payments/channel-directory.ts';
 import { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { Orders } from '../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
-import type { RiskAccount } from '../../lightning/risk/risk-account.ts';
-import type { Slots } from '../../lightning/slots.ts';
-import type { Streams } from '../../lightning/streams/streams.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { ChainParts } from './chain.ts';
-import type { ChannelParts } from './channels.ts';
-import type { NetworkParts } from './network.ts';
 
-type Earlier = {
-  readonly nodeId: NodeId;
-  readonly dispatcher: Dispatcher;
-  readonly tokens: TokenStore;
-  readonly streams: Streams;
-  readonly moneyFeed: MoneyFeed;
-  readonly slots: Slots;
-  readonly orders: () => Pick<Orders, 'ofInvoice'>;
-  readonly risk: RiskAccount;
-} & Pick<ChannelParts, 'channels' | 'policies'> &
-  Pick<ChainParts, 'feed' | 'alarms' | 'wallet'> &
-  Pick<NetworkParts, 'router' | 'peers' | 'gossip' | 'updates' | 'announcements' | 'waking'>;
+type Earlier = ChannelParts &
+  ChainParts &
+  NetworkParts &
+  Pick<CoreParts, 'nodeId' | 'dispatcher' | 'tokens' | 'streams' | 'moneyFeed' | 'slots' | 'risk'> & {
+    readonly orders: () => Orders;
+  };
 
 /** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
 export const booksMigrations: readonly Migration[] = [
@@ -64,42 +48,9 @@ const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =
   status === 'open' && (isTemporary || tokenId !== undefined);
 
 /** Makes the part that pays, gets paid and forwards. */
-export function createPayments(
-  options: Pick<
-    NodeOptions,
-    | 'database'
-    | 'clock'
-    | 'randomBytes'
-    | 'signer'
-    | 'chainName'
-    | 'chainHash'
-    | 'channelPolicy'
-    | 'events'
-    | 'logger'
-    | 'peerShares'
-  >,
-  {
-    nodeId,
-    dispatcher,
-    tokens,
-    streams,
-    moneyFeed,
-    slots,
-    orders,
-    channels,
-    policies,
-    feed,
-    alarms,
-    risk,
-    wallet,
-    router,
-    peers,
-    gossip,
-    updates,
-    announcements,
-    waking,
-  }: Earlier,
-): PaymentHub {
+export function createPayments(options: NodeOptions, earlier: Earlier): PaymentHub {
+  const { nodeId, dispatcher, tokens, streams, moneyFeed, slots, orders, risk, channels, policies } = earlier;
+  const { feed, alarms, wallet, router, peers, gossip, updates, announcements, waking } = earlier;
   const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger } = options;
   const payments: PaymentHub = new PaymentHub({
     database,

@@ -1,31 +1,24 @@
 import { toString } from 'uint8arrays';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type {
+  ChainParts,
+  ChannelParts,
+  CoreParts,
+  NetworkParts,
+  NodeOptions,
+  PeerStreamParts,
+  StreamParts,
+} from '../../api/core-parts.ts';
 import { PeerLink } from '../../lightning/streams/peers/peer-link.ts';
 import { PeerPayee, type PeerPayment } from '../../lightning/streams/peers/peer-payee.ts';
 import { PeerPayer } from '../../lightning/streams/peers/peer-payer.ts';
 import { PeerStreams } from '../../lightning/streams/peers/peer-streams.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { ChainParts } from './chain.ts';
-import type { ChannelParts } from './channels.ts';
-import type { NetworkParts } from './network.ts';
-import type { StreamParts } from './streams.ts';
-
-/** These parts pay peers through stream channels, and are paid by them. */
-export interface PeerStreamParts {
-  readonly peerPayer: PeerPayer;
-  readonly peerStreams: PeerStreams;
-}
-
-type Earlier = { readonly dispatcher: Dispatcher } & StreamParts &
-  Pick<ChannelParts, 'channels'> &
-  Pick<ChainParts, 'feed'> &
-  Pick<NetworkParts, 'peers' | 'peerLog' | 'waking'>;
 
 export function createPeerStreams(
   options: NodeOptions,
-  { streams, streamFunder, streamAccepter, dispatcher, channels, feed, peers, peerLog, waking }: Earlier,
+  earlier: ChannelParts & ChainParts & NetworkParts & StreamParts & Pick<CoreParts, 'dispatcher'>,
 ): PeerStreamParts {
+  const { streams, streamFunder, streamAccepter, dispatcher, channels, feed, peers, peerLog, waking } = earlier;
   const { signer, clock, logger, randomBytes, events } = options;
   const common = { streams, signer: signer.streams, link: new PeerLink(peers), clock, peerLog };
   const peerPayer = new PeerPayer({ ...common, funder: streamFunder, dispatcher });

@@ -1,7 +1,12 @@
+import type {
+  ChainParts,
+  ChannelParts,
+  CoreParts,
+  NodeOptions,
+  StreamParts,
+  StreamRows,
+} from '../../api/core-parts.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
-import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import type { Waking } from '../../lightning/chain/waking.ts';
-import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import { marginsOf } from '../../lightning/streams/margins.ts';
 import type { Costs } from '../../lightning/streams/payer-steps.ts';
 import { StreamAccepter } from '../../lightning/streams/stream-accepter.ts';
@@ -10,29 +15,9 @@ import { StreamFunder } from '../../lightning/streams/stream-funder.ts';
 import { StreamReports } from '../../lightning/streams/stream-reports.ts';
 import { StreamStore } from '../../lightning/streams/stream-store.ts';
 import { Streams } from '../../lightning/streams/streams.ts';
-import type { NodeOptions } from '../node-options.ts';
-import type { ChainParts } from './chain.ts';
-import type { ChannelParts } from './channels.ts';
-
-/** The stream channels of a node, as they are on disk. */
-export interface StreamRows {
-  readonly streamStore: StreamStore;
-  readonly streams: Streams;
-}
-
-/** What opens stream channels, takes those of others, and hears what they have paid. */
-export interface StreamParts extends StreamRows {
-  readonly streamFunder: StreamFunder;
-  readonly streamAccepter: StreamAccepter;
-  readonly streamReports: StreamReports;
-  readonly streamAlarms: StreamAlarms;
-}
 
 /** Loads the stream channels from disk. `feeSatOf` is first called for a block. */
-export function loadStreams(
-  options: Pick<NodeOptions, 'database' | 'chainName' | 'channelPolicy' | 'streamMargins' | 'logger' | 'clock'>,
-  feeSatOf: Costs['feeSatOf'],
-): StreamRows {
+export function loadStreams(options: NodeOptions, feeSatOf: Costs['feeSatOf']): StreamRows {
   const { database, chainName, channelPolicy, streamMargins, logger, clock } = options;
   const streamStore = new StreamStore(database);
   const streams = new Streams({
@@ -49,15 +34,10 @@ export function loadStreams(
   return { streamStore, streams };
 }
 
-type Earlier = StreamRows & {
-  readonly dispatcher: Dispatcher;
-  readonly payments: Pick<PaymentHub, 'checkLock'>;
-  readonly waking: Pick<Waking, 'currentHeight'>;
-} & Pick<ChannelParts, 'channels'> &
-  Pick<ChainParts, 'wallet' | 'funding' | 'feed' | 'alarms'>;
+type Earlier = ChannelParts & StreamRows & ChainParts & Pick<CoreParts, 'dispatcher' | 'payments' | 'waking'>;
 
 export function createStreams(
-  options: Pick<NodeOptions, 'signer' | 'chain' | 'clock' | 'logger' | 'schedule'>,
+  options: NodeOptions,
   { streamStore, streams, dispatcher, payments, channels, wallet, funding, feed, alarms, waking }: Earlier,
 ): StreamParts {
   const { chain, clock, logger, schedule } = options;

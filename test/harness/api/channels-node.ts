@@ -3,10 +3,10 @@ import { expect } from 'vitest';
 import { z } from 'zod';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { type ChannelsApiParts, channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
-import type { MomentsApiParts } from '../../../src/api/answers/channels/moments-api.ts';
+import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
 import { pendingApi } from '../../../src/api/answers/closing/pending-api.ts';
 import type { RaisedAlarms } from '../../../src/api/answers/reads.ts';
+import type { ApiNode } from '../../../src/api/core-parts.ts';
 import { EventHub } from '../../../src/api/events.ts';
 import type { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../../src/common/alarms/alarms.ts';
@@ -20,15 +20,15 @@ import { silentLog } from '../node/node-parts.ts';
 import { Remote } from '../node/remote.ts';
 
 /** What the methods ask of a node. */
-interface ChannelsNode extends ChannelsApiParts, MomentsApiParts, RaisedAlarms {
+interface ChannelsNode extends ApiNode, ApiNode, RaisedAlarms {
   readonly channels: ChannelManager;
   readonly channelStore: ChannelStore;
-  readonly options: ChannelsApiParts['options'] & MomentsApiParts['options'];
-  readonly doubts: ChannelsApiParts['doubts'];
+  readonly options: ApiNode['options'] & ApiNode['options'];
+  readonly doubts: ApiNode['doubts'];
   readonly wallet: Wallet;
-  readonly sweeper: ChannelsApiParts['sweeper'];
-  readonly peers: ChannelsApiParts['peers'];
-  readonly reserve: ChannelsApiParts['reserve'];
+  readonly sweeper: ApiNode['sweeper'];
+  readonly peers: ApiNode['peers'];
+  readonly reserve: ApiNode['reserve'];
   readonly alarms: Alarms;
   readonly streams: { readonly all: () => [] };
   readonly streamStore: { readonly endedWith: () => [] };

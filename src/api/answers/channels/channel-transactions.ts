@@ -5,13 +5,11 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
-import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { unseenChildOf } from '../../../lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { Output } from '../../contract.ts';
-import type { OwnChannels } from '../reads.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
@@ -31,13 +29,8 @@ export interface ChannelTransactions {
   readonly feesSat: ReadonlyMap<DisplayTxid, Sat>;
 }
 
-export interface TransactionParts extends OwnChannels {
-  readonly sweeper: Pick<Sweeper, 'status'>;
-  readonly wallet: Pick<Wallet, 'history'>;
-}
-
 /** Returns a function that lists the transactions of all channels. Channels that are over are read once. */
-export function transactionsOfChannels(node: TransactionParts): () => ChannelTransactions[] {
+export function transactionsOfChannels(node: ApiNode): () => ChannelTransactions[] {
   const over = new Map<number, ChannelTransactions>();
   return () => {
     const indexes = node.channelStore.indexes('ended');
@@ -49,7 +42,7 @@ export function transactionsOfChannels(node: TransactionParts): () => ChannelTra
   };
 }
 
-export function transactionsOf(node: TransactionParts, { snapshot, live }: ShownChannel): ChannelTransactions {
+export function transactionsOf(node: ApiNode, { snapshot, live }: ShownChannel): ChannelTransactions {
   const { data } = snapshot;
   const { fundingSpend, outputs = [], shortChannelId } = data;
   const { funding } = onFirstFunding(data);

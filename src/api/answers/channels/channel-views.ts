@@ -19,19 +19,18 @@ import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
-import type { ChannelUpdates } from '../../../lightning/gossip/own/channel-updates.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
 import type { ForwardingPolicies } from '../../../lightning/policies/forwarding-policies.ts';
 import { hasLostState } from '../../../lightning/towers/tower-link.ts';
-import type { Towers, TowerStanding } from '../../../lightning/towers/towers.ts';
+import type { TowerStanding } from '../../../lightning/towers/towers.ts';
 import type { Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { closingTree } from '../closing/closing-tree.ts';
 import type { EndingEntries } from '../closing/ending-entries.ts';
 import { hereOf, pendingOf, subjectOf } from '../closing/pending-api.ts';
 import { whyOf } from '../closing/why.ts';
 import { isWorking } from '../cover-view.ts';
-import type { EndingParts, OwnChannels } from '../reads.ts';
+import type { EndingParts } from '../reads.ts';
 import { commitmentsOf } from './commitment-views.ts';
 import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
@@ -46,14 +45,6 @@ export interface ChannelPolicies {
   readonly channels: Pick<ChannelManager, 'get'>;
   readonly policies: Pick<ForwardingPolicies, 'of' | 'stepOf'>;
   readonly balanceFees: Pick<BalanceFees, 'waiting'>;
-}
-
-/** The parts of a node that the view of one channel uses. */
-export interface ChannelDetails extends EndingParts, ChannelPolicies {
-  readonly channels: OwnChannels['channels'];
-  readonly options: Pick<LightningOptions, 'channelPolicy' | 'signer' | 'chainName'>;
-  readonly towers: Pick<Towers, 'list'>;
-  readonly updates: Pick<ChannelUpdates, 'theirs'>;
 }
 
 export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(node)): ChannelSummary {
@@ -100,7 +91,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
 
 /** `ended` are the journal entries about the channel's end, if it has begun to end. */
 export function detailOf(
-  node: ChannelDetails,
+  node: ApiNode,
   shown: ShownChannel,
   journalTail: readonly JournalEntryView[],
   ended: EndingEntries | undefined,
@@ -133,7 +124,7 @@ export function detailOf(
 }
 
 /** The channel's keys. Those of a channel that is over are not in memory, and are derived again. */
-const keysOf = (node: ChannelDetails, { channelIndex }: ChannelData, live: ShownChannel['live']) =>
+const keysOf = (node: ApiNode, { channelIndex }: ChannelData, live: ShownChannel['live']) =>
   live?.keys.channel ?? node.options.signer.channel(channelIndex);
 
 const limitsOf = (side: SideParameters) => ({
@@ -145,11 +136,7 @@ const limitsOf = (side: SideParameters) => ({
   toSelfDelay: side.toSelfDelay,
 });
 
-function policiesOf(
-  node: ChannelDetails,
-  data: ChannelData,
-  value: ChannelSnapshot['value'],
-): ChannelDetail['policies'] {
+function policiesOf(node: ApiNode, data: ChannelData, value: ChannelSnapshot['value']): ChannelDetail['policies'] {
   const theirs = node.updates.theirs({ data, nodeId: hexOf(data.remoteNodeId) });
   return {
     local: localPolicy(node, data, value.connection !== 'online'),

@@ -1,21 +1,17 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Chain } from '../../../bitcoin/chain/chain.ts';
-import { type ChannelStore } from '../../../lightning/channels/channel-store.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
-import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
 import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
 import type { NodeApi } from '../../contract.ts';
-import { closeChannel, type CloseParts } from '../closing/close-api.ts';
+import type { ApiNode } from '../../core-parts.ts';
+import { closeChannel } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
 import { defined } from '../payments/payment-views.ts';
-import type { OwnChannels } from '../reads.ts';
 import { findChannel, findLiveChannel } from '../refs/find-channel.ts';
-import { findNode, type KnownNodes } from '../refs/find-node.ts';
-import { type ChannelDetails, detailOf, localPolicy, summaryOf } from './channel-views.ts';
+import { findNode } from '../refs/find-node.ts';
+import { detailOf, localPolicy, summaryOf } from './channel-views.ts';
 import { entryView } from './part-views.ts';
 import { shownEnded, shownLive } from './shown-channel.ts';
 
@@ -24,23 +20,8 @@ const JOURNAL_PAGE = 100;
 
 type Methods = Pick<NodeApi, 'channels' | 'channel' | 'journal' | 'setpolicy' | 'close'>;
 
-/** The parts of a node that these methods use. */
-export interface ChannelsApiParts extends ChannelDetails, CloseParts, KnownNodes {
-  readonly channels: OwnChannels['channels'];
-  readonly channelStore: ChannelStore;
-  readonly options: CloseParts['options'] &
-    Pick<LightningOptions, 'signer'> & { readonly chain: Pick<Chain, 'floorFeeratePerKw'> };
-  readonly doubts: CloseParts['doubts'];
-  readonly sweeper: CloseParts['sweeper'];
-  readonly towers: ChannelDetails['towers'] & CloseParts['towers'];
-  readonly wallet: CloseParts['wallet'];
-  readonly reserve: CloseParts['reserve'];
-  readonly peers: KnownNodes['peers'] & CloseParts['peers'];
-  readonly balanceFees: Pick<BalanceFees, 'choose' | 'policyChanged' | 'waiting'>;
-}
-
 /** The API's methods for channels. */
-export function channelsApi(node: ChannelsApiParts): Methods {
+export function channelsApi(node: ApiNode): Methods {
   const endings = new EndingSearch();
 
   return {

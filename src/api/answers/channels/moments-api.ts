@@ -1,28 +1,20 @@
 import { channelIdOf, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { ChannelStore } from '../../../lightning/channels/channel-store.ts';
 import { replayTo } from '../../../lightning/channels/moment.ts';
 import { PathSearch } from '../../../lightning/channels/path-search.ts';
 import { Waypoints } from '../../../lightning/channels/waypoints.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
-import type { EndingParts } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
 import { momentView } from './moment-view.ts';
 import { aliasOf } from './shown-channel.ts';
 
-/** The parts of a node that `moment` uses. */
-export interface MomentsApiParts extends EndingParts {
-  readonly channelStore: ChannelStore;
-  readonly options: Pick<LightningOptions, 'channelPolicy' | 'signer'>;
-}
-
 /** The API's view of a channel at an earlier moment. */
-export function momentsApi(node: MomentsApiParts): Pick<NodeApi, 'moment'> {
+export function momentsApi(node: ApiNode): Pick<NodeApi, 'moment'> {
   const { channelStore: store, options } = node;
   const endings = new EndingSearch();
   const waypoints = new Waypoints();

@@ -3,32 +3,20 @@ import { isValidShutdownScript } from '../../../../machines/commitment/closing-t
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
-import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
-import type { ChannelOpener, OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
+import type { OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
 import { commitmentFeerate } from '../../../lightning/fees/feerates.ts';
-import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { Input, NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import { findPayee, type KnownNodes } from '../refs/find-node.ts';
+import { findPayee } from '../refs/find-node.ts';
 
 /** The number of blocks within which a funding transaction should confirm if the user names no feerate. */
 export const FUNDING_TARGET_BLOCKS = 6;
 
-/** The parts of a node that these methods use. */
-export interface OpenApiParts extends KnownNodes {
-  readonly opener: Pick<ChannelOpener, 'open'>;
-  readonly peers: KnownNodes['peers'] & Pick<PeerManager, 'isUp' | 'features' | 'connect'>;
-  readonly options: {
-    readonly chainName: string;
-    readonly opensPrivately?: boolean;
-    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
-  };
-}
-
 /** The API's methods that open channels. */
-export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> {
+export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
   const openmany = async (input: Input<'openmany'>) => {
     const opened = await node.opener.open(await openRequests(node, input));
     const [fundingTxid = ''] = opened.flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : []));
@@ -54,7 +42,7 @@ export function openApi(node: OpenApiParts): Pick<NodeApi, 'open' | 'openmany'> 
 
 /** Checks what the owner asks for, connects to the peers, and returns a request for each channel, in their order. */
 export async function openRequests(
-  node: OpenApiParts,
+  node: ApiNode,
   { channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>,
 ): Promise<OpenRequest[]> {
   const { chain, opensPrivately = false } = node.options;
@@ -87,11 +75,11 @@ export async function openRequests(
   }));
 }
 
-const isKeptApart = ({ peers }: OpenApiParts, nodeId: NodeId): boolean =>
+const isKeptApart = ({ peers }: ApiNode, nodeId: NodeId): boolean =>
   peers.list().some((peer) => peer.nodeId === nodeId && peer.isApart);
 
 /** Returns the address's script, if a `shutdown` to these peers may name it (BOLT 2, "Closing Initiation: shutdown"). */
-function promisedScript({ options, peers }: OpenApiParts, address: string, nodeIds: readonly NodeId[]): Uint8Array {
+function promisedScript({ options, peers }: ApiNode, address: string, nodeIds: readonly NodeId[]): Uint8Array {
   const script = addressToScript(address, bitcoinNetwork(options.chainName));
   if (!isValidShutdownScript(script, { anySegwit: true }))
     throw new ApiError(

@@ -2,21 +2,14 @@ import { quiescenceOf } from '../../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { EventHub } from '../../events.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
 
-type Parts = Parameters<typeof findLiveChannel>[0] & {
-  readonly dispatcher: Dispatcher;
-  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
-};
-
 /** The API's method that asks for quiescence. */
-export function quiescenceApi(node: Parts): Pick<NodeApi, 'quiesce'> {
+export function quiescenceApi(node: ApiNode): Pick<NodeApi, 'quiesce'> {
   return {
     quiesce: async ({ channel: ref }) => {
       const channelIndex = await node.dispatcher.inTurn((turn) => {
@@ -48,7 +41,7 @@ function requireQuiescible({ lifecycle, value, data }: LiveChannel): void {
 }
 
 /** Resolves when the channel is quiescent. Rejects if the pause ends before that, as it does within a minute. */
-function outcomeOf({ channels, options }: Parts, channelIndex: number): Promise<LiveChannel> {
+function outcomeOf({ channels, options }: ApiNode, channelIndex: number): Promise<LiveChannel> {
   return new Promise((resolve, reject) => {
     const look = (): void => {
       const channel = channels.get(channelIndex);

@@ -4,7 +4,6 @@ import { feeOf, splicesOf } from '../../../../machines/channel/splice/fundings.t
 import { signingOf } from '../../../../machines/channel/splice/transaction.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
@@ -12,19 +11,12 @@ import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-p
 import { leadingSplice, whyNotReplaceable } from '../../../lightning/channels/splicing/splice-progress.ts';
 import { signedSplice } from '../../../lightning/channels/splicing/splice-wire.ts';
 import type { SpliceOrder, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
-import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { BUMP_TARGET_BLOCKS } from '../closing/raise-fee.ts';
 import type { OwnChannels } from '../reads.ts';
 import { spliced } from './splice-api.ts';
-
-/** The parts of a node that are needed to replace a splice. */
-export interface ReplaceSpliceParts {
-  readonly splicer: Pick<Splicer, 'splice'>;
-  readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
-  readonly options: { readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'> };
-}
 
 /** Finds the channel of which the transaction is a splice: an attempt that is pending, or one that was locked. */
 export const channelSplicedBy = (node: Pick<OwnChannels, 'channels'>, txid: DisplayTxid): LiveChannel | undefined =>
@@ -39,7 +31,7 @@ const isLocked = ({ funding, formerFundings }: ChannelData, txid: DisplayTxid): 
 
 /** Replaces the last attempt, whichever one is named. Throws the reason if that cannot be done. */
 export async function replaceSplice(
-  node: ReplaceSpliceParts,
+  node: ApiNode,
   channel: LiveChannel,
   txid: DisplayTxid,
   feeratePerKw: number | undefined,
@@ -67,7 +59,7 @@ export async function replaceSplice(
 
 /** Says what a replacement would cost, and the amount that the splice moves. Throws as `replaceSplice` does. */
 export function estimateReplacement(
-  { splicer, peers }: Pick<ReplaceSpliceParts, 'peers'> & { readonly splicer: Pick<Splicer, 'preview'> },
+  { splicer, peers }: Pick<ApiNode, 'peers'> & { readonly splicer: Pick<Splicer, 'preview'> },
   channel: LiveChannel,
   txid: DisplayTxid,
   feeratePerKw: number,
@@ -79,7 +71,7 @@ export function estimateReplacement(
 }
 
 function replacing(
-  peers: ReplaceSpliceParts['peers'],
+  peers: ApiNode['peers'],
   channel: LiveChannel,
   txid: DisplayTxid,
   feeratePerKw: number,

@@ -5,32 +5,16 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { SpliceOrder, SpliceOutcome, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
-import type { Slots } from '../../../lightning/slots.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
-import {
-  planIn,
-  planOut,
-  scriptOut,
-  spliceFeerate,
-  type PlannedSplice,
-  type SpliceOrderParts,
-} from './splice-orders.ts';
-
-/** The parts of a node that these methods use. */
-export interface SpliceApiParts extends SpliceOrderParts, OwnChannels, NodeNames {
-  readonly splicer: SpliceOrderParts['splicer'] & Pick<Splicer, 'splice'>;
-  readonly wallet: SpliceOrderParts['wallet'] & Pick<Wallet, 'payoutScript'>;
-  readonly slots: { readonly soldChannels: Pick<Slots['soldChannels'], 'leaseWarning'> };
-}
+import { planIn, planOut, scriptOut, spliceFeerate, type PlannedSplice } from './splice-orders.ts';
 
 /** The API's methods that resize channels. */
-export function spliceApi(node: SpliceApiParts): Pick<NodeApi, 'spliceIn' | 'spliceOut'> {
+export function spliceApi(node: ApiNode): Pick<NodeApi, 'spliceIn' | 'spliceOut'> {
   return {
     async spliceIn({ channel: ref, amountSat, feeratePerKw, maxTotalSat }) {
       const feerate = await spliceFeerate(node, feeratePerKw);
@@ -55,7 +39,7 @@ export function spliceApi(node: SpliceApiParts): Pick<NodeApi, 'spliceIn' | 'spl
 }
 
 async function begin(
-  node: SpliceApiParts,
+  node: ApiNode,
   channel: LiveChannel,
   { order, amountSat, feeSat }: PlannedSplice,
   maxTotalSat: Sat | undefined,

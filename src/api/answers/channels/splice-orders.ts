@@ -2,30 +2,15 @@
 import { MAX_COUNT } from '../../../../machines/interactive/rules.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
 import { maxOf, type Sat } from '../../../../protocols/units.ts';
-import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { dustLimit, feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { WalletError, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import {
-  SpliceError,
-  type SpliceOrder,
-  type SplicePlan,
-  type Splicer,
-} from '../../../lightning/channels/splicing/splicer.ts';
+import { SpliceError, type SpliceOrder, type SplicePlan } from '../../../lightning/channels/splicing/splicer.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { FUNDING_TARGET_BLOCKS } from './open-api.ts';
-
-/** The parts of a node that are needed to plan a splice. */
-export interface SpliceOrderParts {
-  readonly splicer: Pick<Splicer, 'preview' | 'mostOutSat'>;
-  readonly wallet: Pick<Wallet, 'rehearse' | 'buildSend' | 'feeReserve' | 'reserve' | 'reserveCoins'>;
-  readonly options: {
-    readonly chainName: string;
-    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
-  };
-}
 
 /** The splicer would take this order now. `amountSat` is what moves, without the fee. */
 export interface PlannedSplice extends SplicePlan {
@@ -39,17 +24,14 @@ export const FUNDING_SCRIPT: Uint8Array = Uint8Array.of(0, 32, ...new Uint8Array
 /** The funding output that a splice spends is one of its inputs. */
 const MAX_COINS = MAX_COUNT - 1;
 
-export async function spliceFeerate(
-  { options: { chain } }: SpliceOrderParts,
-  given: number | undefined,
-): Promise<number> {
+export async function spliceFeerate({ options: { chain } }: ApiNode, given: number | undefined): Promise<number> {
   await checkRelayed(chain, given);
   return given ?? chain.feeratePerKw(FUNDING_TARGET_BLOCKS);
 }
 
 /** Plans a splice in, of the whole wallet if no amount is given. Throws the reason if it cannot be made now. */
 export function planIn(
-  node: SpliceOrderParts,
+  node: ApiNode,
   channel: LiveChannel,
   givenSat: Sat | undefined,
   feeratePerKw: number,
@@ -78,7 +60,7 @@ export function planIn(
 }
 
 /** Returns what the confirmed coins can add to a channel, after the fee and the fee reserve. */
-function mostInSat({ wallet, options }: SpliceOrderParts, { index }: LiveChannel, feeratePerKw: number): Sat {
+function mostInSat({ wallet, options }: ApiNode, { index }: LiveChannel, feeratePerKw: number): Sat {
   const address = segwitAddress(FUNDING_SCRIPT, bitcoinNetwork(options.chainName));
   try {
     const { transaction, outputIndexes } = wallet.rehearse(() => {
@@ -95,7 +77,7 @@ function mostInSat({ wallet, options }: SpliceOrderParts, { index }: LiveChannel
 
 /** Returns the script that a splice out pays. Throws `WalletError` `invalid_address`. */
 export const scriptOut = (
-  { wallet, options }: Pick<SpliceOrderParts, 'options'> & { readonly wallet: Pick<Wallet, 'payoutScript'> },
+  { wallet, options }: Pick<ApiNode, 'options'> & { readonly wallet: Pick<Wallet, 'payoutScript'> },
   address: string | undefined,
 ): Uint8Array =>
   address === undefined ? wallet.payoutScript() : addressToScript(address, bitcoinNetwork(options.chainName));
@@ -105,7 +87,7 @@ const ABOUT_AMOUNT = /^expected (at least \d+ sat,|this node to keep)/;
 
 /** Plans a splice out, of all that the channel can spare if no amount is given. Throws as `planIn` does. */
 export function planOut(
-  { splicer }: SpliceOrderParts,
+  { splicer }: ApiNode,
   channel: LiveChannel,
   givenSat: Sat | undefined,
   script: Uint8Array,

@@ -14,37 +14,23 @@ import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
-import { coldClosingScript, type ClosingParts } from '../../../lightning/chain/cold-payouts.ts';
-import type { Doubts } from '../../../lightning/channels/doubts.ts';
+import { coldClosingScript } from '../../../lightning/chain/cold-payouts.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { closingFeerate } from '../../../lightning/fees/feerates.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
-import type { Slots } from '../../../lightning/slots.ts';
-import type { Towers } from '../../../lightning/towers/towers.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { summaryOf } from '../channels/channel-views.ts';
 import { shownLive } from '../channels/shown-channel.ts';
-import { forceCloseWarning, type ReserveParts } from '../reserve-warnings.ts';
+import { forceCloseWarning } from '../reserve-warnings.ts';
 import { canReplaceClose } from './can-replace-close.ts';
 import { forcedCost, ownCommitment, pendingOf } from './pending-api.ts';
-import { raiseFee, type RaiseFeeParts } from './raise-fee.ts';
+import { raiseFee } from './raise-fee.ts';
 
 type CloseOptions = Omit<Parameters<NodeApi['close']>[0], 'channel'>;
 
-/** The parts of a node that are needed to close a channel. */
-export interface CloseParts extends RaiseFeeParts {
-  readonly wallet: RaiseFeeParts['wallet'] & ReserveParts['wallet'] & ClosingParts['wallet'];
-  readonly peers: ClosingParts['peers'];
-  readonly reserve: ReserveParts['reserve'];
-  readonly options: RaiseFeeParts['options'] & Pick<LightningOptions, 'chainName'>;
-  readonly doubts: Pick<Doubts, 'stateOf' | 'end'>;
-  readonly towers: Pick<Towers, 'compare'>;
-  readonly slots: { readonly soldChannels: Pick<Slots['soldChannels'], 'leaseWarning'> };
-}
-
 /** Closes a channel together with its peer, or by force with our commitment. */
-export function closeChannel(node: CloseParts, channel: LiveChannel, options: CloseOptions): Promise<Output<'close'>> {
+export function closeChannel(node: ApiNode, channel: LiveChannel, options: CloseOptions): Promise<Output<'close'>> {
   if (node.channels.isFrozen(channel.index)) {
     throw new ApiError('unavailable', 'channel_frozen', 'the channel is frozen after a fault in this node', {
       hint: 'restart the node, and report it',
@@ -71,7 +57,7 @@ export function closeChannel(node: CloseParts, channel: LiveChannel, options: Cl
 }
 
 /** Throws if the peer was promised another address (BOLT 2, "Closing Initiation: shutdown"). */
-function checkPromise({ options }: CloseParts, { data }: LiveChannel, address: string): void {
+function checkPromise({ options }: ApiNode, { data }: LiveChannel, address: string): void {
   const network = bitcoinNetwork(options.chainName);
   const promised = data.local.upfrontShutdownScript;
   if (promised.length === 0 || equals(promised, addressToScript(address, network))) return;
@@ -84,7 +70,7 @@ function checkPromise({ options }: CloseParts, { data }: LiveChannel, address: s
 }
 
 /** The transaction that ends the channel, if no block holds it yet. */
-export function waitingTxid(node: CloseParts, channel: LiveChannel): DisplayTxid | undefined {
+export function waitingTxid(node: ApiNode, channel: LiveChannel): DisplayTxid | undefined {
   if (!isEndingOnChain(channel.lifecycle)) return undefined;
   const { closing } = pendingOf(node, shownLive(node, channel)).view;
   return closing?.confirmations === 0 ? closing.txid : undefined;
@@ -92,7 +78,7 @@ export function waitingTxid(node: CloseParts, channel: LiveChannel): DisplayTxid
 
 /** Raises the fee of the transaction that ends the channel. Nothing else of it can change. */
 async function payMore(
-  node: CloseParts,
+  node: ApiNode,
   channel: LiveChannel,
   closingTxid: DisplayTxid,
   feeratePerKw: number | undefined,
@@ -107,7 +93,7 @@ async function payMore(
 }
 
 async function closeTogether(
-  node: CloseParts,
+  node: ApiNode,
   channel: LiveChannel,
   { address, feeratePerKw }: CloseOptions,
 ): Promise<Output<'close'>> {
@@ -136,7 +122,7 @@ async function closeTogether(
  * Offers the peer a higher fee. The opener pays the fee and may raise its offer until both agree: BOLT 2, "Legacy
  * Closing Negotiation: closing_signed". With `option_simple_close` either side may offer a fee of its own.
  */
-async function changeFee(node: CloseParts, channel: LiveChannel, feeratePerKw: number): Promise<Output<'close'>> {
+async function changeFee(node: ApiNode, channel: LiveChannel, feeratePerKw: number): Promise<Output<'close'>> {
   if (!channel.data.isOpener && !hasNegotiated(channel.data, 'option_simple_close')) {
     throw new ApiError(
       'conflict',
@@ -160,7 +146,7 @@ async function changeFee(node: CloseParts, channel: LiveChannel, feeratePerKw: n
 }
 
 const askToClose = (
-  node: CloseParts,
+  node: ApiNode,
   { index: channelIndex }: LiveChannel,
   command: Omit<CloseCommand, 'type'>,
 ): Promise<void> =>
@@ -169,7 +155,7 @@ const askToClose = (
   );
 
 /** Broadcasts our latest commitment: BOLT 5, "Failing a Channel". */
-async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Output<'close'>> {
+async function forceClose(node: ApiNode, channel: LiveChannel): Promise<Output<'close'>> {
   // Without the peer, only a tower can show that the disk is an old copy. The turn lets the channel hear of that.
   if (channel.value.connection !== 'online') {
     await node.towers.compare();
@@ -195,7 +181,7 @@ async function forceClose(node: CloseParts, channel: LiveChannel): Promise<Outpu
 }
 
 /** Says how to get a closing transaction into a block, if it is withheld or its fee is too low. */
-function moreFor(node: CloseParts, channel: LiveChannel, txid: DisplayTxid): string {
+function moreFor(node: ApiNode, channel: LiveChannel, txid: DisplayTxid): string {
   if (channel.lifecycle === 'failed' && node.doubts.stateOf(channel) !== 'trusted')
     return alarmAdvice.state_unconfirmed;
   return canReplaceClose(node, channel)
@@ -204,7 +190,7 @@ function moreFor(node: CloseParts, channel: LiveChannel, txid: DisplayTxid): str
 }
 
 /** Says why a channel in its present state cannot be closed like this, and what to do. */
-function refusal(node: CloseParts, channel: LiveChannel, isForced: boolean): ApiError {
+function refusal(node: ApiNode, channel: LiveChannel, isForced: boolean): ApiError {
   const { closing, text } = pendingOf(node, shownLive(node, channel)).view;
   const see = 'see `runnel pending`';
   switch (channel.lifecycle) {

@@ -1,38 +1,21 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { RAISE_FEE_ADVICE } from '../../../bitcoin/cold/funding-psbt.ts';
-import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
-import { type FeeBump, type Wallet, WalletError } from '../../../bitcoin/wallet/wallet.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
+import { type FeeBump, WalletError } from '../../../bitcoin/wallet/wallet.ts';
 import type { Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { EventHub } from '../../events.ts';
 import { shownLive } from '../channels/shown-channel.ts';
-import type { EndingParts } from '../reads.ts';
-import { broadcastBooked, type BroadcastParts } from './broadcast-booked.ts';
+import { broadcastBooked } from './broadcast-booked.ts';
 import { canReplaceClose } from './can-replace-close.ts';
 import { hereOf, pendingOf } from './pending-api.ts';
-import { replaceClose, type ReplaceCloseParts } from './replace-close.ts';
+import { replaceClose } from './replace-close.ts';
 
 /** The number of blocks within which a raised fee should have its transaction confirmed if the user names no feerate. */
 export const BUMP_TARGET_BLOCKS = 2;
-
-/** The parts of a node that are needed to raise the fee of a transaction. */
-export interface RaiseFeeParts extends EndingParts, BroadcastParts {
-  readonly options: Pick<LightningOptions, 'channelPolicy' | 'logger' | 'clock'> & { readonly events: EventHub } & {
-    readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw' | 'light'>;
-  };
-  readonly dispatcher: ReplaceCloseParts['dispatcher'];
-  readonly sweeper: Pick<Sweeper, 'raiseFee' | 'status' | 'isPostponed'>;
-  readonly wallet: Pick<
-    Wallet,
-    'bumpTransaction' | 'undoBump' | 'expects' | 'isPaidBy' | 'history' | 'listTransactions' | 'owns' | 'payingChild'
-  >;
-}
 
 /**
  * Raises the fee of a transaction that waits for a block. The sweeper does it for its own transactions and for
@@ -40,11 +23,7 @@ export interface RaiseFeeParts extends EndingParts, BroadcastParts {
  * own transactions, and for a mutual close that cannot be replaced. Throws the reason if the fee cannot be raised, with
  * what helps.
  */
-export async function raiseFee(
-  node: RaiseFeeParts,
-  txid: DisplayTxid,
-  feeratePerKw?: number,
-): Promise<Output<'bumpfee'>> {
+export async function raiseFee(node: ApiNode, txid: DisplayTxid, feeratePerKw?: number): Promise<Output<'bumpfee'>> {
   const feerate = feeratePerKw ?? (await node.options.chain.feeratePerKw(BUMP_TARGET_BLOCKS));
   checkFeerate(feerate);
   await checkRelayed(node.options.chain, feeratePerKw);
@@ -75,7 +54,7 @@ export async function raiseFee(
   return { txid: bump.txid, kind, bumpedTxid, feeSat, rawTransaction: transaction.toHex(), ...more };
 }
 
-function bumpedByWallet({ wallet, channels }: RaiseFeeParts, txid: DisplayTxid, feeratePerKw: number): FeeBump {
+function bumpedByWallet({ wallet, channels }: ApiNode, txid: DisplayTxid, feeratePerKw: number): FeeBump {
   try {
     return wallet.bumpTransaction(txid, feeratePerKw);
   } catch (error) {
@@ -93,7 +72,7 @@ function bumpedByWallet({ wallet, channels }: RaiseFeeParts, txid: DisplayTxid, 
  * Throws the reason if the transaction is one that a channel waits for but that neither the sweeper nor the wallet can
  * pay for.
  */
-function checkBumpable(node: RaiseFeeParts, txid: DisplayTxid): void {
+function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
   const here = hereOf(node);
   for (const channel of node.channels.all()) {
     const {

@@ -13,25 +13,14 @@ import {
 } from '../../../../machines/channel/simple-close/closes.ts';
 import type { CloseTerms } from '../../../../machines/commitment/simple-closing-transaction.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
-import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
 import { signedSimpleClose } from '../../../lightning/channels/channel-wire.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import type { Output } from '../../contract.ts';
-import type { EventHub } from '../../events.ts';
-import type { OwnChannels } from '../reads.ts';
+import type { ApiNode } from '../../core-parts.ts';
 
 /** A peer has this long to sign a replacement. After that a child pays the higher fee. */
 const PATIENCE_MS = 10_000;
-
-/** The parts of a node that are needed to replace a simple close. */
-export interface ReplaceCloseParts extends Pick<OwnChannels, 'channels'> {
-  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
-  readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
-  readonly wallet: Pick<Wallet, 'expects'>;
-}
 
 /** A close that this node pays for can take the place of the one that waits. */
 export interface Replacement {
@@ -43,11 +32,7 @@ export interface Replacement {
  * Returns the simple close at this feerate that can replace a waiting transaction now, if there is one. A close that
  * has a child of the wallet is not replaced, since the replacement would have to pay for the child as well.
  */
-export function replacementOf(
-  node: ReplaceCloseParts,
-  txid: DisplayTxid,
-  feeratePerKw: number,
-): Replacement | undefined {
+export function replacementOf(node: ApiNode, txid: DisplayTxid, feeratePerKw: number): Replacement | undefined {
   // The mempool may hold another of the signed closes than the one that `runnel pending` shows.
   const channel = [...node.channels.all()].find(({ data }) => simpleCloseTxids(data).includes(txid));
   if (channel === undefined || !mayPropose(channel)) return undefined;
@@ -71,7 +56,7 @@ const mayPropose = ({ value, data }: LiveChannel): boolean =>
  * and closing_sig". Returns undefined if no replacement is possible, or if the peer does not sign it.
  */
 export async function replaceClose(
-  node: ReplaceCloseParts,
+  node: ApiNode,
   bumpedTxid: DisplayTxid,
   feeratePerKw: number,
 ): Promise<Output<'bumpfee'> | undefined> {
@@ -89,7 +74,7 @@ export async function replaceClose(
 }
 
 /** Resolves once the channel no longer waits for the peer's `closing_sig`, or the patience is over. */
-async function answered({ options: { clock, events } }: ReplaceCloseParts, channel: LiveChannel): Promise<void> {
+async function answered({ options: { clock, events } }: ApiNode, channel: LiveChannel): Promise<void> {
   let unsubscribe = (): void => {};
   const answer = new Promise<void>((resolve) => {
     const check = (): void => {

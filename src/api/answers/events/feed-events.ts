@@ -9,14 +9,14 @@ import { CHANNEL_LOST, type FeedEntry, type NewEntry } from '../../../lightning/
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
 import type { FeedEvent } from '../../contract/feed.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { invoiceView, paymentView, seconds } from '../payments/payment-views.ts';
 import type { NodeNames } from '../reads.ts';
-import { transactionViews, type TransactionsApiParts } from '../transactions-api.ts';
+import { transactionViews } from '../transactions-api.ts';
 
 type PaymentParts = NodeNames & {
   readonly payments: Pick<PaymentHub, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat'>;
 };
-export type FeedEventParts = PaymentParts & TransactionsApiParts;
 
 /**
  * Nearly all entries are of paid invoices and successful payments, whose rows stay, so they need no copy. A failed
@@ -48,7 +48,7 @@ export function lostChannelEntry(data: ChannelData & { readonly funding: Funding
 }
 
 /** Returns the function that shows entries. It takes many at once, since transactions need a look at all channels. */
-export function feedEvents(node: FeedEventParts): (entries: readonly FeedEntry[]) => FeedEvent[] {
+export function feedEvents(node: ApiNode): (entries: readonly FeedEntry[]) => FeedEvent[] {
   const viewsOf = transactionViews(node);
   return (entries) => {
     const onchain = entries.filter(({ type }) => type.startsWith('onchain.'));

@@ -1,13 +1,9 @@
-import type { LightningOptions } from '../../../lightning/options.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 
 /** The API's method that makes a node keep HTLCs. On another chain that would lock the money of strangers. */
-export function keepHtlcsApi(node: {
-  readonly payments: PaymentHub;
-  readonly options: LightningOptions;
-}): Pick<NodeApi, 'keephtlcs'> {
+export function keepHtlcsApi(node: ApiNode): Pick<NodeApi, 'keephtlcs'> {
   return {
     keephtlcs: async ({ share = 1, ...terms }) => {
       const { chainName } = node.options;

@@ -2,30 +2,18 @@ import { readOffer } from '../../../../protocols/offer/offer.ts';
 import { invoicedMsat } from '../../../common/currencies.ts';
 import type { Code, CodeList, CodeStore } from '../../../lightning/offers/code-store.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
-import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { Input, NodeApi } from '../../contract.ts';
 import type { offersMethods } from '../../contract/offers.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { isAllowed } from '../../rights.ts';
-import { obstacleNotes, type InboundParts } from '../inbound-warning.ts';
+import { obstacleNotes } from '../inbound-warning.ts';
 import { findCode } from '../refs/find-code.ts';
-import { priceIn, type PricingParts } from './invoice-terms.ts';
+import { priceIn } from './invoice-terms.ts';
 import { fetchedView, offerView, payoutView } from './offer-views.ts';
 import { defined, invoiceView } from './payment-views.ts';
 
-/** The parts of a node that these methods use. */
-export interface OffersApiParts extends PricingParts, Pick<InboundParts, 'slots'> {
-  readonly offers: OfferHub;
-  readonly payments: Pick<PaymentHub, 'getInvoice'>;
-}
-
 /** The API's methods for offers and payouts. */
-export function offersApi({
-  offers: hub,
-  payments,
-  rates,
-  slots,
-}: OffersApiParts): Pick<NodeApi, keyof typeof offersMethods> {
+export function offersApi({ offers: hub, payments, rates, slots }: ApiNode): Pick<NodeApi, keyof typeof offersMethods> {
   return {
     offer: async ({ singleUse: isSingleUse, ...terms }, caller) => {
       const price = priceIn(terms);

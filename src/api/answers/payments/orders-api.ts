@@ -1,31 +1,23 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import { readFiatPrice } from '../../../common/input/prices.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
-import type { Order, Orders } from '../../../lightning/payments/orders.ts';
+import type { Order } from '../../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
 import type { Input, NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError, invalidRequest } from '../../errors.ts';
 import type { Token } from '../../tokens/token.ts';
-import { renewedView, type InboundParts } from '../inbound-warning.ts';
-import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
+import { renewedView } from '../inbound-warning.ts';
+import { invoiceTermsOf } from './invoice-terms.ts';
 import { defined } from './payment-views.ts';
 
 /** People need some minutes with a wallet on their phone, and a price in another currency should not stand for long. */
 const ORDER_SECONDS = 900;
 
-/** The parts of a node that these methods use. */
-export interface OrdersApiParts extends PricingParts, InboundParts {
-  readonly options: Pick<LightningOptions, 'randomBytes'>;
-  readonly orders: Orders;
-  readonly payments: Pick<PaymentHub, 'getInvoice' | 'invoiceLabelled' | 'setLabel'>;
-}
-
 type Terms = Omit<Input<'order'>, 'returnUrl' | 'cancelUrl'>;
 
 /** The API's methods for orders. */
-export function ordersApi(node: OrdersApiParts): Pick<NodeApi, 'order' | 'showorder'> {
+export function ordersApi(node: ApiNode): Pick<NodeApi, 'order' | 'showorder'> {
   const { payments, orders } = node;
   const view = async (
     { paymentHash, orderId, ...links }: Order,

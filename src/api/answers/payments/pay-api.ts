@@ -9,32 +9,20 @@ import { kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { FetchTerms } from '../../../lightning/offers/fetch-invoice.ts';
-import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { paymentHashOf } from '../../../lightning/payments/payable.ts';
 import type { PaymentKey } from '../../../lightning/payments/payment-keys.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import { RateError } from '../../../lightning/rates/rate.ts';
-import type { Rates } from '../../../lightning/rates/rates.ts';
 import type { Input, NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { NodeNames } from '../reads.ts';
 import { defined, paymentView } from './payment-views.ts';
 
-/** The parts of a node that this method uses. */
-export interface PayApiParts extends NodeNames {
-  readonly options: Pick<LightningOptions, 'addresses' | 'clock'>;
-  readonly payments: Pick<PaymentHub, 'pay' | 'paymentOfKey' | 'successActions'>;
-  readonly rates: Pick<Rates, 'get' | 'settings'>;
-  readonly offers: Pick<OfferHub, 'fetchInvoice'>;
-}
-
 /** The API's method that pays an invoice, or asks for the invoice of an offer or an address and pays that. */
-export function payApi(node: PayApiParts): Pick<NodeApi, 'pay'> {
+export function payApi(node: ApiNode): Pick<NodeApi, 'pay'> {
   // A payment that begins now is in flight at first.
   const view = (payment: PaymentRecord) => ({
     ...paymentView(payment, node),
@@ -70,7 +58,7 @@ export function keyOf(
 }
 
 /** Returns the invoice that a code is or leads to, and the time that is left to pay it. */
-export async function invoiceToPay(node: PayApiParts, code: string, terms: FetchTerms) {
+export async function invoiceToPay(node: ApiNode, code: string, terms: FetchTerms) {
   const kind = kindOf(code);
   if (kind === 'offer') return invoiceOfOffer(node, readOffer(code), terms);
   if (kind === 'address' || kind === 'lnurl') return invoiceOfAddress(node, code, terms);
@@ -78,7 +66,7 @@ export async function invoiceToPay(node: PayApiParts, code: string, terms: Fetch
   throw new ApiError('invalid', 'invalid_request', 'only an offer takes a quantity or a note, and this is an invoice');
 }
 
-async function invoiceOfAddress(node: PayApiParts, code: string, terms: FetchTerms) {
+async function invoiceOfAddress(node: ApiNode, code: string, terms: FetchTerms) {
   const { addresses = noAddresses, clock } = node.options;
   if ((terms.quantity ?? 1) !== 1) throw new ApiError('invalid', 'invalid_request', 'an address takes no quantity');
   const secondsLeft = countdown(clock, terms);
@@ -99,7 +87,7 @@ async function invoiceOfAddress(node: PayApiParts, code: string, terms: FetchTer
   return invoiceOfOffer(node, offer, { ...terms, bip353Name: found.bip353Name, timeoutSeconds: secondsLeft() });
 }
 
-async function invoiceOfOffer({ offers, rates, options: { clock } }: PayApiParts, offer: Offer, terms: FetchTerms) {
+async function invoiceOfOffer({ offers, rates, options: { clock } }: ApiNode, offer: Offer, terms: FetchTerms) {
   const secondsLeft = countdown(clock, terms);
   const isConverted = offer.offerCurrency !== undefined && terms.amountMsat === undefined;
   const check = isConverted ? await conversionCheck(rates, offer, terms) : undefined;
@@ -112,7 +100,7 @@ async function invoiceOfOffer({ offers, rates, options: { clock } }: PayApiParts
  * Returns the function that refuses an amount above what an offer's price is worth at this node's own rate. The issuer
  * converts as it likes, and nobody would see that amount before it is paid.
  */
-async function conversionCheck(rates: PayApiParts['rates'], offer: Offer, { quantity = 1 }: FetchTerms) {
+async function conversionCheck(rates: ApiNode['rates'], offer: Offer, { quantity = 1 }: FetchTerms) {
   const price = fiatPriceOf(offer, BigInt(quantity));
   if (price === undefined || rates.settings.sources.length === 0) {
     const hint =

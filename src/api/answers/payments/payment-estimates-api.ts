@@ -5,23 +5,16 @@ import { sumOf } from '../../../../protocols/units.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import { PaymentError, stillInFlight } from '../../../lightning/payments/errors.ts';
 import { defaultMaxFeeMsat } from '../../../lightning/payments/fee-limit.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { paymentHashOf } from '../../../lightning/payments/payable.ts';
-import type { Router } from '../../../lightning/routing/router.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
-import { invoiceToPay, type PayApiParts } from './pay-api.ts';
+import { invoiceToPay } from './pay-api.ts';
 import { defined, routeView } from './payment-views.ts';
 
-/** The parts of a node that this method uses. */
-export interface PaymentEstimatesParts extends PayApiParts {
-  readonly payments: PayApiParts['payments'] & Pick<PaymentHub, 'desk'>;
-  readonly router: Pick<Router, 'findParts'>;
-}
-
 /** The API's method that plans a payment as `pay` does, and stops before the first HTLC. */
-export function paymentEstimatesApi(node: PaymentEstimatesParts): Pick<NodeApi, 'estimatepayment'> {
+export function paymentEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatepayment'> {
   return {
     async estimatepayment({ invoice: code, maxFeeMsat, ...terms }, _, hangup) {
       const { desk } = node.payments;

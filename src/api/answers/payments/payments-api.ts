@@ -6,20 +6,17 @@ import {
   type FinalPayload,
   type ForwardPayload,
 } from '../../../../protocols/onion/payload.ts';
-import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import { framed, type HopPayload } from '../../../lightning/routing/hop-payloads.ts';
-import type { Slots } from '../../../lightning/slots.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { isAllowed } from '../../rights.ts';
 import type { Token } from '../../tokens/token.ts';
-import type { OwnChannels } from '../reads.ts';
 import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
-import { findPayee, type KnownNodes } from '../refs/find-node.ts';
-import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
+import { findPayee } from '../refs/find-node.ts';
+import { invoiceTermsOf } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
 import { keyOf } from './pay-api.ts';
 import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
@@ -34,27 +31,8 @@ const seesAll = (caller: Token | undefined): boolean => isAllowed(caller, ['read
 const notOwn = (paymentHash: string): ApiError =>
   new ApiError('notFound', 'payment_unknown', `this token made no payment with the payment hash ${paymentHash}`);
 
-/** The parts of a node that these methods use. */
-export interface PaymentsApiParts extends KnownNodes, OwnChannels, PricingParts {
-  readonly channels: OwnChannels['channels'];
-  readonly slots: Slots;
-  readonly offers: Pick<OfferHub, 'offers'>;
-  readonly payments: Pick<
-    PaymentHub,
-    | 'getInvoice'
-    | 'getPayment'
-    | 'onionPayloads'
-    | 'keysend'
-    | 'listInvoices'
-    | 'listPayments'
-    | 'invoiceLabelled'
-    | 'setLabel'
-    | 'searchHashes'
-  >;
-}
-
 /** The API's methods for invoices and payments. */
-export function paymentsApi(node: PaymentsApiParts): Methods {
+export function paymentsApi(node: ApiNode): Methods {
   const { payments } = node;
   const view = (payment: PaymentRecord): PaymentView => paymentView(payment, node);
   const find = (paymentHash: string, caller: Token | undefined): PaymentRecord => {

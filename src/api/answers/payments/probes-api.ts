@@ -1,15 +1,14 @@
 import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { ProbeRequest } from '../../../lightning/payments/probe.ts';
 import type { ProbeAttemptRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { nodeName } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
-import { findNode, type KnownNodes } from '../refs/find-node.ts';
+import { findNode } from '../refs/find-node.ts';
 import { attemptFailureText } from './failure-text.ts';
 import { learntView, type NodeName } from './learnt-view.ts';
 import { defined, failedHopOf, failureView, paymentFacts, routeView } from './payment-views.ts';
@@ -22,15 +21,8 @@ type Held = NonNullable<ProbeView['held']>;
 /** Every invoice is longer than a node id, and no alias is. */
 const LONGEST_NODE_REF = 66;
 
-/** The parts of a node that these methods use. */
-export interface ProbesApiParts extends KnownNodes {
-  readonly height: number;
-  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
-  readonly payments: Pick<PaymentHub, 'probe' | 'getProbe' | 'listProbes' | 'searchHashes'>;
-}
-
 /** The API's methods for probes. */
-export function probesApi(node: ProbesApiParts): Methods {
+export function probesApi(node: ApiNode): Methods {
   const { payments } = node;
   const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
   const view = (probe: ProbeRecord): ProbeView => probeView(probe, node, (attempt) => heldOf(node, attempt, nameOf));
@@ -89,7 +81,7 @@ function probeView(
  * one.
  */
 function heldOf(
-  { channels, height }: ProbesApiParts,
+  { channels, height }: ApiNode,
   { route, htlc }: ProbeAttemptRecord,
   nameOf: NodeName,
 ): Held | undefined {

@@ -1,14 +1,10 @@
 import { readCurrency } from '../../../common/input/prices.ts';
 import type { Conversion, ExchangeRate } from '../../../lightning/rates/rate.ts';
-import type { Rates } from '../../../lightning/rates/rates.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 
 /** The API's methods for exchange rates. */
-export const ratesApi = ({
-  rates,
-}: {
-  readonly rates: Pick<Rates, 'get' | 'accept'>;
-}): Pick<NodeApi, 'rate' | 'acceptrate'> => ({
+export const ratesApi = ({ rates }: ApiNode): Pick<NodeApi, 'rate' | 'acceptrate'> => ({
   rate: async ({ currency }) => rateView(await rates.get(readCurrency(currency))),
   acceptrate: async ({ currency }) => rateView(await rates.accept(readCurrency(currency))),
 });

@@ -1,16 +1,11 @@
 import { maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
 import { isBolt12 } from '../../../lightning/payments/desk.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { invalidRequest } from '../../errors.ts';
 import { isAllowed } from '../../rights.ts';
-import { renewedView, type InboundParts } from '../inbound-warning.ts';
+import { renewedView } from '../inbound-warning.ts';
 import { findHash } from '../refs/find-hash.ts';
-
-/** The parts of a node that these methods use. */
-export interface ReceivableApiParts extends InboundParts {
-  readonly payments: Pick<PaymentHub, 'getInvoice' | 'searchHashes'>;
-}
 
 /** Keeps two digits, so that payers who are told the limit do not see each payment that the node gets. */
 function roundedDown(amountMsat: Msat): Msat {
@@ -19,7 +14,7 @@ function roundedDown(amountMsat: Msat): Msat {
 }
 
 /** The API's methods that say what the node can receive, and keep an invoice payable. */
-export const receivableApi = (node: ReceivableApiParts): Pick<NodeApi, 'receivable' | 'renewinvoice'> => ({
+export const receivableApi = (node: ApiNode): Pick<NodeApi, 'receivable' | 'renewinvoice'> => ({
   receivable: async (_, caller) => {
     const { channels, purchase } = await node.slots.inbound.receivable();
     const ranges = [channels, purchase].filter((range) => typeof range === 'object');

@@ -1,14 +1,14 @@
 import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
-import type { OfferHub } from '../../../lightning/offers/offer-hub.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 
 const RECORD_TTL_SECONDS = 3_600;
 
 /** The API's methods for links and DNS records. They build on the other methods, and so have their checks and warnings. */
 export function receiveApi(
-  { offers: { offers } }: { readonly offers: Pick<OfferHub, 'offers'> },
+  { offers: { offers } }: ApiNode,
   api: () => Pick<NodeApi, 'invoice' | 'newaddress'>,
 ): Pick<NodeApi, 'receive' | 'dnsrecord'> {
   /** The offer asks for the invoice's amount, not for its price, so that every way of the link costs the same. */

@@ -2,32 +2,22 @@ import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts'
 import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { localChannels } from '../../../lightning/channels/local-channels.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { FindRouteRequest } from '../../../lightning/payments/payment-request.ts';
 import type { NoRoute } from '../../../lightning/routing/no-route.ts';
 import type { Router } from '../../../lightning/routing/router.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { OwnChannels } from '../reads.ts';
 import { findChannel } from '../refs/find-channel.ts';
-import { findNode, type KnownNodes } from '../refs/find-node.ts';
+import { findNode } from '../refs/find-node.ts';
 import { defined, paymentView, routeView } from './payment-views.ts';
 
 type Methods = Pick<NodeApi, 'route' | 'rebalance'>;
 type Shown = Output<'route'>['routes'][number];
 
-/** The parts of a node that these methods use. */
-export interface RoutesApiParts extends OwnChannels, KnownNodes {
-  readonly channels: OwnChannels['channels'];
-  readonly router: Pick<Router, 'findParts' | 'findRoutes' | 'explain'>;
-  readonly payments: Pick<PaymentHub, 'routeQuestion' | 'rebalance'>;
-  readonly options: Pick<LightningOptions, 'weights'>;
-}
-
 /** The API's methods that find routes, and rebalance channels over circular ones. */
-export function routesApi(node: RoutesApiParts): Methods {
+export function routesApi(node: ApiNode): Methods {
   const { payments, router } = node;
   return {
     route: async ({ count = 1, maxParts = 1, why, attemptCostMsat, attemptCostPpm, timeValuePpb, ...question }) => {
@@ -88,7 +78,7 @@ function refuse({ cause, message: why, reason, examined, ruledOut, sendable, lea
   });
 }
 
-function weighed({ router }: RoutesApiParts, route: Route, weights: Weights, withReasons: boolean): Shown {
+function weighed({ router }: ApiNode, route: Route, weights: Weights, withReasons: boolean): Shown {
   const { hops, chancePpm, costMsat } = router.explain(route, weights);
   return {
     ...routeView(route),

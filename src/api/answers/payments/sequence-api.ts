@@ -1,27 +1,16 @@
 import { equals } from 'uint8arrays';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { NodeId } from '../../../../protocols/units.ts';
-import { mustLoad, type ChannelStore } from '../../../lightning/channels/channel-store.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import { mustLoad } from '../../../lightning/channels/channel-store.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { findMentions, RECENT_ENTRIES, type Mentions } from '../../sequence/mentions.ts';
 import { namesOf, traceJournal } from '../../sequence/trace-journal.ts';
 import type { Trace } from '../../sequence/trace.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
-import type { NodeNames, OwnChannels } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
 
-/** The parts of a node that `sequence` uses. */
-export interface SequenceApiParts extends OwnChannels, NodeNames {
-  readonly nodeId: NodeId;
-  readonly channelStore: ChannelStore;
-  readonly payments: Pick<PaymentHub, 'searchHashes' | 'htlcPeriods'>;
-  readonly options: Pick<LightningOptions, 'clock'>;
-}
-
 /** The API's view of a payment in the node's journals. Tests give a small `recentEntries`, as if they were long. */
-export function sequenceApi(node: SequenceApiParts, recentEntries = RECENT_ENTRIES): Pick<NodeApi, 'sequence'> {
+export function sequenceApi(node: ApiNode, recentEntries = RECENT_ENTRIES): Pick<NodeApi, 'sequence'> {
   return {
     sequence: async ({ paymentHash: digits }) => {
       const paymentHash = findHash(node.payments, ['payment', 'probe', 'invoice', 'forward'], digits);
@@ -44,7 +33,7 @@ export function sequenceApi(node: SequenceApiParts, recentEntries = RECENT_ENTRI
 
 /** Returns a trace for each channel that had a payment hash. */
 export async function traceChannels(
-  node: SequenceApiParts,
+  node: ApiNode,
   paymentHash: Uint8Array,
   recentEntries = RECENT_ENTRIES,
 ): Promise<{ traces: Trace[]; isSearchWhole: boolean }> {
@@ -62,7 +51,7 @@ export async function traceChannels(
 
 /** Returns where each channel's journal has a payment hash, by the channel's index. */
 async function searchJournals(
-  node: SequenceApiParts,
+  node: ApiNode,
   paymentHash: Uint8Array,
   recentEntries: number,
 ): Promise<Map<number, Mentions>> {

@@ -1,18 +1,13 @@
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { Share } from '../../../lightning/payments/tips/split.ts';
 import type { Tip } from '../../../lightning/payments/tips/tip-store.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import { findPayee, type KnownNodes } from '../refs/find-node.ts';
 import { defined } from './payment-views.ts';
 
-/** The parts of a node that these methods use. */
-export interface TipsApiParts extends KnownNodes {
-  readonly payments: Pick<PaymentHub, 'tip' | 'cancelTips' | 'listTips'>;
-}
-
 /** The API's methods for tips. */
-export function tipsApi(node: TipsApiParts): Pick<NodeApi, 'tip' | 'tips' | 'canceltips'> {
+export function tipsApi(node: ApiNode): Pick<NodeApi, 'tip' | 'tips' | 'canceltips'> {
   const { payments } = node;
   const list = (): Output<'tips'> => ({ tips: payments.listTips().map((tip) => tipView(tip, node)) });
   return {

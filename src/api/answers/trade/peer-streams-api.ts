@@ -1,22 +1,17 @@
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { leftMsat, paidMsat } from '../../../lightning/streams/money.ts';
 import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
-import type { PeerPayer } from '../../../lightning/streams/peers/peer-payer.ts';
 import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import type { Token } from '../../tokens/token.ts';
-import { findPayee, type KnownNodes } from '../refs/find-node.ts';
-import { findStream, type StreamRows } from './find-stream.ts';
-import { streamView, type StreamViewParts } from './stream-views.ts';
-
-/** The parts of a node that these methods use. */
-export interface PeerStreamsApiParts extends StreamViewParts, StreamRows, KnownNodes {
-  readonly peerPayer: Pick<PeerPayer, 'open' | 'pay'>;
-}
+import { findPayee } from '../refs/find-node.ts';
+import { findStream } from './find-stream.ts';
+import { streamView } from './stream-views.ts';
 
 /** The API's methods for stream channels by which this node pays other nodes. */
-export function peerStreamsApi(node: PeerStreamsApiParts): Pick<NodeApi, 'openstream' | 'paystream'> {
+export function peerStreamsApi(node: ApiNode): Pick<NodeApi, 'openstream' | 'paystream'> {
   const { peerPayer } = node;
   return {
     openstream: async ({ nodeId, capacitySat, feeratePerKw }, caller) => {

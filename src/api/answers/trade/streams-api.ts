@@ -4,24 +4,17 @@ import { formatPurse } from '../../../../protocols/stream/purse.ts';
 import { toMsat, type Sat } from '../../../../protocols/units.ts';
 import { feeOf } from '../../../bitcoin/sweep/fee-policy.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
-import type { Waking } from '../../../lightning/chain/waking.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import { placeOf } from '../../../lightning/payments/http-records/place.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { leftMsat } from '../../../lightning/streams/money.ts';
 import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
-import type { PeerPayer } from '../../../lightning/streams/peers/peer-payer.ts';
 import { formatStreamProof } from '../../../lightning/streams/proof.ts';
-import type { StreamAccepter } from '../../../lightning/streams/stream-accepter.ts';
-import type { StreamFunder } from '../../../lightning/streams/stream-funder.ts';
-import type { StreamReports } from '../../../lightning/streams/stream-reports.ts';
 import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
-import type { Streams } from '../../../lightning/streams/streams.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { defined } from '../payments/payment-views.ts';
-import { findStream, type StreamRows } from './find-stream.ts';
-import { paywallView, refundView, streamView, type StreamViewParts } from './stream-views.ts';
+import { findStream } from './find-stream.ts';
+import { paywallView, refundView, streamView } from './stream-views.ts';
 
 type StreamMethods =
   | 'streams'
@@ -34,24 +27,12 @@ type StreamMethods =
   | 'fundstream'
   | 'findstream';
 
-/** The parts of a node that these methods use. */
-export interface StreamsApiParts extends StreamViewParts, StreamRows {
-  readonly streams: Pick<Streams, 'steps'>;
-  readonly waking: Pick<Waking, 'currentHeight'>;
-  readonly peerPayer: Pick<PeerPayer, 'close'>;
-  readonly payments: Pick<PaymentHub, 'allow'>;
-  readonly streamFunder: Pick<StreamFunder, 'fund'>;
-  readonly streamAccepter: Pick<StreamAccepter, 'accept' | 'refusal'>;
-  readonly streamReports: Pick<StreamReports, 'take' | 'close' | 'serverCloses'>;
-  readonly options: Pick<LightningOptions, 'chainName' | 'signer'>;
-}
-
 const MAX_ENDED = 1_000;
 /** No transaction by which a payer takes its coins back by itself is heavier. */
 const REFUND_WEIGHT = 580;
 
 /** The API's methods for stream channels. */
-export function streamsApi(node: StreamsApiParts): Pick<NodeApi, StreamMethods> {
+export function streamsApi(node: ApiNode): Pick<NodeApi, StreamMethods> {
   const { streamStore, options } = node;
   return {
     streams: async ({ all = false }) => ({
@@ -169,7 +150,7 @@ const isFor = (stream: Stream, payee: string, tokenId: number | undefined): stre
 /** Returns the address itself if it is no URL. */
 const originOf = (address: string): string => (URL.canParse(address) ? new URL(address).origin : address);
 
-function purseOf({ options }: StreamsApiParts, { channelIndex, terms, payee, payeeSalt }: PayerStream): string {
+function purseOf({ options }: ApiNode, { channelIndex, terms, payee, payeeSalt }: PayerStream): string {
   return formatPurse({
     ...terms,
     payee,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
-import { walletApi, type WalletApiParts } from '../../../../src/api/answers/wallet-api.ts';
+import { walletApi } from '../../../../src/api/answers/wallet-api.ts';
+import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { EventHub } from '../../../../src/api/events.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
@@ -24,7 +25,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     await chain.broadcast(transaction);
   };
   const feeratePerKw = async (): Promise<number> => 2_000;
-  const node: WalletApiParts = {
+  const node: ApiNode = {
     wallet: rig.wallet,
     height: 0,
     doubts: { stateOf: () => 'trusted' },

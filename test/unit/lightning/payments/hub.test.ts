@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../src/api/answers/payments/payments-api.ts';
+import { paymentsApi } from '../../../../src/api/answers/payments/payments-api.ts';
+import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { contract } from '../../../../src/features/all/contract.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
 import { DEFAULT_POLICY, FakeNet, hex } from '../../../harness/payments/fixtures.ts';
@@ -253,7 +254,7 @@ describe('a payment that meets obstacles', () => {
     ]);
     expect(second?.learnt.map(({ kind }) => kind)).toEqual(['settled']);
 
-    const node = { ...knownNodes(), payments: alice!.hub } as unknown as PaymentsApiParts;
+    const node = { ...knownNodes(), payments: alice!.hub } as unknown as ApiNode;
     const shown = await paymentsApi(node).payment({ paymentHash: hex(paymentHash) });
     expect(z.decode(contract.payment.output, z.encode(contract.payment.output, shown))).toEqual(shown);
     const [bobs, carols] = [bob!, carol!].map(({ nodeId }) => nodeId.slice(0, 12));

@@ -1,13 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { peersApi, type PeersApiParts } from '../../../../src/api/answers/peers-api.ts';
+import { peersApi } from '../../../../src/api/answers/peers-api.ts';
 import { findPayee } from '../../../../src/api/answers/refs/find-node.ts';
+import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
 import { idOf } from '../../../harness/node/bench.ts';
 
 describe('connect', () => {
   it('blames the node id, and not the other node, where no key has that id', async () => {
-    const connect = vi.fn<PeersApiParts['peers']['connect']>();
+    const connect = vi.fn<ApiNode['peers']['connect']>();
     const peers = {
       admit: vi.fn(),
       connect,
@@ -17,7 +18,7 @@ describe('connect', () => {
       unname: vi.fn(),
       list: () => [],
     };
-    const node: PeersApiParts = {
+    const node: ApiNode = {
       ...knownNodes(),
       peers,
       chosenPeers: new Set(),
@@ -50,7 +51,7 @@ describe('connect', () => {
       unname: vi.fn(),
       list: () => [peer],
     };
-    const node: PeersApiParts = {
+    const node: ApiNode = {
       ...knownNodes(),
       peers,
       chosenPeers: new Set(),

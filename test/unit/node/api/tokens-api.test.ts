@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Msat } from '../../../../protocols/units.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../src/api/answers/payments/payments-api.ts';
+import { paymentsApi } from '../../../../src/api/answers/payments/payments-api.ts';
 import { tokensApi } from '../../../../src/api/answers/tokens-api.ts';
+import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { FakeNet, finish, type FakeNode } from '../../../harness/payments/fixtures.ts';
 
 let net: FakeNet;
@@ -19,7 +20,7 @@ const apis = () => {
   const gossip = { store: { alias: () => undefined } };
   return {
     ...tokensApi({ tokens, payments, options: net }),
-    ...paymentsApi({ payments, buyer: payments, gossip } as unknown as PaymentsApiParts),
+    ...paymentsApi({ payments, buyer: payments, gossip } as unknown as ApiNode),
   };
 };
 

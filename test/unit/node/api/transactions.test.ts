@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { transactionsApi, type TransactionsApiParts } from '../../../../src/api/answers/transactions-api.ts';
+import { transactionsApi } from '../../../../src/api/answers/transactions-api.ts';
+import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { foreignTransaction, newWallet, scriptOf, TestChain } from '../../../harness/wallet/fixtures.ts';
@@ -31,7 +32,7 @@ function deposited(blockTime: (height: number) => Promise<number>) {
         },
       },
     },
-  } as unknown as TransactionsApiParts;
+  } as unknown as ApiNode;
   const { transactions } = transactionsApi(node);
   const amounts = async (input: { since?: number; until?: number }) =>
     (await transactions(input)).transactions.map(({ inSat }) => inSat);

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { paymentsEvent } from '../../../../../src/api/answers/events/payment-events.ts';
-import { paymentsApi, type PaymentsApiParts } from '../../../../../src/api/answers/payments/payments-api.ts';
+import { paymentsApi } from '../../../../../src/api/answers/payments/payments-api.ts';
+import type { ApiNode } from '../../../../../src/api/core-parts.ts';
 import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
 import { contract, type Output } from '../../../../../src/features/all/contract.ts';
 import { MAX_CUSTOM_BYTES } from '../../../../../src/lightning/payments/custom-records.ts';
@@ -24,7 +25,7 @@ const hexOfText = (text: string): string => Buffer.from(text).toString('hex');
 const apiOf = ({ hub }: FakeNode) => {
   const store = { alias: () => undefined, nodeIds: () => [] };
   const parts = { payments: hub, buyer: hub, gossip: { store }, channels: { all: () => [] } };
-  return paymentsApi(parts as unknown as PaymentsApiParts);
+  return paymentsApi(parts as unknown as ApiNode);
 };
 
 async function send(records: string[]): Promise<Output<'payment'>> {

@@ -1,5 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
-import { tipsApi, type TipsApiParts } from '../../../../../src/api/answers/payments/tips-api.ts';
+import { tipsApi } from '../../../../../src/api/answers/payments/tips-api.ts';
+import type { ApiNode } from '../../../../../src/api/core-parts.ts';
 import { renderTips } from '../../../../../src/cli/render/tips.ts';
 import type { Output } from '../../../../../src/features/all/contract.ts';
 import { FakeNet, finish, quietly } from '../../../../harness/payments/fixtures.ts';
@@ -16,7 +17,7 @@ it('takes payees with their splits as people write them, and shows what waits fo
     payments: net.node('listener').hub,
     gossip: { store: { alias: (id: string) => (id === host ? Buffer.from('\u001b[2Jhost') : undefined) } },
   };
-  const api = tipsApi(parts as unknown as TipsApiParts);
+  const api = tipsApi(parts as unknown as ApiNode);
   const call = async (request: Promise<Output<'tips'>>): Promise<Output<'tips'>> => {
     quietly(request);
     await net.settle();

@@ -1,0 +1,192 @@
+/** Lists the parts of a node, which `src/node` makes and the API's answers use. */
+import type { NodeId } from '../../protocols/units.ts';
+import type { Chain } from '../bitcoin/chain/chain.ts';
+import type { Sweeper } from '../bitcoin/sweep/sweeper.ts';
+import type { Wallet } from '../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../common/alarms/alarms.ts';
+import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
+import type { Dispatcher } from '../common/runtime/dispatcher.ts';
+import type { Gate } from '../common/runtime/gate.ts';
+import type { Tasks } from '../common/runtime/tasks.ts';
+import type { Backups } from '../lightning/backup/backups.ts';
+import type { PeerStorage } from '../lightning/backup/peer-storage.ts';
+import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
+import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
+import type { Endings } from '../lightning/chain/endings.ts';
+import type { Funding } from '../lightning/chain/funding.ts';
+import type { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
+import type { TrustedFundings } from '../lightning/chain/trusted-fundings.ts';
+import type { Waking } from '../lightning/chain/waking.ts';
+import type { ChannelManager } from '../lightning/channels/channel-manager.ts';
+import type { ChannelStore } from '../lightning/channels/channel-store.ts';
+import type { Doubts } from '../lightning/channels/doubts.ts';
+import type { HangUps } from '../lightning/channels/hang-ups.ts';
+import type { ChannelAccepter } from '../lightning/channels/opening/channel-accepter.ts';
+import type { ChannelOpener } from '../lightning/channels/opening/channel-opener.ts';
+import type { SpareScript } from '../lightning/channels/opening/spare-script.ts';
+import type { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
+import type { Splicer } from '../lightning/channels/splicing/splicer.ts';
+import type { Discovery } from '../lightning/discovery/discovery.ts';
+import type { MoneyFeed } from '../lightning/feed/money-feed.ts';
+import type { FeeEstimate } from '../lightning/fees/fee-estimate.ts';
+import type { FeeReserve } from '../lightning/fees/fee-reserve.ts';
+import type { FeeUpdater } from '../lightning/fees/fee-updater.ts';
+import type { Announcer } from '../lightning/gossip/announcer.ts';
+import type { GossipService } from '../lightning/gossip/gossip-service.ts';
+import type { ChannelUpdates } from '../lightning/gossip/own/channel-updates.ts';
+import type { OwnAnnouncements } from '../lightning/gossip/own/own-announcements.ts';
+import type { LspsLink } from '../lightning/lsps/lsps-link.ts';
+import type { OfferHub } from '../lightning/offers/offer-hub.ts';
+import type { Messenger } from '../lightning/onion-messages/messenger.ts';
+import type { LightningOptions } from '../lightning/options.ts';
+import type { Sales } from '../lightning/payments/http-records/sales.ts';
+import type { PaymentHub } from '../lightning/payments/hub.ts';
+import type { Orders } from '../lightning/payments/orders.ts';
+import type { Backlog } from '../lightning/peers/backlog.ts';
+import type { peerLog, PeerLog } from '../lightning/peers/peer-log.ts';
+import type { PeerManager } from '../lightning/peers/peer-manager.ts';
+import type { BalanceFees } from '../lightning/policies/balance-fees.ts';
+import type { ForwardingPolicies } from '../lightning/policies/forwarding-policies.ts';
+import type { Rates } from '../lightning/rates/rates.ts';
+import type { RiskAccount } from '../lightning/risk/risk-account.ts';
+import type { ChannelGraph } from '../lightning/routing/graph/channel-graph.ts';
+import type { LiquidityStore } from '../lightning/routing/liquidity/liquidity-store.ts';
+import type { Liquidity } from '../lightning/routing/liquidity/liquidity.ts';
+import type { Router } from '../lightning/routing/router.ts';
+import type { Slots } from '../lightning/slots.ts';
+import type { PeerPayer } from '../lightning/streams/peers/peer-payer.ts';
+import type { PeerStreams } from '../lightning/streams/peers/peer-streams.ts';
+import type { StreamAccepter } from '../lightning/streams/stream-accepter.ts';
+import type { StreamAlarms } from '../lightning/streams/stream-alarms.ts';
+import type { StreamFunder } from '../lightning/streams/stream-funder.ts';
+import type { StreamReports } from '../lightning/streams/stream-reports.ts';
+import type { StreamStore } from '../lightning/streams/stream-store.ts';
+import type { Streams } from '../lightning/streams/streams.ts';
+import type { Towers } from '../lightning/towers/towers.ts';
+import type { ChannelEvents } from './answers/events/channel-events.ts';
+import type { TorInfo } from './contract/node.ts';
+import type { EventHub } from './events.ts';
+import type { TokenStore } from './tokens/token-store.ts';
+
+/** The core of a node needs these things from outside. */
+export interface NodeOptions extends LightningOptions {
+  /** Hears when the commits of `database` are acknowledged. By default, each one is when it returns. */
+  readonly gate?: Gate;
+  readonly events: EventHub;
+  /** Returns the state of Tor, if the node uses it. Its mode and addresses never change. */
+  readonly tor?: (() => TorInfo) | undefined;
+}
+
+/** The node's channels with their forwarding policies, and the source of their events. */
+export interface ChannelParts {
+  readonly channelStore: ChannelStore;
+  /** The rows of these channels were damaged, and have been made anew from their journals. */
+  readonly repairedIndexes: readonly number[];
+  readonly channels: ChannelManager;
+  readonly channelEvents: ChannelEvents;
+  readonly policies: ForwardingPolicies;
+}
+
+/**
+ * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
+ * time.
+ */
+export interface ChainParts {
+  /** The chain as a start uses it: each question is repeated until there is an answer. */
+  readonly startChain: Pick<Chain, 'tip' | 'blockAt'>;
+  readonly alarms: Alarms;
+  readonly chainAlarms: ChainAlarms;
+  readonly wallet: Wallet;
+  readonly reserve: FeeReserve;
+  readonly closingScript: SpareScript;
+  readonly feed: ChainFeed;
+  readonly follower: ChainFollower;
+  readonly funding: Funding;
+  readonly trustedFundings: TrustedFundings;
+  readonly sweeper: Sweeper;
+  readonly endings: Endings;
+  readonly fees: FeeUpdater;
+  readonly feeEstimate: FeeEstimate;
+}
+
+/** The node's peers, the network as gossip describes it, and what the node announces of itself. */
+export interface NetworkParts {
+  readonly peers: PeerManager;
+  /** Absent if the node looks for no peers by itself. */
+  readonly discovery: Discovery | undefined;
+  readonly waking: Waking;
+  /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
+  readonly isKept: (nodeId: NodeId) => boolean;
+  /** Whether the connection to the peer serves a channel or a purchase, or the user chose it. */
+  readonly isNeeded: (nodeId: NodeId) => boolean;
+  readonly backlog: Backlog;
+  readonly peerLog: PeerLog;
+  /** The peers that the user connected to by their full id. The network also dials peers that nobody chose. */
+  readonly chosenPeers: Set<NodeId>;
+  readonly opener: ChannelOpener;
+  readonly accepter: ChannelAccepter;
+  readonly backups: Backups;
+  readonly graph: ChannelGraph;
+  readonly liquidity: Liquidity;
+  readonly liquidityStore: LiquidityStore;
+  readonly router: Router;
+  readonly gossip: GossipService;
+  readonly updates: ChannelUpdates;
+  readonly announcer: Announcer;
+  readonly announcements: OwnAnnouncements;
+  readonly balanceFees: BalanceFees;
+}
+
+/** The stream channels of a node, as they are on disk. */
+export interface StreamRows {
+  readonly streamStore: StreamStore;
+  readonly streams: Streams;
+}
+
+/** What opens stream channels, takes those of others, and hears what they have paid. */
+export interface StreamParts extends StreamRows {
+  readonly streamFunder: StreamFunder;
+  readonly streamAccepter: StreamAccepter;
+  readonly streamReports: StreamReports;
+  readonly streamAlarms: StreamAlarms;
+}
+
+/** These parts pay peers through stream channels, and are paid by them. */
+export interface PeerStreamParts {
+  readonly peerPayer: PeerPayer;
+  readonly peerStreams: PeerStreams;
+}
+
+export interface CoreParts extends ChannelParts, ChainParts, NetworkParts, StreamParts, PeerStreamParts {
+  readonly options: NodeOptions;
+  readonly nodeId: NodeId;
+  readonly dispatcher: Dispatcher;
+  readonly gate: Gate;
+  /** These stop first when the node stops. A part that names its timers takes a `child()`. */
+  readonly tasks: Tasks;
+  /** This is filled when all parts of the core are made. */
+  readonly slots: Slots;
+  readonly risk: RiskAccount;
+  readonly doubts: Doubts;
+  readonly hangUps: HangUps;
+  readonly splicer: Splicer;
+  readonly spliceChecker: SpliceChecker;
+  readonly spliceAlarms: SpliceAlarms;
+  readonly messenger: Messenger;
+  readonly lsps: LspsLink;
+  readonly tokens: TokenStore;
+  readonly payments: PaymentHub;
+  readonly rates: Rates;
+  readonly offers: OfferHub;
+  readonly orders: Orders;
+  readonly sales: Sales;
+  readonly moneyFeed: MoneyFeed;
+  readonly peerStorage: PeerStorage;
+  readonly towers: Towers;
+}
+
+/** The answers see a node as this. One that also serves something less than a node names just what it reads. */
+export interface ApiNode extends CoreParts {
+  /** The height of the best block that the node has processed. */
+  readonly height: number;
+}
