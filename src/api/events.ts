@@ -1,6 +1,7 @@
 /** Describes the events that the node sends to the API's listeners, and passes them on. */
 import { z } from 'zod';
 import { channelState, connectionState } from './contract/channel-state.ts';
+import { spliceProgress } from './contract/channel-types.ts';
 import { invoiceStatus } from './contract/invoices.ts';
 import { label } from './contract/labels.ts';
 import { messageNumber } from './contract/mail-fields.ts';
@@ -9,10 +10,8 @@ import { offerStatus, offerSums, payoutProgress, payoutStatus } from './contract
 import { paymentStatus, tokenId } from './contract/payments.ts';
 import { outputKind, outputState } from './contract/pending-types.ts';
 import { probeStatus } from './contract/probes.ts';
-import { bought } from './contract/purchases.ts';
+import { bought, shop, sold } from './contract/purchases.ts';
 import { keysendMessage, records } from './contract/records.ts';
-import { shop, sold } from './contract/sales.ts';
-import { spliceProgress } from './contract/splice-types.ts';
 import { streamState } from './contract/streams.ts';
 import {
   blockHeight,

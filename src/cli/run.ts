@@ -1,14 +1,17 @@
 /** Runs a verb against a node and prints the answer. */
 import { z } from 'zod';
+import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
 import { harmless, json } from '../common/text.ts';
 import { contract } from '../features/all/contract.ts';
-import { createClient, type ClientOptions } from '../sdk/client/client.ts';
+import { createClient, type Client, type ClientOptions, type Input } from '../sdk/client/client.ts';
+import { isYes } from './ask.ts';
 import type { Call, MethodCommand } from './command.ts';
-import { checkFee } from './fee-check.ts';
+import { exitStatus, NotDoneError } from './exit.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress } from './follow.ts';
 import type { Surroundings } from './main.ts';
+import { feeShare } from './render/wallet.ts';
 import { spendingOnce } from './spend-once.ts';
 import { commandOf, render } from './topics.ts';
 import type { VerbCall } from './verbs.ts';
@@ -82,4 +85,47 @@ function withFile({ cli: { readsFile } }: VerbSpec, input: unknown): unknown {
   if (readsFile === undefined) return input;
   const fields = input as Record<string, unknown>;
   return { ...fields, [readsFile]: readNamedFile(String(fields[readsFile])) };
+}
+
+// Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving HTLCs without coins.
+
+/** A fee above this part of the amount needs a person's consent. */
+const TENTH = 10n;
+
+/**
+ * Asks the person at the terminal whether to pay a fee of more than a tenth of the amount, and whether to go on
+ * without the fee reserve or with a state in doubt. Throws `NotDoneError` if the answer is not yes. If nobody can
+ * answer, it returns a warning, which is to be printed once the fee is paid.
+ */
+async function checkFee(
+  question: Input<'estimatefee'>,
+  client: Client,
+  ask: Surroundings['ask'],
+): Promise<string | undefined> {
+  const estimate = await client.estimatefee(question).catch((error: unknown) => {
+    // The call itself then says what is wrong.
+    if (error instanceof ApiError) return undefined;
+    throw error;
+  });
+  const warnings = [estimate?.doubtWarning, estimate?.reserveWarning].flatMap((each) =>
+    each ? `Warning: ${each}.\n` : [],
+  );
+  if (ask !== undefined && warnings.length > 0) {
+    if (!isYes(await ask(`${warnings.join('')}Go on? [y/N] `))) {
+      if (estimate?.doubtWarning !== undefined) {
+        const hint = 'keep the node running: the doubt ends when the peer connects';
+        throw new NotDoneError(exitStatus.failed, 'state_unconfirmed', 'nothing was sent', hint);
+      }
+      const hint = 'send coins to an address of `runnel newaddress`, and wait for a block';
+      throw new NotDoneError(exitStatus.failed, 'fee_reserve', 'nothing was sent', hint);
+    }
+  }
+  if (estimate === undefined || estimate.feeSat * TENTH <= estimate.amountSat) return undefined;
+  const { feeSat, amountSat } = estimate;
+  const share = feeShare(estimate);
+  const fee = `${feeSat} sat${share === undefined ? '' : `, ${share} of ${amountSat} sat`}`;
+  if (ask === undefined) return `Warning: the fee is ${fee}.\n`;
+  const answer = await ask(`The fee is ${fee}. Pay it? [y/N] `);
+  if (isYes(answer)) return undefined;
+  throw new NotDoneError(exitStatus.failed, 'fee_refused', 'nothing was sent', 'name a lower feerate with --feerate');
 }

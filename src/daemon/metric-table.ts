@@ -1,6 +1,6 @@
 import { overviewOf } from '../api/answers/overview-api.ts';
 import { channelState } from '../api/contract/channel-state.ts';
-import { spliceState } from '../api/contract/splice-types.ts';
+import { spliceState } from '../api/contract/channel-types.ts';
 import type { ApiNode } from '../api/core-parts.ts';
 /** The numbers that Prometheus reads of a node. */
 import { alarmAdvice } from '../features/all/contract.ts';

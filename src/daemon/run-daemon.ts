@@ -3,17 +3,18 @@
  * wrong.
  */
 import { mkdirSync } from 'node:fs';
+import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../adapters/files/access.ts';
 import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import type { Logger } from '../common/logging.ts';
-import { systemClock } from '../common/runtime/clock.ts';
+import { systemClock, type Clock } from '../common/runtime/clock.ts';
 import type { Api } from '../features/all/contract.ts';
 import type { Config } from './config/config.ts';
 import { apiOf, type Place } from './daemon-api.ts';
 import { examine } from './doctor/examine.ts';
 import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
 import type { ApiServer } from './http/server.ts';
-import { remoteAccess } from './remote-access.ts';
+import type { RemoteAccess } from './http/tls-listeners.ts';
 import type { SystemdNotices } from './systemd-notices.ts';
 
 /** An orderly stop may take this long. After it the process ends, as in a crash. */
@@ -232,4 +233,30 @@ function aborted(signal: AbortSignal): Promise<void> {
     if (signal.aborted) resolve();
     else signal.addEventListener('abort', () => resolve(), { once: true });
   });
+}
+
+/** Every certificate has these. They serve tunnels, and clients that know only the certificate (`server_name`). */
+const ALWAYS = ['localhost', '127.0.0.1', '::1'];
+const ANY_ADDRESS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
+
+/** Returns how other machines reach the API by this configuration, or undefined if they cannot. */
+export async function remoteAccess(
+  { remote, dataDir }: Pick<Config, 'remote' | 'dataDir'>,
+  clock: Pick<Clock, 'now'>,
+): Promise<RemoteAccess | undefined> {
+  const { names, certificateFile, keyFile } = remote;
+  const listen = remote.listen.flatMap((text) => fromHostPort(text) ?? []);
+  if (listen.length === 0) return undefined;
+  // Few nodes need this, and all are to start at once.
+  const { ownCertificate, readCertificate } = await import('./certificate.ts');
+  const hosts = listen.map(({ host }) => host).filter((host) => !ANY_ADDRESS.has(host));
+  const certified = [...new Set([...ALWAYS, ...hosts, ...names])];
+  return {
+    listen,
+    names: certified,
+    credentials: () =>
+      certificateFile !== undefined && keyFile !== undefined
+        ? readCertificate(certificateFile, keyFile)
+        : ownCertificate(dataDir, certified, clock.now()),
+  };
 }

@@ -9,6 +9,7 @@ import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
 import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
 import { systemResolvers } from '../adapters/lightning-address/dns/system-resolvers.ts';
 import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts';
+import { openRelaySocket } from '../adapters/nostr/relay-socket.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
 import { sourcesOf } from '../adapters/rates/sources.ts';
@@ -28,6 +29,7 @@ import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Database } from '../common/storage/database.ts';
 import { damagedError } from '../common/storage/errors.ts';
 import { createNode, nodeApi, type Node } from '../features/all/node.ts';
+import type { NostrTransport } from '../features/nwc/transport.ts';
 import { nodeCashier } from '../features/tower/guests/node-cashier.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
 import { FIXED } from '../lightning/rates/rate.ts';
@@ -43,7 +45,6 @@ import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
-import { nostrOf } from './nostr.ts';
 import { openOwnStorage, type Storage } from './own-storage.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
@@ -254,3 +255,10 @@ function addressResolver({ addresses }: Config, dialer: Dialer): AddressResolver
   const trustAnchors = addresses.trustAnchors.length === 0 ? ROOT_ANCHORS : addresses.trustAnchors;
   return new AddressResolver({ ...addresses, resolver, dialer, trustAnchors, clock: systemClock });
 }
+
+/** Returns a daemon's way to Nostr relays, as the table `[nwc]` sets it. */
+const nostrOf = ({ nwc }: Config, dialer: Dialer): NostrTransport => ({
+  clock: { ...systemClock, now: () => systemClock.now() - nwc.clockAheadSeconds * 1_000 },
+  defaultRelays: async () => nwc.relays,
+  open: (url, handlers) => openRelaySocket(dialer, url, handlers),
+});

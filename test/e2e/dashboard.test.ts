@@ -12,7 +12,7 @@ import { ApiError } from '../../src/api/errors.ts';
 import { localTime } from '../../src/common/local-time.ts';
 import { systemClock } from '../../src/common/runtime/clock.ts';
 import type { ApiServer } from '../../src/daemon/http/server.ts';
-import { remoteAccess } from '../../src/daemon/remote-access.ts';
+import { remoteAccess } from '../../src/daemon/run-daemon.ts';
 import { contract, type Api, type MethodName, type Output } from '../../src/features/all/contract.ts';
 import { exampleOutput, fakeNode, serve, TOKEN, type FakeNode } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
-import { bringGossip, fetchGossip } from '../../src/devnet/cluster/foreign/gossip-visit.ts';
+import { bringGossip, fetchGossip } from '../../src/devnet/cluster/foreign/lost-gossip.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { signerOf } from '../../src/devnet/testing/simulated/signers.ts';
 import { NetworkError } from '../../src/lightning/network/errors.ts';

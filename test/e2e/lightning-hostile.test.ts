@@ -7,7 +7,7 @@ import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { initiate, type StaticKey } from '../../protocols/noise/handshake.ts';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
 import { accept } from '../../src/adapters/bolt8/secure-socket.ts';
-import { SessionCipher } from '../../src/adapters/bolt8/session-cipher.ts';
+import { SessionCipher } from '../../src/adapters/bolt8/session-codec.ts';
 import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { NetworkError } from '../../src/lightning/network/errors.ts';
 import {

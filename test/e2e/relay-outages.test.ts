@@ -2,8 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { RELAY_DIAL_MS } from '../../src/adapters/libp2p/relay/relay-watch.ts';
-import { ROUND_MS } from '../../src/adapters/libp2p/relay/relays.ts';
+import { RELAY_DIAL_MS, ROUND_MS } from '../../src/adapters/libp2p/relay/relays.ts';
 import { defaultMeshLimits } from '../../src/lightning/network/limits.ts';
 import { bytes, newKey, numbered, stopAll, until, type TestNode } from './network-node.ts';
 import {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { lndRest } from '../../src/devnet/cluster/foreign/lnd/rest.ts';
-import { findProgram } from '../../src/devnet/cluster/foreign/programs.ts';
+import { findProgram } from '../../src/devnet/cluster/foreign/mixed.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { isThorough } from '../harness/effort.ts';
 import { PATIENT, useHiddenNodes } from '../harness/tor/hidden-nodes.ts';

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { Contact } from '../../scripts/bench/liquidity/ldk-node.ts';
 import type { Market, RunnelNode } from '../../scripts/bench/liquidity/market.ts';
 import { CLN_MAINNET_DELAYS } from '../../src/devnet/cluster/foreign/cln/launch.ts';
-import { findBitcoinCli } from '../../src/devnet/cluster/foreign/programs.ts';
+import { findBitcoinCli } from '../../src/devnet/cluster/foreign/mixed.ts';
 import { describeChain } from '../../src/devnet/cluster/foreign/shared-chain.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { CoreLightning } from '../harness/foreign/core-lightning.ts';

@@ -1,7 +1,7 @@
 /** Runs a mesh with a node of each implementation that this machine has, in a line between two nodes of Runnel. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { implementations } from '../../src/devnet/cluster/choices.ts';
-import { findProgram } from '../../src/devnet/cluster/foreign/programs.ts';
+import { findProgram } from '../../src/devnet/cluster/foreign/mixed.ts';
 import { startMesh, type TestMesh } from '../../src/devnet/testing/testing.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';

@@ -1,6 +1,6 @@
 /** Measures payments a second on SQLite alone, on PostgreSQL, and of lnd on the same PostgreSQL. */
 import { findBitcoind } from '../../../src/devnet/cluster/bitcoind.ts';
-import { findProgram } from '../../../src/devnet/cluster/foreign/programs.ts';
+import { findProgram } from '../../../src/devnet/cluster/foreign/mixed.ts';
 import { nameOf } from '../../../src/devnet/cluster/names.ts';
 import { writeLogSettings } from '../../../src/devnet/cluster/standby/machines.ts';
 import type { StateFolder } from '../../../src/devnet/cluster/state.ts';

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { address, networks } from 'bitcoinjs-lib';
-import { findProgram } from '../../../src/devnet/cluster/foreign/programs.ts';
+import { findProgram } from '../../../src/devnet/cluster/foreign/mixed.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { countArgument } from '../shared/arguments.ts';
 import { percentile, table } from '../shared/figures.ts';

@@ -7,7 +7,6 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipNews, NetworkHandlers } from '../../lightning/network/network.ts';
 import type { PeerLink } from '../tcp/peer-link.ts';
 import { GossipPartner } from './gossip-partner.ts';
-import { Turns } from './turns.ts';
 
 export interface LightningGossipOptions {
   readonly self: NodeId;
@@ -116,4 +115,31 @@ export class LightningGossip {
 function isAnnouncementOf(nodeId: NodeId, { isFirst, introduction }: GossipNews): boolean {
   const announcement = isFirst ? introduction()?.announcement.message : undefined;
   return announcement !== undefined && [announcement.nodeId1, announcement.nodeId2].some((id) => hexOf(id) === nodeId);
+}
+
+const INTERVAL_MS = 1;
+
+/** Lets its callers continue one after another, and gives everything else time in between. */
+class Turns {
+  readonly #clock: Clock;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves when it is the caller's turn. Every waiting caller gets one. */
+  next(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      if (this.#waiting.length === 1) this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    this.#clock.setTimer(INTERVAL_MS, () => {
+      this.#waiting.shift()?.();
+      if (this.#waiting.length > 0) this.#schedule();
+    });
+  }
 }

@@ -1,11 +1,15 @@
 import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
+import type { Bip353Name } from '../../../protocols/offer/fields.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
+import { Reader } from '../../../protocols/wire/reader.ts';
 import { codeIn, kindOf } from '../../common/input/payment-code.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { noResolver, type Addresses, type Resolved, type Wish } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
 import { Dialer, TOR_EXTRA_MS } from '../tcp/dialer.ts';
-import { paymentLinkOf } from './bip353.ts';
+import { followAliases } from './dns/aliases.ts';
+import { TYPES, type Ask } from './dns/message.ts';
+import { nameOf } from './dns/names.ts';
 import { askResolver, type Resolvers } from './dns/resolver-client.ts';
 import { anchorData } from './dns/trust-anchors.ts';
 import { Validator } from './dns/validator.ts';
@@ -97,4 +101,29 @@ export class AddressResolver implements Addresses {
     if (kindOf(offer) === 'offer') return { offer, bip353Name: { name, domain } };
     throw new AddressError('address_unusable', `the record of ${code} has no offer that this node can use`);
   }
+}
+
+/**
+ * Returns the `bitcoin:` link that a domain has signed for a name (BIP 353, "Resolution"), or undefined if the resolver
+ * shows none. That there is none is not proven.
+ */
+async function paymentLinkOf(
+  { name, domain }: Bip353Name,
+  ask: Ask,
+  validator: Validator,
+): Promise<string | undefined> {
+  const { data, steps } = await followAliases(ask, nameOf(`${name}.user._bitcoin-payment.${domain}`), TYPES.TXT);
+  const [link, ...others] = new Set(data.map(textOf).filter((text) => /^bitcoin:/i.test(text)));
+  if (link === undefined) return undefined;
+  for (const step of steps) await validator.proven(step.answer, step.name, step.type);
+  if (others.length === 0) return link;
+  throw new AddressError('address_bad_answer', `${name}@${domain} has several records, which BIP 353 forbids to use`);
+}
+
+/** A TXT record holds its text in pieces of up to 255 bytes. */
+function textOf(data: Uint8Array): string {
+  const reader = new Reader(data);
+  let text = '';
+  while (reader.remaining > 0) text += String.fromCodePoint(...reader.bytes(reader.uint(1)));
+  return text;
 }

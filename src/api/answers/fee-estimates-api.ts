@@ -13,7 +13,7 @@ import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
-import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-orders.ts';
+import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-api.ts';
 import { waitingTxid } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
 import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';

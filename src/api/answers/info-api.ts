@@ -1,10 +1,11 @@
 import { isEnding } from '../../../machines/channel/lifecycle.ts';
 import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
+import type { SyncProgress } from '../../lightning/gossip/sync-progress.ts';
 import type { NodeApi } from '../contract.ts';
+import type { GraphSync } from '../contract/sync.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { alarmsOf } from './closing/pending-api.ts';
-import { graphSyncOf } from './graph-sync-view.ts';
 
 export const infoApi = (node: ApiNode): Pick<NodeApi, 'getinfo'> => ({ getinfo: () => getinfo(node) });
 
@@ -48,4 +49,19 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     ...graphSyncOf(node),
     alarms: alarmsOf(node),
   };
+}
+
+export interface GraphSyncParts {
+  readonly gossip: { readonly progress: Pick<SyncProgress, 'progress'> };
+}
+
+/** Returns the field `graphSync`, or no field unless the graph is loading. */
+export function graphSyncOf({ gossip }: GraphSyncParts): { graphSync?: GraphSync } {
+  const { progress } = gossip.progress;
+  if (progress === undefined) return {};
+  const { numFetched, numWanted } = progress;
+  if (numFetched === undefined || numWanted === undefined)
+    return { graphSync: { text: 'asks its peers which channels there are' } };
+  const percent = Math.min(99, Math.floor((100 * numFetched) / numWanted));
+  return { graphSync: { text: `loads the graph: ${numFetched} of ${numWanted} channels (${percent}%)`, percent } };
 }

@@ -10,7 +10,7 @@ import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf } from './closing/pending-api.ts';
 import { coverOf } from './cover-view.ts';
-import { graphSyncOf } from './graph-sync-view.ts';
+import { graphSyncOf } from './info-api.ts';
 import { riskView } from './risk-view.ts';
 
 type Overview = Output<'overview'>;

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import {
   blockHeight,
   channelId,
+  commitmentNumber,
   count,
   hash32,
   hex,
@@ -15,6 +16,7 @@ import {
   paymentHash,
   sat,
   shortChannelId,
+  signedSat,
   stateValue,
   txid,
   u16,
@@ -26,10 +28,130 @@ import {
 import { withIso } from '../iso-times.ts';
 import { channelState, connectionState } from './channel-state.ts';
 import { closingNode, why } from './closing-types.ts';
-import { commitments } from './commitment-types.ts';
-import { decoded } from './decoded-types.ts';
 import { pendingChannel, pendingClosing } from './pending-types.ts';
-import { formerFunding, pendingSplice } from './splice-types.ts';
+
+// Describes a channel's pending splice, and the fundings that earlier splices have replaced.
+
+const feerate = integer(0, 0xffff_ffff);
+
+export const spliceState = z.enum(['signing', 'unconfirmed', 'confirming', 'locking']).meta({
+  id: 'SpliceState',
+  description:
+    '`signing`: the last attempt lacks signatures, and the channel is paused. `unconfirmed`: it waits for a block. ' +
+    '`confirming`: a block holds it. `locking`: this node has locked it, and waits for the peer to do so',
+});
+
+const changes = {
+  localChangeSat: signedSat.meta({ description: 'Amount by which the splice changes our balance' }),
+  remoteChangeSat: signedSat.meta({ description: "Amount by which the splice changes the peer's balance" }),
+  ownFeeSat: sat.meta({ description: 'Part of the fee of the splice that this node pays' }),
+};
+
+/** Events say this much of a pending splice. */
+export const spliceProgress = z
+  .object({
+    state: spliceState,
+    txid: txid.meta({ description: 'Attempt that a block holds, or else the last one. The amounts are its own' }),
+    initiator: z.enum(['local', 'remote']),
+    capacitySat: sat.meta({ description: 'Capacity of the channel once the splice is locked' }),
+    ...changes,
+    confirmations: count,
+  })
+  .meta({ id: 'SpliceProgress' });
+
+export const pendingSplice = spliceProgress
+  .extend({
+    confirmationsNeeded: count.meta({
+      description: 'Confirmations after which this node locks the splice; the peer may wait for more',
+    }),
+    attempts: z
+      .array(
+        z.object({
+          txid,
+          feeratePerKw: feerate.meta({ description: 'Feerate in sat per 1,000 weight units' }),
+          feeSat: sat.meta({ description: 'Fee that both sides pay together' }),
+        }),
+      )
+      .meta({ description: 'The splice and its replacements, oldest first. Any one of them may confirm' }),
+    leastFeeratePerKw: feerate
+      .optional()
+      .meta({ description: 'Lowest feerate of a replacement; absent if `bumpfee` cannot replace the splice' }),
+    text: z.string().meta({ description: 'What the splice does and waits for, in words' }),
+  })
+  .meta({ id: 'PendingSplice', description: 'A splice that is not locked yet. The channel still has its old size' });
+
+const formerFunding = z
+  .object({
+    fundingOutpoint: outpoint,
+    shortChannelId: shortChannelId.optional(),
+    capacitySat: sat,
+    spliceTxid: txid.meta({ description: 'Splice that has replaced this funding' }),
+    ...changes,
+  })
+  .meta({ id: 'FormerFunding' });
+
+// Describes the fields of a wire message, or of an event in a channel's journal.
+
+const unit = z.enum(['sat', 'msat']);
+
+const decodedField = z
+  .object({
+    name: z.string().meta({ description: 'Name of the field as in the BOLTs, or its position in a list' }),
+    type: z.enum(['amount', 'hex', 'number', 'text', 'list']),
+    value: z.string().meta({ description: 'Value for people; for a list, its length' }),
+    unit: unit.optional().meta({ description: 'Unit of an amount' }),
+    get fields(): z.ZodOptional<z.ZodArray<typeof decodedField>> {
+      return z.array(decodedField).optional();
+    },
+  })
+  .meta({
+    id: 'DecodedField',
+    description: 'A field of a message or event. A list, or a field with parts, has them in `fields`',
+  });
+
+export const decoded = z
+  .object({
+    name: z.string().meta({ description: 'Name of the message or of the event' }),
+    bolt: z.string().optional().meta({ description: 'BOLT that defines the message; absent for an event' }),
+    fields: z.array(decodedField),
+  })
+  .meta({ id: 'Decoded' });
+
+// Describes a channel's commitment transactions in the API.
+
+const commitmentOutput = z
+  .object({
+    index: count.meta({ description: 'Index of the output in the transaction' }),
+    kind: z
+      .enum(['to_local', 'to_remote', 'local_anchor', 'remote_anchor', 'offered_htlc', 'received_htlc'])
+      .meta({ description: 'Kind of output as BOLT 3 names it; local is the side that can broadcast this commitment' }),
+    amountSat: sat,
+    words: z.string().meta({ description: 'Who can spend the output, and when' }),
+    htlcId: u64.optional(),
+    paymentHash: paymentHash.optional(),
+    cltvExpiry: blockHeight.optional(),
+  })
+  .meta({ id: 'CommitmentOutput' });
+
+const commitment = z
+  .object({
+    commitmentNumber,
+    feeratePerKw: integer(0, 0xffff_ffff),
+    toLocalMsat: msat.meta({ description: 'Balance of the side that can broadcast this commitment' }),
+    toRemoteMsat: msat.meta({ description: 'Balance of the other side' }),
+    numOfferedHtlcs: count.meta({ description: 'HTLCs offered by the side that can broadcast this commitment' }),
+    numReceivedHtlcs: count.meta({ description: 'HTLCs received by the side that can broadcast this commitment' }),
+    txid: txid.optional(),
+    feeSat: sat.meta({ description: 'Fee of the transaction, including HTLCs that are too small for an output' }),
+    numTrimmed: count.meta({ description: 'Number of HTLCs that are too small for an output' }),
+    outputs: z.array(commitmentOutput).meta({ description: 'Outputs in the order of the transaction' }),
+  })
+  .meta({ id: 'Commitment' });
+
+export const commitments = z.object({
+  local: commitment.meta({ description: 'Our commitment transaction: a force close broadcasts it' }),
+  remote: commitment.meta({ description: "The peer's commitment transaction that we signed last" }),
+});
 
 export const policy = z
   .object({

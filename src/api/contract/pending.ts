@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { blockHeight, channelId, nodeId, shortChannelId } from '../fields.ts';
 import { method } from '../method.ts';
+import { pendingSplice } from './channel-types.ts';
 import { BOB, CHANNEL, FUNDING_TXID, HASH, SCID, SECRET } from './examples.ts';
 import {
   alarm,
@@ -11,7 +12,6 @@ import {
   waitingHtlcs,
   waitingTransaction,
 } from './pending-types.ts';
-import { pendingSplice } from './splice-types.ts';
 import { stream } from './streams.ts';
 
 const exampleTotals = { limboSat: '98745', recoveredSat: '0', lostSat: '0', feesSat: '2810' };

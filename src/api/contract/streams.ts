@@ -20,7 +20,7 @@ import { withIso } from '../iso-times.ts';
 import { method, methodForPrograms } from '../method.ts';
 import { BOB, FUNDING_TXID, OUTPOINT } from './examples.ts';
 import { dayLimits } from './purchase-terms.ts';
-import { shop } from './sales.ts';
+import { shop } from './purchases.ts';
 
 const publicKey = hex.length(66, { error: 'expected a public key of 66 hex digits' });
 const payeeSalt = hex.length(32).meta({ description: "Salt of the payee's key, 16 bytes in hex" });

@@ -1,10 +1,10 @@
 /** Renders the node, its peers and the graph for people. */
+import type { FailoverInfo } from '../../api/contract/failover.ts';
 import { isWithoutNode } from '../../api/without-node.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { counted, harmless, list, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { renderFollowing } from './channels.ts';
-import { failoverFacts } from './failover.ts';
 import { renderAlarms } from './pending.ts';
 
 const renderBitcoinPeers = (peers: NonNullable<Output<'getinfo'>['bitcoinPeers']>): string[] =>
@@ -144,4 +144,22 @@ function renderFee(policy: Output<'graph'>['channels'][number]['policy1']): stri
 
 export function renderLabel({ label }: Output<'label' | 'labeltx'>): string {
   return label === undefined ? 'The label is removed.' : `labelled ${harmless(label)}`;
+}
+
+const records = (count: number): string => `${count} ${count === 1 ? 'record' : 'records'}`;
+
+/** Returns the lines of `getinfo` about role and lag. */
+function failoverFacts(info: FailoverInfo): Parameters<typeof list>[0] {
+  const { role, name, problem, leader, epoch, lagRecords, lagMs, standbys } = info;
+  const isLeader = role === 'leader';
+  const each = standbys.map((standby) => `${standby.name}, ${records(standby.lagRecords)} behind`);
+  return {
+    machine: name,
+    role,
+    problem,
+    leader: isLeader ? undefined : (leader ?? 'not known'),
+    epoch,
+    lag: `${records(lagRecords)}, ${(lagMs / 1_000).toFixed(1)} s`,
+    standbys: isLeader ? (each.length === 0 ? 'none' : each) : undefined,
+  };
 }

@@ -1,9 +1,9 @@
+import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../api/risk-parts.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import { list, table, time } from '../../common/text.ts';
+import { cut, list, table, time } from '../../common/text.ts';
 /** Renders the on-chain wallet for people. */
 import type { Output } from '../../features/all/contract.ts';
 import { withTotal } from './payments.ts';
-import { riskParagraphs } from './risk.ts';
 
 export function renderBalance({ onchain, channels, risk }: Output<'balance'>): string {
   const isShort = onchain.reservedForFeesSat > onchain.confirmedSat;
@@ -115,4 +115,27 @@ export function feeShare({ feeSat, amountSat }: Output<'estimatefee'>): string |
   if (amountSat === 0n) return undefined;
   const permille = (feeSat * 1_000n) / amountSat;
   return permille < 100n ? `${permille / 10n}.${permille % 10n} %` : `${permille / 10n} %`;
+}
+
+const NODE_WIDTH = 20;
+
+/** Returns the paragraphs about the money at risk. */
+function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): string[] {
+  const { totalSat, parts, countedSat, limitSat, peers = [] } = risk;
+  const sentence = `If all peers cheat now, you can lose at most ${totalSat} sat, plus on-chain fees.`;
+  if (parts === undefined) return [`${sentence} \`runnel balance --risk\` explains the sum and the fees.`];
+  const partRows = RISK_PART_NAMES.map(([key, name]) => [name, parts[key]]);
+  const peerRows = peers.map((peer) => [
+    cut(peer.alias ?? peer.nodeId, NODE_WIDTH),
+    peer.totalSat,
+    peer.countedSat,
+    peer.limitSat,
+  ]);
+  return [
+    sentence,
+    table(['AT RISK', 'SAT'], partRows, ''),
+    table(['PEER', 'AT RISK', 'COUNTED', 'LIMIT'], [...peerRows, ['all peers', totalSat, countedSat, limitSat]], ''),
+    RISK_LIMITS_NOTE,
+    RISK_FEES_NOTE,
+  ];
 }

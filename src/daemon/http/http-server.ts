@@ -11,11 +11,12 @@ import { ApiError } from '../../api/errors.ts';
 import { BODY_LIMIT_BYTES, PATH_FIELD_LIMIT, REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
 import { requireRight, type Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
+import { decodeText } from '../../common/input/decode-text.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { jsonFault } from '../../common/input/json-fault.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
-import { addAllowedPages } from './allowed-pages.ts';
 import { Guard, noLimitedTokens, type LimitedTokens } from './guard.ts';
-import { readJsonBodies } from './json-body.ts';
 import { TlsListeners, type RemoteAccess } from './tls-listeners.ts';
 import { rawAnswer, refuseUnreadable } from './unreadable-requests.ts';
 
@@ -238,3 +239,55 @@ function listenError(error: unknown, port: number, portFlag: string): ApiError {
     cause: error,
   });
 }
+
+/** Browsers keep the answer to a preflight for two hours at most. */
+const PREFLIGHT_SECONDS = 7_200;
+
+/**
+ * Tells browsers that pages of these origins may read the server's answers, errors included (Fetch Standard, "HTTP CORS
+ * protocol"). The guard still decides what is answered. Call this before any hook that may refuse a request.
+ */
+function addAllowedPages(app: FastifyInstance, origins: ReadonlySet<string>): void {
+  if (origins.size === 0) return;
+  app.addHook('onRequest', async (request, reply) => {
+    const { origin } = request.headers;
+    if (origin === undefined || !origins.has(origin)) return;
+    void reply.headers({ 'Access-Control-Allow-Origin': origin, Vary: 'Origin' });
+  });
+  // Before a request with a token, a browser asks whether it may send the token.
+  app.options('/*', { config: { public: true } }, (_, reply) =>
+    reply
+      .code(204)
+      .headers({
+        'Access-Control-Allow-Methods': 'GET, POST, DELETE',
+        'Access-Control-Allow-Headers': 'Authorization, Content-Type',
+        'Access-Control-Max-Age': PREFLIGHT_SECONDS,
+      })
+      .send(),
+  );
+}
+
+/**
+ * Has a server read JSON bodies as text from people. Fastify itself turns bytes that are not UTF-8 into U+FFFD, so that
+ * a node would sign an invoice with a damaged description.
+ */
+function readJsonBodies(app: FastifyInstance): void {
+  const parse = app.getDefaultJsonParser('error', 'error');
+  app.removeContentTypeParser('application/json');
+  app.addContentTypeParser<Buffer>('application/json', { parseAs: 'buffer' }, (request, body, done) => {
+    let text: string;
+    try {
+      text = decodeText(body, 'the body', 'send it as UTF-8');
+    } catch (error) {
+      if (!(error instanceof InputError)) throw error;
+      done(invalid(error.message));
+      return;
+    }
+    void parse(request, text, (error, value) => {
+      if (error === null || text === '') done(error, value);
+      else done(invalid(`the body is not valid JSON: ${jsonFault(text)}`));
+    });
+  });
+}
+
+const invalid = (message: string): ApiError => new ApiError('invalid', 'invalid_request', message);

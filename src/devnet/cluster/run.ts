@@ -5,9 +5,9 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { openPage } from '../../adapters/process/browser.ts';
 import { readMeshFile } from '../testing/mesh-file.ts';
-import { HashSeeded } from '../testing/seeded.ts';
+import { HashSeeded, type Seeded } from '../testing/seeded.ts';
 import { readTopology } from '../topology/file.ts';
-import { planOnBalances } from './balance-plan.ts';
+import { waysFrom } from '../topology/ways.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
 import { checkCheat } from './cheat/check.ts';
 import { planCheat } from './cheat/plan.ts';
@@ -21,19 +21,19 @@ import { roundingMsat } from './foreign/rounding.ts';
 import { edgesOf, layoutOf } from './layout.ts';
 import { connectAll } from './open-channels.ts';
 import type { ClusterOptions } from './options.ts';
-import { planPayments } from './payment-plan.ts';
+import { MAX_HOPS, planPayments, type PlannedPayment } from './payment-plan.ts';
 import { makePayments } from './payments.ts';
 import { assertPortFree } from './ports.ts';
 import { ProcessGroup, type ManagedProcess } from './process.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
-import { channelEnds, takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
+import { channelEnds, takeFirstSnapshot, takeLaterSnapshot, type NodeSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
 import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
 import { addStandby, assertStandbyFits, checkFailover, dialPeers, startLog } from './standby/standby.ts';
 import { StateError, StateFolder, type Settings } from './state.ts';
 import { invitation, stayUp } from './stay-up.ts';
-import type { Edge } from './topology.ts';
+import { range, type Edge } from './topology.ts';
 import { Traffic } from './traffic.ts';
 
 /** Holds the parts of the cluster that have been started and must be ended. */
@@ -310,4 +310,41 @@ class Progress {
   say(text: string): void {
     this.#write(`${this.seconds.padStart(6)} s  ${text}\n`);
   }
+}
+
+/** Plans the payments of a cluster with any topology, whose channels may be small, one-sided, private or apart. */
+
+/** A side that can spend less than this does not count as a way. */
+const LEAST_SPENDABLE_MSAT = 10_000_000n;
+const MOST_MSAT = 50_000_000n;
+
+/**
+ * Plans `count` payments over one to four hops, in turn, between nodes that can pay each other. Together they take at
+ * most half of the emptiest side that counts, and their fees at most the other half. So no way runs dry, whichever
+ * routes the payers choose.
+ */
+export function planOnBalances(nodes: readonly NodeSnapshot[], count: number, random: Seeded): PlannedPayment[] {
+  const arcs = nodes.flatMap(({ channels }, from) =>
+    channels.flatMap(({ nodeId, announced, spendableMsat }) => {
+      const to = nodes.findIndex(({ id }) => id === nodeId);
+      return to === -1 || spendableMsat < LEAST_SPENDABLE_MSAT
+        ? []
+        : [{ from, to, private: !announced, spendableMsat }];
+    }),
+  );
+  const shareMsat = arcs
+    .map(({ spendableMsat }) => spendableMsat / BigInt(2 * Math.max(1, count)))
+    .reduce((least, each) => (each < least ? each : least), MOST_MSAT);
+  const pairs = nodes.flatMap((_, from) => [...waysFrom(from, arcs)].map(([to, way]) => ({ from, to, ...way })));
+  const byLength = range(1, MAX_HOPS + 1)
+    .map((hops) => pairs.filter((pair) => pair.hops === hops))
+    .filter((some) => some.length > 0);
+  return range(0, count).flatMap((index): PlannedPayment[] => {
+    const pair = random.pickIfAny(byLength[index % byLength.length] ?? []);
+    if (pair === undefined) return [];
+    const { from, to, hops, needsInvoice } = pair;
+    const amountMsat = shareMsat - BigInt(random.below(Number(shareMsat / 2n)));
+    const kind = index % 3 === 2 && !needsInvoice ? 'keysend' : 'invoice';
+    return [{ from, to, hops, kind, amountMsat, maxFeeMsat: shareMsat }];
+  });
 }

@@ -1,12 +1,19 @@
 /** Runs the embedded chain as a process of its own. */
+import { pino, type Logger } from 'pino';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { readableLine } from '../../adapters/process/pino-logger.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { ChainFolder } from './chain-folder.ts';
-import { createChainLog } from './chain-log.ts';
 import { type ChainBrokenError, EmbeddedChain } from './embedded-chain.ts';
 import { P2pNode } from './p2p/p2p-node.ts';
 import { startP2pServer } from './p2p/tcp-server.ts';
 import { startChainServer } from './server.ts';
+
+/** Makes the log of the embedded chain: readable on a terminal, and JSON lines for programs. */
+export function createChainLog(output: { readonly isTTY?: boolean; write(line: string): unknown }): Logger {
+  if (!output.isTTY) return pino({ name: 'embedded-chain' }, output);
+  return pino({ base: null }, { write: (line) => output.write(readableLine(line)) });
+}
 
 /** Blocks that are mined at an interval pay to this script, OP_RETURN, which nobody can spend. */
 const NOBODY = Uint8Array.of(0x6a);

@@ -1,7 +1,19 @@
+import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
+import { newChannelData } from '../../../machines/channel/channel.ts';
+import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
+import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { capacityAfter, onFirstFunding, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import type { Splice, SpliceRequest } from '../../../machines/channel/splice/splice-data.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import { inputSpending } from '../../../machines/onchain/spend.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import { isoTime } from '../../common/iso-time.ts';
 import { entryWords } from '../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../lightning/channels/journal.ts';
@@ -14,11 +26,9 @@ import { expectProven } from './first-checkpoint.ts';
 import { checkGossip, isPeerProven } from './gossip.ts';
 import { readHeader, type AuditHeader } from './header.ts';
 import type { Line } from './lines.ts';
-import { expectFresh, expectSameChannel } from './parameters.ts';
 import { reportOf, type AuditReport } from './report.ts';
 import { expectSigned } from './spend.ts';
 import { SpliceRecord } from './splice-record.ts';
-import { expectOwnCoins, expectSoundSplices } from './splices.ts';
 import { StoryRecord } from './story/record.ts';
 import type { BalancePlot } from './story/types.ts';
 import { Tally } from './tally.ts';
@@ -189,3 +199,134 @@ function failureOf(error: unknown): { readonly code: string; readonly reason: st
 }
 
 const MAX_REASON = 2_000;
+
+/**
+ * Checks the data of a new channel. A new channel has no past, so it may have nothing but its agreed terms. Throws
+ * `AuditError`.
+ */
+function expectFresh(data: ChannelData, policy: ChannelPolicy): void {
+  const known = data.isRecovered ? staticChannelOf(data) : undefined;
+  const fresh =
+    known === undefined
+      ? newChannelData({ ...termsOf(data), publicKeys: data.local, shutdownScript: data.localShutdownScript, policy })
+      : recoveredChannelData(known, { localNodeId: data.localNodeId, chainHash: data.chainHash, policy });
+  // A backup keeps our own terms. They apply, whatever the policy is by now.
+  const expected: Readonly<Record<string, unknown>> = { ...fresh, ...(known && { local: data.local }) };
+  const got = data as unknown as Readonly<Record<string, unknown>>;
+  for (const key of new Set([...Object.keys(expected), ...Object.keys(got)])) {
+    // An earlier version did not write all fields.
+    if (got[key] === undefined || same(expected[key], got[key])) continue;
+    throw new AuditError('audit_parameters', `a channel that is created cannot have ${key} ${encodeJson(got[key])}`);
+  }
+}
+
+const termsOf = (data: ChannelData) => ({
+  channelIndex: data.channelIndex,
+  isOpener: data.isOpener,
+  openedAtHeight: data.openedAtHeight,
+  localNodeId: data.localNodeId,
+  remoteNodeId: data.remoteNodeId,
+  chainHash: data.chainHash,
+  temporaryChannelId: data.temporaryChannelId,
+  fundingSatoshis: data.fundingSatoshis,
+  features: data.features,
+  announce: data.announce,
+  channelType: data.channelType,
+  ...(data.isZeroConf === true && { isZeroConf: data.isZeroConf }),
+  ...(data.isJit === true && { isJit: data.isJit }),
+  ...(data.localAlias !== undefined && { localAlias: data.localAlias }),
+  isScriptPromised: data.local.upfrontShutdownScript.length > 0,
+  feeratePerKw: data.feeratePerKw,
+  openingFeeratePerKw: data.openingFeeratePerKw,
+});
+
+const staticKeys = [
+  'chainHash',
+  'channelId',
+  'funding',
+  'fundingSatoshis',
+  'shortChannelId',
+  'announce',
+  'isOpener',
+  'localNodeId',
+  'remoteNodeId',
+  'local',
+  'remote',
+] as const;
+
+/** Checks that the header names the channel of the journal, by every field that never changes. Throws `AuditError`. */
+function expectSameChannel(header: AuditHeader, last: ChannelData): void {
+  const data = { ...onFirstFunding(last), shortChannelId: last.shortChannelId };
+  const { channelId, funding, withheld } = header;
+  for (const key of staticKeys) {
+    // A reorg or a splice may have moved the channel after the last exported entry.
+    if (same(header[key], data[key]) || (key === 'shortChannelId' && withheld !== undefined)) continue;
+    throw new AuditError(
+      'audit_parameters',
+      `the header has ${key} ${shown(header[key])}, and the journal ${shown(data[key])}`,
+    );
+  }
+  if (!same(channelIdOfFunding(funding.txid, funding.outputIndex), channelId)) {
+    throw new AuditError('audit_parameters', 'the channel id is not that of the funding outpoint');
+  }
+}
+
+const same = (a: unknown, b: unknown): boolean => shown(a) === shown(b);
+const shown = (value: unknown): string => (value === undefined ? 'none' : encodeJson(value));
+
+// Checks that splices move the money that a journal says they move, independently of the code that builds them.
+
+/** Checks the coins that a request brings, since the node's fee follows from their amounts. Throws `AuditError`. */
+function expectOwnCoins({ contribution: { inputs }, previousTransactions }: SpliceRequest): void {
+  if (inputs.length !== previousTransactions.length)
+    throw wrong(`expected a transaction for each of ${inputs.length} coins, got ${previousTransactions.length}`);
+  for (const [place, { txid, outputIndex, amountSat, script }] of inputs.entries()) {
+    const earlier = read(previousTransactions[place]);
+    const output = equals(earlier.getHash(), txid) ? earlier.outs[outputIndex] : undefined;
+    if (output?.value !== amountSat || !equals(output.script, script))
+      throw wrong(`the coin ${displayTxid(txid)}:${outputIndex} is not the one that its transaction makes`);
+  }
+}
+
+/** Checks the splices that an entry has brought. `before` is undefined for a file's first entry. Throws `AuditError`. */
+function expectSoundSplices(data: ChannelData, before: ChannelData | undefined): void {
+  if (before === undefined) expectContributionsAddUp(data);
+  for (const splice of splicesOf(data)) {
+    if (before?.splices?.some(({ transaction }) => transaction === splice.transaction) !== true)
+      expectSound(data, splice);
+  }
+}
+
+function expectContributionsAddUp({ formerFundings = [], fundingSatoshis }: ChannelData): void {
+  for (const [place, former] of formerFundings.entries()) {
+    const dueSat = former.fundingSatoshis + former.localContributionSat + former.remoteContributionSat;
+    const nextSat = formerFundings[place + 1]?.fundingSatoshis ?? fundingSatoshis;
+    if (nextSat !== dueSat)
+      throw wrong(`expected a capacity of ${dueSat} sat after splice ${place + 1}, got ${nextSat}`);
+  }
+}
+
+/** A splice spends the funding output, and pays the capacity and both contributions to the two funding keys. */
+function expectSound(data: ChannelData, splice: Splice): void {
+  const { funding, remoteFundingPubkey } = splice;
+  const name = `the splice ${displayTxid(funding.txid)}`;
+  const transaction = read(splice.transaction);
+  if (!equals(transaction.getHash(), funding.txid)) throw wrong(`${name} has the bytes of another transaction`);
+  if (inputSpending({ outpoint: data.funding }, transaction) === undefined)
+    throw wrong(`${name} does not spend the funding output`);
+  const output = transaction.outs[funding.outputIndex];
+  const capacitySat = capacityAfter(data, splice);
+  const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, remoteFundingPubkey);
+  if (output?.value !== capacitySat || !equals(output.script, scriptPubkey))
+    throw wrong(`${name} does not pay ${capacitySat} sat, the capacity with both contributions, to the funding keys`);
+}
+
+function read(bytes: Uint8Array = new Uint8Array()): Transaction {
+  try {
+    return Transaction.fromBuffer(bytes);
+  } catch (error) {
+    throw wrong(`expected a transaction: ${(error as Error).message}`);
+  }
+}
+
+const wrong = (reason: string): AuditError => new AuditError('audit_splice', reason);

@@ -1,9 +1,81 @@
 /** The commands that buy inbound liquidity. */
+import { harmless } from '../../../protocols/harmless-text.ts';
 import { commands } from '../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../cli/exit.ts';
 import { showing } from '../../cli/follow.ts';
+import { blocksText, feeText, providerName } from '../../cli/render/providers.ts';
+import { formatMsat } from '../../common/amounts.ts';
+import { list, table } from '../../common/text.ts';
 import type { Output } from '../all/contract.ts';
-import { renderLiquidityPurchase, renderLiquidityPurchases, renderQuotes } from './commands/text.ts';
+
+/** A node that sells nothing answers with JSON-RPC's error for an unknown method. */
+const refusalText = (refusal: string): string =>
+  /(^|: )method not found$/i.test(refusal) ? 'sells no channels' : `names no price: ${refusal}`;
+
+export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
+  const rows = quotes.map((quote) => [
+    providerName(quote),
+    quote.priceSat,
+    quote.leaseBlocks === undefined ? undefined : blocksText(quote.leaseBlocks),
+    quote.jit && feeText(quote.jit.minFeeMsat, quote.jit.feePpm),
+    quote.numChannels,
+    quote.capacitySat,
+    blocksText(quote.ageBlocks),
+    quote.numDelivered,
+  ]);
+  const notes = quotes.flatMap((quote) => [
+    ...(quote.refusal === undefined ? [] : [`${providerName(quote)} ${refusalText(quote.refusal)}.`]),
+    ...(quote.jitRefusal === undefined
+      ? []
+      : [`${providerName(quote)} has no just-in-time channel for this node: ${quote.jitRefusal}.`]),
+    ...(quote.cheated === undefined ? [] : [`${providerName(quote)} has not kept its word before: ${quote.cheated}.`]),
+  ]);
+  const none =
+    'No provider is known. Connect to a peer with `runnel connect` and wait for its gossip, or name one with --provider.';
+  const titles = ['PROVIDER', 'PRICE SAT', 'LEASE', 'JUST IN TIME', 'ITS CHANNELS', 'ITS CAPACITY', 'AGE', 'DELIVERED'];
+  return [table(titles, rows, none), ...notes.map((note) => harmless(note))].join('\n');
+}
+
+const renderLiquidityPurchase = (purchase: Output<'liquidityBuy'>): string =>
+  list({
+    purchase: purchase.paymentHash,
+    state: purchase.text,
+    provider: providerName(purchase),
+    capacity: purchase.capacitySat === undefined ? undefined : `${purchase.capacitySat} sat`,
+    price: `${formatMsat(purchase.priceMsat)} sat`,
+    lease:
+      purchase.leaseEndHeight === undefined
+        ? blocksText(purchase.leaseBlocks)
+        : `until block ${purchase.leaseEndHeight}`,
+    channel: purchase.channelId,
+    invoice: purchase.invoice,
+  });
+
+function renderLiquidityPurchases({ purchases, limits }: Output<'liquidityPurchases'>): string {
+  const rows = purchases.map((purchase) => [
+    purchase.paymentHash.slice(0, 8),
+    purchase.kind,
+    providerName(purchase),
+    purchase.capacitySat,
+    formatMsat(purchase.feePaidMsat || purchase.priceMsat),
+    purchase.leaseEndHeight,
+    purchase.text,
+  ]);
+  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE SAT', 'LEASED TO BLOCK', 'STATE'];
+  const parts = [
+    table(titles, rows, 'This node has bought no channel. `runnel liquidity quotes 1000000` shows what one costs.'),
+  ];
+  for (const { paymentHash, invoice } of purchases)
+    if (invoice !== undefined) parts.push(`Any wallet can pay for ${paymentHash.slice(0, 8)}:\n${harmless(invoice)}`);
+  if (limits !== undefined && limits.maxPriceSat > 0n)
+    parts.push(
+      list({
+        'spent in 30 days': `${formatMsat(limits.spentMsat)} of ${limits.monthlyBudgetSat} sat`,
+        'received on trust': `${formatMsat(limits.trustedMsat)} of ${limits.maxTrustedSat} sat`,
+      }),
+    );
+  return parts.join('\n\n');
+}
 
 /** Throws unless the channel is there, so that a script can rely on the exit status. */
 function checkPurchase({ state, text }: Output<'liquidityBuy'>): void {

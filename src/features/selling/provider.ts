@@ -1,18 +1,27 @@
+import { Transaction } from 'bitcoinjs-lib';
 import { isForceable, isOpen } from '../../../machines/channel/lifecycle.ts';
-import type { SaleEffect } from '../../../machines/liquidity/sale.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
+import {
+  ORDER_PATIENCE_MS,
+  type SaleCosts,
+  type SaleEffect,
+  type SaleFunding,
+} from '../../../machines/liquidity/sale.ts';
+import { sumOf, type Msat, type Sat } from '../../../protocols/units.ts';
+import { shownLive } from '../../api/answers/channels/shown-channel.ts';
+import type { Here } from '../../api/answers/closing/closing-view.ts';
+import { hereOf, pendingOf } from '../../api/answers/closing/pending-api.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { PaymentError } from '../../lightning/payments/errors.ts';
 import type { ForwardHolder } from '../../lightning/payments/held-forwards.ts';
 import { Capital } from './capital.ts';
 import type { ProviderParts, Selling } from './context.ts';
-import { CostWatch } from './cost-watch.ts';
 import { jitMethods } from './jit-methods.ts';
 import { collectPayments } from './jit-payments.ts';
 import { deliverPayments } from './jit-sales.ts';
 import { leaseBlocksLeft } from './lease.ts';
 import { orderMethods } from './order-methods.ts';
-import { batchDueMs, reviewOrders } from './paid-orders.ts';
 import { Reservations } from './reservations.ts';
 import { SaleFeerates } from './sale-feerates.ts';
 import { SaleOpenings } from './sale-openings.ts';
@@ -209,4 +218,137 @@ export class Provider {
         options.logger.error({ sale: id, state, event: effect.event }, 'a sale got an event that it does not expect');
     }
   }
+}
+
+type CloseCosts = Pick<SaleCosts, 'closeFeesSat' | 'lostSat'>;
+
+/** The opener pays for the anchors of a commitment. One that our child has spent is in that child's fee. */
+function anchorsSat({ data: { ending, fundingSpend, outputs } }: LiveChannel): Sat {
+  if (ending === undefined || fundingSpend === undefined) return 0n;
+  const all = Transaction.fromBuffer(fundingSpend.transaction).outs.filter(({ value }) => value === ANCHOR_SAT);
+  const spent = outputs.filter(({ kind, spend }) => kind === 'anchor' && spend?.by === 'us');
+  return BigInt(all.length - spent.length) * ANCHOR_SAT;
+}
+
+/** Tells each sale what its channel has really cost on chain. The figures of a close are those of `runnel pending`. */
+class CostWatch {
+  readonly #selling: Selling;
+  /** Computing a close's costs reads the wallet's whole history, so they are kept until the chain changes them. */
+  readonly #known = new WeakMap<LiveChannel, { readonly spends: string; readonly costs: CloseCosts }>();
+
+  constructor(selling: Selling) {
+    this.#selling = selling;
+  }
+
+  /** Must be called within a turn. */
+  review(): void {
+    const { sales, channels, feed } = this.#selling;
+    const node = { ...this.#selling, height: feed.height };
+    const here = hereOf(node);
+    for (const { id, funding, channelIndex = -1, costs = [] } of sales.live()) {
+      const channel = channels.get(channelIndex);
+      if (channel === undefined || funding === undefined) continue;
+      const { childFeeSat = 0n, closeFeesSat, lostSat = 0n } = costs.at(-1) ?? {};
+      const now = {
+        childFeeSat: this.#childFeeSat(channel, funding) ?? childFeeSat,
+        ...this.#closeCosts(channel, here),
+      };
+      if (now.childFeeSat !== childFeeSat || now.closeFeesSat !== closeFeesSat || now.lostSat !== lostSat)
+        sales.send(id, { type: 'costsChanged', ...now });
+    }
+  }
+
+  /** Returns the channel's share of the child that pays for its funding, or undefined once that cannot change. */
+  #childFeeSat({ data }: LiveChannel, { outpoint }: SaleFunding): Sat | undefined {
+    const { sales, wallet, feed, options } = this.#selling;
+    const depth = feed.height - (data.confirmation?.blockHeight ?? Infinity);
+    if (depth >= options.channelPolicy.irrevocableDepth) return undefined;
+    const [txid = ''] = outpoint.split(':');
+    const feeSat = wallet.childFeeSat(txid);
+    if (feeSat === 0n) return 0n;
+    return feeSat / BigInt(sales.live().filter(({ funding }) => funding?.outpoint.startsWith(txid)).length);
+  }
+
+  #closeCosts(channel: LiveChannel, here: Here): CloseCosts {
+    const { fundingSpend, outputs } = channel.data;
+    if (fundingSpend === undefined) return { closeFeesSat: undefined, lostSat: 0n };
+    const spends = [fundingSpend, ...outputs.map(({ spend }) => spend)].map((each) => each?.blockHeight).join();
+    const known = this.#known.get(channel);
+    if (known?.spends === spends) return known.costs;
+    const node = { ...this.#selling, height: here.height };
+    const { view, fees } = pendingOf(node, shownLive(node, channel), here);
+    const { sweepFeesSat = 0n, lostSat } = view.totals;
+    const closeFeesSat = (fees.get(view.closing?.txid ?? '') ?? 0n) + sweepFeesSat + anchorsSat(channel);
+    const costs = { closeFeesSat, lostSat };
+    this.#known.set(channel, { spends, costs });
+    return costs;
+  }
+}
+
+// Takes orders from their payment to their channel (bLIP 51, "4.1 Channel Open").
+
+const MAX_BATCH = 50;
+/** After this many spoiled batches an order is opened alone, so that stallers who take turns cannot block it. */
+const SHARED_ATTEMPTS = 2;
+
+/** Returns the time at which a queued order stops waiting for others. */
+const batchDueMs = ({ settings }: Selling, { deadlineMs }: Sale): number =>
+  deadlineMs - ORDER_PATIENCE_MS + settings.batchSeconds * 1_000;
+
+/** Must be called within a turn. */
+function reviewOrders(selling: Selling, openings: SaleOpenings): void {
+  const { sales, payments } = selling;
+  for (const { id } of sales.store.newlyPaid())
+    if (sales.get(id)?.state === 'awaitingPayment') sales.send(id, { type: 'paymentHeld' });
+  for (const { id, state, paymentHash } of sales.inState('queued', 'settling')) {
+    if (state === 'settling') settle(selling, paymentHash);
+    const status = payments.desk.invoices.get(paymentHash)?.status;
+    if (status !== 'accepted' && status !== 'paid') sales.send(id, { type: 'paymentCanceled' });
+    else if (status === 'paid' && state === 'settling') sales.send(id, { type: 'paymentSettled' });
+  }
+  for (const sale of sales.inState('queued')) if (sale.attempts >= SHARED_ATTEMPTS) open(selling, openings, [sale]);
+  open(
+    selling,
+    openings,
+    sales.inState('queued').filter(({ attempts }) => attempts < SHARED_ATTEMPTS),
+  );
+}
+
+/** If the invoice refuses, its status says whether the next review is to try again. */
+function settle({ payments }: Selling, paymentHash: Uint8Array): void {
+  try {
+    payments.desk.invoices.settle(paymentHash, undefined);
+  } catch (error) {
+    if (!(error instanceof PaymentError)) throw error;
+  }
+}
+
+/** Opens the orders that can be opened with one transaction, once one of them has waited long enough. */
+function open(selling: Selling, openings: SaleOpenings, queued: readonly Sale[]): void {
+  const { sales, capital, peers, options } = selling;
+  const underWay = sales.inState('opening');
+  // Many nodes accept only one opening from a peer at a time.
+  const busy = new Set(underWay.map(({ buyer }) => buyer));
+  const ready = queued.filter(({ buyer }) => peers.isUp(buyer) && !busy.has(buyer));
+  if (!ready.some((sale) => sale.attempts > 0 || batchDueMs(selling, sale) <= options.clock.now())) return;
+  const feerates = selling.feerates.now();
+  if (feerates === undefined) return;
+  const batch: Sale[] = [];
+  for (const sale of ready) {
+    if (busy.has(sale.buyer) || batch.length === MAX_BATCH) continue;
+    const shortage = capital.orderShortage(
+      sumOf([...batch, sale].map(({ capacitySat }) => capacitySat)),
+      feerates.fundingFeeratePerKw,
+    );
+    if (shortage === undefined) {
+      batch.push(sale);
+      busy.add(sale.buyer);
+    } else if (batch.length === 0 && underWay.length === 0) {
+      // Otherwise the order waits, since an opening that fails gives its capital back.
+      sales.send(sale.id, { type: 'refused', problem: capital.refuse(shortage) });
+    }
+  }
+  if (batch.length === 0) return;
+  for (const [place, { index: channelIndex }] of openings.begin(batch, feerates).entries())
+    sales.send(batch[place]?.id ?? '', { type: 'open', channelIndex });
 }

@@ -13,7 +13,6 @@ import type { LivePayment } from './live-payment.ts';
 import { planInvoice, type Moment, type Payer, type PaymentLimits, type PaymentPlan } from './payment-request.ts';
 import type { PaymentStore } from './payment-store.ts';
 import type { PaymentRouter } from './search-routes.ts';
-import { SettledInvoices } from './settled-invoices.ts';
 
 export interface RefundRequest extends PaymentLimits {
   /** The payment hash of the invoice that is given back. */
@@ -169,4 +168,38 @@ function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
       ? 'all that the invoice received has been given back'
       : `expected a refund of at most ${formatMsat(leftMsat)} sat with its fee, got ${formatMsat(neededMsat)} sat`;
   return new PaymentError('refund_exceeds', message, { neededMsat, leftMsat });
+}
+
+/**
+ * Lets callers wait until the peer has confirmed the payment of an invoice. That takes a moment after its status became
+ * `paid`.
+ */
+class SettledInvoices {
+  readonly #clock: Clock;
+  readonly #waiting = new Map<string, Set<() => void>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves once the invoice's HTLCs have ended, or after `timeoutMs`. */
+  next(paymentHash: Uint8Array, timeoutMs: number): Promise<void> {
+    const key = hashKey(paymentHash);
+    const waiting = this.#waiting.get(key) ?? new Set();
+    this.#waiting.set(key, waiting);
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        waiting.delete(wake);
+        if (waiting.size === 0) this.#waiting.delete(key);
+        resolve();
+      };
+      const cancel = this.#clock.setTimer(timeoutMs, wake);
+      waiting.add(wake);
+    });
+  }
+
+  settled(paymentHash: Uint8Array): void {
+    for (const wake of this.#waiting.get(hashKey(paymentHash)) ?? []) wake();
+  }
 }

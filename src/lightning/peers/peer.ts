@@ -7,11 +7,9 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { LinkInfo, Network } from '../network/network.ts';
-import { Callers } from './callers.ts';
 import { PeerError } from './errors.ts';
 import { PeerAddresses } from './peer-addresses.ts';
 import type { PeerStore } from './peer-store.ts';
-import { defaultPeerTiming } from './peer-timing.ts';
 
 /** The handlers get each peer's messages, connections and disconnections in the order in which they happened. */
 export interface PeerHandlers {
@@ -299,3 +297,58 @@ export class Peer {
 }
 
 const text = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+interface Caller {
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** Callers that wait for the same event, each with a timeout of its own. */
+class Callers {
+  readonly #clock: Clock;
+  readonly #callers = new Set<Caller>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get count(): number {
+    return this.#callers.size;
+  }
+
+  /**
+   * Adds a caller. Its promise `done` settles with `resolveAll` or `rejectAll`, or rejects with the error of
+   * `onTimeout`. After `giveUp` it never settles.
+   */
+  wait(timeoutMs: number, onTimeout: () => Error): { readonly done: Promise<void>; readonly giveUp: () => void } {
+    let giveUp = (): void => {};
+    const done = new Promise<void>((resolve, reject) => {
+      const cancel = this.#clock.setTimer(timeoutMs, () => caller.reject(onTimeout()));
+      const caller: Caller = { resolve: () => (giveUp(), resolve()), reject: (error) => (giveUp(), reject(error)) };
+      this.#callers.add(caller);
+      giveUp = () => {
+        cancel();
+        this.#callers.delete(caller);
+      };
+    });
+    return { done, giveUp };
+  }
+
+  resolveAll(): void {
+    for (const { resolve } of this.#callers) resolve();
+  }
+
+  rejectAll(error: Error): void {
+    for (const { reject } of this.#callers) reject(error);
+  }
+}
+
+export const defaultPeerTiming: PeerTiming = {
+  pingIntervalMs: 60_000,
+  pongTimeoutMs: 30_000,
+  // The side that is dialled waits a whole round trip for `init`, as it does for a pong.
+  initTimeoutMs: 30_000,
+  lastingMs: 10_000,
+  firstRetryMs: 1_000,
+  longestRetryMs: 60_000,
+};

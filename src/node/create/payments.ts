@@ -2,8 +2,7 @@ import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts'
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import { nodeName } from '../../api/answers/channels/shown-channel.ts';
-import { expiryEntry } from '../../api/answers/events/expiry-entry.ts';
-import { paymentEntry } from '../../api/answers/events/feed-events.ts';
+import { expiryEntry, paymentEntry } from '../../api/answers/events/feed-events.ts';
 import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api/answers/events/payment-events.ts';
 import type { ChainParts, ChannelParts, CoreParts, NetworkParts, NodeOptions } from '../../api/core-parts.ts';
 import type { Migration } from '../../common/storage/database.ts';

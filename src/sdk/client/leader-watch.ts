@@ -1,7 +1,8 @@
 /** Finds out which of a node's daemons leads, and notices when another one does. */
+import { parseJson } from '../../../protocols/json.ts';
 import { ConnectionError } from '../../api/errors.ts';
-import { byAsking, byToken, probe, type Identify, type Probe } from './probe.ts';
-import type { ClientOptions } from './transport.ts';
+import { READY_PATH } from '../../api/request-limits.ts';
+import { callOver, send, type ClientOptions } from './transport.ts';
 
 /** A leader that has been silent for this long is asked before it gets a call, and while it has some. */
 const FRESH_MS = 1_000;
@@ -116,3 +117,41 @@ function giveUp({ address: { url }, underway }: Leader): void {
   const error = new ConnectionError('unreachable', url, message, { hint: DOUBT_HINT });
   for (const waiting of underway) waiting.abort(error);
 }
+
+// Asks one daemon whether it leads.
+
+/** A daemon that takes longer than this to answer counts as frozen or cut off. */
+const PROBE_TIMEOUT_MS = 2_000;
+
+export type Probe =
+  | { readonly state: 'ready'; readonly caller: string }
+  | { readonly state: 'notReady' | 'silent'; readonly why: string };
+
+/** Names whoever calls at an address. Two addresses with the same caller share their idempotency keys. */
+export type Identify = (address: ClientOptions, signal: AbortSignal) => Promise<string>;
+
+/** Never rejects. */
+async function probe(address: ClientOptions, identify: Identify): Promise<Probe> {
+  const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
+  try {
+    const { status, text } = await send(address, { method: 'GET', path: READY_PATH, body: undefined }, signal);
+    const { ready } = Object(parseJson(text)) as { readonly ready?: unknown };
+    if (status === 200 && ready === true) return { state: 'ready', caller: await identify(address, signal) };
+    const what = ready === false ? 'does not lead, or is not up' : `answers ${READY_PATH} with HTTP status ${status}`;
+    return { state: 'notReady', why: `${address.url} ${what}` };
+  } catch (error) {
+    return signal.aborted
+      ? { state: 'silent', why: `${address.url} does not answer in time` }
+      : { state: 'notReady', why: `${address.url}: ${(error as Error).message}` };
+  }
+}
+
+const byToken: Identify = ({ token }) => Promise.resolve(token);
+
+/** Each machine has its own token that may do all, and all of those are one caller to the node. */
+const byAsking: Identify = async (address, signal) => {
+  const { all } = (await callOver(address, 'showtoken', {}, signal)) as { readonly all: boolean };
+  if (!all) return address.token;
+  const { nodeId } = (await callOver(address, 'getinfo', {}, signal)) as { readonly nodeId: string };
+  return `the owner of ${nodeId}`;
+};

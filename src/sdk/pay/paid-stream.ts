@@ -6,7 +6,6 @@ import { sleep } from '../../common/runtime/tasks.ts';
 import { PayError } from './errors.ts';
 import type { Flow } from './flow.ts';
 import type { Price } from './offer.ts';
-import { Pace } from './pace.ts';
 import { withBody, withPayment, type PaidResponse, type Payment } from './payment.ts';
 import { checkOffer } from './quote.ts';
 import type { RepeatableRequest } from './request.ts';
@@ -230,5 +229,37 @@ export class PaidStream implements Payment {
     if (paidMsat === 0n) await sleep(foregroundClock, RETRY_MS);
     if (this.#ended === undefined) this.#count(0n);
     this.#topUpMsat = undefined;
+  }
+}
+
+const SECOND_MS = 1_000;
+
+/** Measures what an answer costs in a second, and what the rest of it will cost. */
+class Pace {
+  /** What all of the answer costs. Undefined if the server does not say how long it is. */
+  readonly totalMsat: Msat | undefined;
+  #beganMs = Date.now();
+  #fromMsat: Msat = 0n;
+  #secondBeforeMsat: Msat = 0n;
+
+  constructor({ headers }: Response, { per, rateMsat }: Price) {
+    // Of a compressed answer, these are the bytes that are charged. The reader gets more.
+    const length = headers.get('content-length') ?? '';
+    this.totalMsat = per === 'byte' && /^\d{1,15}$/.test(length) ? BigInt(length) * rateMsat : undefined;
+  }
+
+  /** Returns what more must be paid until the end. Undefined if nobody knows. */
+  missingMsat(paidMsat: Msat): Msat | undefined {
+    return this.totalMsat === undefined ? undefined : maxOf(this.totalMsat - paidMsat, 0n);
+  }
+
+  /** Returns what this second has cost so far, or the one before it if that was more. */
+  secondMsat(spentMsat: Msat): Msat {
+    const nowMs = Date.now();
+    if (nowMs - this.#beganMs >= SECOND_MS) {
+      this.#secondBeforeMsat = spentMsat - this.#fromMsat;
+      [this.#beganMs, this.#fromMsat] = [nowMs, spentMsat];
+    }
+    return maxOf(spentMsat - this.#fromMsat, this.#secondBeforeMsat);
   }
 }

@@ -1,15 +1,19 @@
 /** Shows the dashboard with the playground's welcome, or its bar and guide, or why it is not there. */
 import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { formatRoute } from '../../devnet/cluster/dashboard-route.ts';
 import { go, route } from '../dashboard/api/location.ts';
 import { isPlayground, clusterMesh } from '../dashboard/api/server.ts';
 import { App } from '../dashboard/app.tsx';
 import { harmless } from '../dashboard/lib/text.ts';
+import { Field, FormAction } from '../dashboard/ui/action.tsx';
+import { toast } from '../dashboard/ui/toasts.tsx';
+import { isOutgrown, openFragment, startAgain, updateAddress } from './address.ts';
 import { ExportAudit } from './export-audit.tsx';
 import { Guide } from './guide.tsx';
-import { CopyLink, OpenLink, StartAgain } from './link-actions.tsx';
 import { Pay } from './pay.tsx';
+import { fragmentIn } from './situation.ts';
 import { Stepper } from './stepper.tsx';
-import { Welcome } from './welcome.tsx';
 import { failure, progress, warning } from './worker-client.ts';
 
 const isMoreWanted = signal(false);
@@ -102,5 +106,77 @@ function Failed({ reason }: { readonly reason: string }) {
         <OpenLink />
       </div>
     </main>
+  );
+}
+
+// Offers the actions that share a situation, or leave it for another.
+
+async function copyLink(): Promise<void> {
+  updateAddress();
+  if (isOutgrown.value) toast('A link cannot hold so many steps: this one ends at an earlier moment.', 'warn');
+  try {
+    await navigator.clipboard.writeText(location.href);
+    toast('The link is copied. Whoever has this file can replay your steps with “Open link”.', 'good');
+  } catch {
+    toast('The browser did not allow copying. Copy the link from the address bar.', 'bad');
+  }
+}
+
+const CopyLink = () => (
+  <button type="button" onClick={() => void copyLink()}>
+    Copy link
+  </button>
+);
+
+const OpenLink = () => (
+  <FormAction
+    title="Open somebody's link"
+    button="Open link …"
+    submit="Replay"
+    act={async ({ link = '' }) => {
+      openFragment(fragmentIn(link));
+      return 'The replay begins';
+    }}
+  >
+    <p>New nodes replay the link's steps. The browser's back button returns to yours.</p>
+    <Field name="link" label="Link" required hint="It does not matter where its sender keeps the file." />
+  </FormAction>
+);
+
+const StartAgain = () => (
+  <button type="button" title="The browser's back button undoes this" onClick={startAgain}>
+    Start again
+  </button>
+);
+
+// Stands in for the dashboard's header until the visitor asks for more, so that the mesh and Pay come first.
+
+function Welcome({ onMore, children }: { readonly onMore: () => void; readonly children: ComponentChildren }) {
+  const isMesh = route.value?.view === 'mesh';
+  const more = (): void => {
+    onMore();
+    // The button leaves the page, and the keyboard must not lose its place.
+    document.getElementById('main')?.focus({ preventScroll: true });
+  };
+  return (
+    <section class="welcome screen-only" aria-label="Playground">
+      <div class="welcome-top">
+        <strong>Runnel's playground</strong>
+        <a href={formatRoute({ view: isMesh ? 'lessons' : 'mesh' })}>{isMesh ? 'Lessons' : 'Mesh'}</a>
+        <button type="button" class="quiet" onClick={more}>
+          More
+        </button>
+      </div>
+      {children}
+      {isMesh && (
+        <div class="welcome-words">
+          <h1>Lightning in your browser</h1>
+          <p class="muted">
+            These are real nodes with play money. Each bar is a channel. Pay, and watch the money move.
+          </p>
+          <Pay />
+        </div>
+      )}
+    </section>
   );
 }

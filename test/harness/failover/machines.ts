@@ -5,7 +5,7 @@ import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Clock } from '../../../src/common/runtime/clock.ts';
 import { Gate } from '../../../src/common/runtime/gate.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
-import { versionProblem } from '../../../src/daemon/failover/fitness.ts';
+import { versionProblem } from '../../../src/daemon/failover/start-failover.ts';
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { findBitcoind, regtestArguments, regtestCookieFile } from '../../../src/devnet/cluster/bitcoind.ts';
 import { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import type { ForeignChain } from '../../../src/devnet/cluster/foreign/driver.ts';
-import { findBitcoinCli } from '../../../src/devnet/cluster/foreign/programs.ts';
+import { findBitcoinCli } from '../../../src/devnet/cluster/foreign/mixed.ts';
 import { describeChain, sharingArguments } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';

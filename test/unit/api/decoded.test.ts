@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { channelTypeAnchors } from '../../../protocols/wire/features.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
-import { decoded as decodedSchema } from '../../../src/api/contract/decoded-types.ts';
+import { decoded as decodedSchema } from '../../../src/api/contract/channel-types.ts';
 import { decodedMessage, decodeEntry, decodeWire, type Decoded } from '../../../src/lightning/channels/decoded.ts';
 import { anyMessage } from '../../harness/wire/arbitraries.ts';
 

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCommandLine } from '../../../src/cli/main.ts';
 import { ownCertificate } from '../../../src/daemon/certificate.ts';
 import type { ApiServer } from '../../../src/daemon/http/server.ts';
-import { remoteAccess } from '../../../src/daemon/remote-access.ts';
+import { remoteAccess } from '../../../src/daemon/run-daemon.ts';
 import { createClient, fingerprintOf } from '../../../src/sdk/client/client.ts';
 import { fakeNode, serve, TOKEN, type FakeNode } from '../../harness/api/fake-node.ts';
 import { SettableClock } from '../../harness/settable-clock.ts';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { systemdUnit } from '../../../src/cli/local/systemd-unit.ts';
+import { systemdUnit } from '../../../src/cli/local/service.ts';
 import { dataDir, makeFolder, stop } from '../../harness/cli/in-process.ts';
 
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;

@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/common/runtime/clock.ts';
 import { startPublicServer } from '../../../src/daemon/public/public-server.ts';
-import { remoteAccess } from '../../../src/daemon/remote-access.ts';
+import { remoteAccess } from '../../../src/daemon/run-daemon.ts';
 import { exampleOutput, fakeNode, serve } from '../../harness/api/fake-node.ts';
 
 type Startup = () => Promise<string | undefined>;

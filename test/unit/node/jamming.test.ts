@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_PEER_SHARES, MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
-import { keepHtlcsApi } from '../../../src/api/answers/payments/keep-htlcs-api.ts';
+import { keepHtlcsApi } from '../../../src/api/answers/payments/forwards-api.ts';
 import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';

@@ -1,7 +1,7 @@
 /** Opens the channels of several lines at once, so that all wait for the same blocks. */
 import { toMsat } from '../../../../protocols/units.ts';
 import type { ChainProcess } from '../../../../src/devnet/cluster/chain-process.ts';
-import { bringGossip, fetchGossip } from '../../../../src/devnet/cluster/foreign/gossip-visit.ts';
+import { bringGossip, fetchGossip } from '../../../../src/devnet/cluster/foreign/lost-gossip.ts';
 import { giveCoins } from '../../../../src/devnet/cluster/funding.ts';
 import { range } from '../../../../src/devnet/cluster/topology.ts';
 import { patienceMs, waitUntil } from '../../../../src/devnet/cluster/wait.ts';

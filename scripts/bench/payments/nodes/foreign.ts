@@ -2,7 +2,7 @@
 import { sumOf } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
 import type { Driver, Place } from '../../../../src/devnet/cluster/foreign/driver.ts';
-import { findBitcoinCli } from '../../../../src/devnet/cluster/foreign/programs.ts';
+import { findBitcoinCli } from '../../../../src/devnet/cluster/foreign/mixed.ts';
 import { describeChain } from '../../../../src/devnet/cluster/foreign/shared-chain.ts';
 import type { ManagedProcess } from '../../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../../src/devnet/cluster/wait.ts';

@@ -1,7 +1,7 @@
 /** Finds the other implementations that this machine can run. */
 import { findBitcoind } from '../../../../src/devnet/cluster/bitcoind.ts';
 import { implementationTitles, type Implementation } from '../../../../src/devnet/cluster/choices.ts';
-import { findBitcoinCli, findProgram } from '../../../../src/devnet/cluster/foreign/programs.ts';
+import { findBitcoinCli, findProgram } from '../../../../src/devnet/cluster/foreign/mixed.ts';
 import { startCln } from './cln.ts';
 import { startEclair } from './eclair.ts';
 import { startLnd } from './lnd.ts';

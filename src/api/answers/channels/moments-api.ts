@@ -6,6 +6,7 @@ import { Waypoints } from '../../../lightning/channels/waypoints.ts';
 import type { NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
+import { JournalSurvey } from '../../journal/survey.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hereOf } from '../closing/pending-api.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
@@ -51,5 +52,14 @@ export function momentsApi(node: ApiNode): Pick<NodeApi, 'moment'> {
         }),
       };
     },
+  };
+}
+
+export function journalSurveyApi(node: ApiNode): Pick<NodeApi, 'journaltransitions' | 'journalmessages'> {
+  const survey = new JournalSurvey(node.channelStore);
+  const indexOf = (ref: Parameters<typeof findChannel>[1]): number => findChannel(node, ref).snapshot.data.channelIndex;
+  return {
+    journaltransitions: async ({ channel, from, to }) => survey.transitions(indexOf(channel), from, to),
+    journalmessages: async ({ channel, ...place }) => survey.messages(indexOf(channel), place),
   };
 }

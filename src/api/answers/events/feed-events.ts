@@ -5,9 +5,10 @@ import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { BlockMovement } from '../../../bitcoin/wallet/wallet.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
-import { CHANNEL_LOST, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
+import { CHANNEL_LOST, ORDER_EXPIRED, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
+import type { Order } from '../../../lightning/payments/orders.ts';
 import type { FeedEvent } from '../../contract/feed.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { invoiceView, paymentView, seconds } from '../payments/payment-views.ts';
@@ -76,4 +77,10 @@ function paymentData(node: PaymentParts, { type, subject, snapshot, amountMsat, 
 /** Adds what the payer had paid at the time of an event. The copies that earlier versions stored lack it. */
 function withPaid<Data extends ReceivedAmounts>(data: Data): Data {
   return data.receivedMsat === undefined ? data : { ...data, paidMsat: paidMsatOf(data) };
+}
+
+/** An expired order is soon deleted, so its entry has a copy. The invoice's text is long, and of no use any more. */
+export function expiryEntry(payments: Pick<PaymentHub, 'getInvoice'>, { orderId, paymentHash }: Order): NewEntry {
+  const { invoice: _text, ...view } = invoiceView(payments.getInvoice(paymentHash));
+  return { type: ORDER_EXPIRED, subject: paymentHash, snapshot: encodeJson({ orderId, ...view }) };
 }

@@ -6,6 +6,8 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { ForwardRecord } from '../../../lightning/payments/records.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
+import { ApiError } from '../../errors.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { pageOf } from './list-query.ts';
 
@@ -93,5 +95,17 @@ function forwardView(forward: ForwardRecord, channelAt: ChannelReader): ForwardV
     ...(forward.limit !== undefined && { limit: forward.limit }),
     createdAtMs: forward.createdAtMs,
     ...(forward.finishedAtMs !== undefined && { finishedAtMs: forward.finishedAtMs }),
+  };
+}
+
+/** The API's method that makes a node keep HTLCs. On another chain that would lock the money of strangers. */
+export function keepHtlcsApi(node: ApiNode): Pick<NodeApi, 'keephtlcs'> {
+  return {
+    keephtlcs: async ({ share = 1, ...terms }) => {
+      const { chainName } = node.options;
+      if (chainName === 'regtest') return node.payments.keepHtlcs({ share, ...terms });
+      const message = `a node keeps HTLCs on regtest only, and this one is on ${chainName}`;
+      throw new ApiError('refused', 'regtest_only', message, { hint: 'start a test mesh with `runnel cluster`' });
+    },
   };
 }

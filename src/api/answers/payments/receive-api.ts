@@ -1,8 +1,17 @@
-import { toSatCeil, type Msat } from '../../../../protocols/units.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import { maxOf, minOf, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
+import { isBolt12 } from '../../../lightning/payments/desk.ts';
+import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
+import { invalidRequest } from '../../errors.ts';
+import { isAllowed } from '../../rights.ts';
+import { renewedView } from '../inbound-warning.ts';
+import { findHash } from '../refs/find-hash.ts';
+import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
+import { defined, invoiceView, newInvoiceView } from './payment-views.ts';
 
 const RECORD_TTL_SECONDS = 3_600;
 
@@ -72,3 +81,61 @@ function inBitcoin(amountMsat: Msat): string {
   const digits = toSatCeil(amountMsat).toString().padStart(9, '0');
   return `${digits.slice(0, -8)}.${digits.slice(-8)}`.replace(/\.?0+$/, '');
 }
+
+/** Keeps two digits, so that payers who are told the limit do not see each payment that the node gets. */
+function roundedDown(amountMsat: Msat): Msat {
+  const unit = 10n ** BigInt(Math.max(0, amountMsat.toString().length - 2));
+  return amountMsat - (amountMsat % unit);
+}
+
+/** The API's methods that say what the node can receive, and keep an invoice payable. */
+export const receivableApi = (node: ApiNode): Pick<NodeApi, 'receivable' | 'renewinvoice'> => ({
+  receivable: async (_, caller) => {
+    const { channels, purchase } = await node.slots.inbound.receivable();
+    const ranges = [channels, purchase].filter((range) => typeof range === 'object');
+    const details = isAllowed(caller, ['read']) && {
+      ...(channels && { channels }),
+      ...(typeof purchase === 'string' ? { purchaseProblem: purchase } : { purchase }),
+    };
+    if (ranges.length === 0) return { ...details };
+    const minMsat = ranges.map((range) => range.minMsat).reduce(minOf);
+    const last = ranges.reduce((a, b) => (b.maxMsat > a.maxMsat ? b : a));
+    return { minMsat, maxMsat: maxOf(last.minMsat, roundedDown(last.maxMsat)), ...details };
+  },
+  renewinvoice: async ({ paymentHash }, caller) => {
+    const invoice = node.payments.getInvoice(findHash(node.payments, 'invoice', paymentHash));
+    if (invoice.invoice === undefined || isBolt12(invoice.invoice))
+      throw invalidRequest([{ field: 'paymentHash', message: 'expected the payment hash of an invoice of BOLT 11' }]);
+    return renewedView(node, invoice, caller);
+  },
+});
+
+/** The parts of a node that these methods use. */
+export interface HoldInvoicesApiParts extends PricingParts {
+  readonly payments: Pick<PaymentHub, 'cancelInvoice' | 'createInvoice' | 'searchHashes' | 'settleInvoice'>;
+}
+
+/** The API's methods for invoices whose owner decides how they end. */
+export const holdInvoicesApi = ({
+  payments,
+  rates,
+}: HoldInvoicesApiParts): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
+  holdinvoice: async ({ paymentHash, holdBlocks, ...input }, caller) => {
+    const hold = {
+      ...(paymentHash !== undefined && { paymentHash: bytesOf(paymentHash) }),
+      ...(holdBlocks !== undefined && { blocks: holdBlocks }),
+    };
+    const terms = await invoiceTermsOf({ rates }, input);
+    return newInvoiceView(await payments.createInvoice(defined({ hold, tokenId: caller?.id, ...terms })));
+  },
+  settleinvoice: async ({ paymentHash, preimage }, caller) =>
+    invoiceView(
+      await payments.settleInvoice(
+        findHash(payments, 'invoice', paymentHash),
+        preimage === undefined ? undefined : bytesOf(preimage),
+        caller?.id,
+      ),
+    ),
+  cancelinvoice: async ({ paymentHash }) =>
+    invoiceView(await payments.cancelInvoice(findHash(payments, 'invoice', paymentHash))),
+});

@@ -2,6 +2,7 @@ import { hexOf, bytesOf } from '../../../../protocols/hex.ts';
 import type { LightningOptions } from '../../../lightning/options.ts';
 import { placeOf } from '../../../lightning/payments/http-records/place.ts';
 import type { PurchaseRecord } from '../../../lightning/payments/http-records/purchases.ts';
+import { sumOf, type Sales } from '../../../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import { ApiError } from '../../errors.ts';
@@ -85,5 +86,44 @@ function purchaseView(purchase: PurchaseRecord): PurchaseView {
     closed: isClosed,
     createdAt: Math.floor(createdAtMs / 1_000),
     ...(finishedAtMs !== undefined && { finishedAt: Math.floor(finishedAtMs / 1_000) }),
+  };
+}
+
+const MINUTE_MS = 60_000;
+
+/** The parts of a node that these methods use. */
+export interface SalesApiParts {
+  readonly sales: Sales;
+  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
+}
+
+/** The API's methods for what was sold by HTTP. */
+export function salesApi({ sales, options }: SalesApiParts): Pick<NodeApi, 'sales' | 'reportsales'> {
+  const { clock, events } = options;
+  return {
+    sales: async ({ by, since, until, ...rest }) => {
+      const query = defined({ ...rest, sinceMs: since, untilMs: until });
+      if (by !== undefined) {
+        const { total, rows, next } = sales.sums(by, query);
+        return { total, sales: [], sums: [...rows], ...(next !== undefined && { next }) };
+      }
+      const { total, sales: list, next } = sales.list(query);
+      return {
+        total,
+        sales: list.map(({ timeMs, ...sale }) => ({ ...sale, time: timeMs / 1_000 })),
+        ...(next !== undefined && { next }),
+      };
+    },
+    reportsales: async ({ shop, source = '', sequence, rows: reported }) => {
+      const rows = reported.map(({ route, minute, requests, msat: amountMsat }) => ({
+        route,
+        timeMs: minute * MINUTE_MS,
+        requests,
+        amountMsat,
+      }));
+      const counted = sales.add({ shop, source, sequence, rows });
+      if (counted && rows.length > 0) events.publish({ type: 'sale', timeMs: clock.now(), shop, ...sumOf(rows) });
+      return { counted };
+    },
   };
 }

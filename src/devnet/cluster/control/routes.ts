@@ -1,6 +1,6 @@
 /** Lists the routes that control a mesh. The cluster serves them over HTTP, and the playground answers them in a browser. */
 import { z } from 'zod';
-import { keepTerms } from '../../../api/contract/keep-htlcs.ts';
+import { keepTerms } from '../../../api/contract/forwards.ts';
 import { invalidRequest, problemsOf } from '../../../api/errors.ts';
 import type { HttpInput } from '../../../api/http-input.ts';
 import type { Input } from '../../../features/all/contract.ts';

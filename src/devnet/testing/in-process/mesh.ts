@@ -1,19 +1,30 @@
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
+import { ChainControl } from '../../cluster/chain/chain-control.ts';
+import { chainRulesSchema } from '../../cluster/chain/inputs.ts';
+import { Miner } from '../../cluster/chain/miner.ts';
 import { linkStateSchema } from '../../link-shaping/plan.ts';
-import { equip } from '../../topology/newcomers.ts';
+import { addChannel } from '../../topology/add-channel.ts';
+import { channelsBetween, channelsOfLeaver, closeChannels } from '../../topology/close-channels.ts';
+import { assertJoinable, equip } from '../../topology/newcomers.ts';
+import { oneAtATime, type Site } from '../../topology/site.ts';
+import { surveyTopology } from '../../topology/survey.ts';
 import type { Topology } from '../../topology/topology.ts';
+import { chainCommands, type ChainCommands } from '../chain-commands.ts';
 import { holdCommands } from '../hold-commands.ts';
 import { linkCommands, type LinkCommands } from '../link-commands.ts';
-import { assertDuration, unknownSnapshot } from '../mesh-error.ts';
+import { assertDuration, MeshError, unknownSnapshot } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
+import { minerAddress } from '../simulated/chain.ts';
 import { faultsOf } from '../simulated/invariants.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { Snapshot, SnapshotCommands, TestMesh } from '../test-mesh.ts';
-import { inProcessChain } from './chain.ts';
+import type { TopologyCommands } from '../topology-commands.ts';
+import { topologyMethods, type TopologyChanges } from '../topology-methods.ts';
 import { MeshHost, type HostOptions } from './host.ts';
-import { openChannels } from './open-channels.ts';
+import { coinFor, openChannels } from './open-channels.ts';
 import { platform } from './platform.ts';
 import { spreadGossip, waitForEnabling } from './spread-gossip.ts';
-import { siteOf, topologyCommands } from './topology.ts';
 
 /** Starts a mesh in this process, from a topology or from an image. The host gives access to the simulation beneath. */
 export async function startInProcess(
@@ -142,5 +153,115 @@ function snapshotCommands(host: MeshHost): SnapshotCommands {
       await inOrder(() => host.restore(image));
     },
     save: async (path) => platform.writeMeshFile(path, await inOrder(takeImage)),
+  };
+}
+
+// Gives a mesh in one process the commands for chain and time.
+
+/** A shorter timer would count as work, and the mesh would never be quiet. */
+const MEMPOOL_POLL_MS = 1_000;
+
+interface InProcessChain {
+  readonly commands: ChainCommands;
+  /** Ends a fee spike, and lets withheld transactions into blocks. */
+  mend(): Promise<void>;
+  /** Makes the chain estimate the lowest feerate, until `mend`. */
+  lowerFees(): Promise<void>;
+}
+
+function inProcessChain(host: MeshHost): InProcessChain {
+  // A revert replaces chain and clock, so they are looked up for each call.
+  const rpc: ChainRpc = { call: async (method, params) => host.simulation.chain.rpc.call(method, params) };
+  const chain = { kind: 'embedded' as const, rpc, miner: new Miner(rpc, minerAddress), warpedSeconds: 0 };
+  const control: ChainControl = new ChainControl({
+    chain,
+    clock: {
+      now: () => host.simulation.clock.now(),
+      setTimer: (delayMs, callback) => host.simulation.clock.setTimer(delayMs, callback),
+    },
+    pollMs: MEMPOOL_POLL_MS,
+    addressOf: async (name) => (await host.node(name).newaddress()).address,
+    async warp(seconds) {
+      chain.warpedSeconds += seconds;
+      const image = await host.halt();
+      await host.restore({ ...image, timeMs: image.timeMs + 1_000 * seconds });
+    },
+    onError: (error) => host.simulation.world.problem(`automatic mining failed: ${String(error)}`),
+  });
+  host.keep('chain', chainRulesSchema, {
+    save: () => control.rules,
+    restore(rules) {
+      chain.warpedSeconds = rules.warpedSeconds;
+      void control.restore(rules);
+    },
+  });
+  const commands = chainCommands({
+    control,
+    tell: (line) => host.simulation.trace(() => line),
+    assertNode: (name) => void host.node(name),
+    async run(work) {
+      const result = await work();
+      await host.simulation.everybodySees();
+      await host.quiet();
+      return result;
+    },
+  });
+  return { commands, mend: () => control.mend(), lowerFees: () => control.fees({ estimate: FLOOR_FEERATE_PER_KW }) };
+}
+
+// Changes the nodes and channels of a mesh in one process.
+
+/** A change waits this much virtual time for the nodes, in such steps. */
+const [PATIENCE_MS, STEP_MS] = [60_000, 250];
+
+function topologyCommands(host: MeshHost): TopologyCommands {
+  const site = siteOf(host);
+  const inTurn = oneAtATime();
+  const changes: TopologyChanges = {
+    addNode: (node) =>
+      inTurn(async () => {
+        assertJoinable(site, node);
+        await host.add(node);
+        await openChannels(host, [], [node]);
+        await equip(site, [node]);
+      }),
+    removeNode: (name) =>
+      inTurn(async () => {
+        await closeChannels(site, await channelsOfLeaver(site, name));
+        await host.remove(name);
+      }),
+    addChannel: (channel) => inTurn(() => addChannel(site, channel)),
+    removeChannel: (a, b) => inTurn(async () => closeChannels(site, await channelsBetween(site, a, b))),
+    survey: () => inTurn(() => surveyTopology(site)),
+  };
+  return topologyMethods(
+    changes,
+    (node) => host.node(node),
+    (line) => host.simulation.trace(() => line),
+  );
+}
+
+export function siteOf(host: MeshHost): Site {
+  return {
+    members: () =>
+      host.nodes.map((client) => {
+        const { name, nodeId: id } = client;
+        return { name, id, client, settings: host.settings(name), isUp: host.simulated(name).isReady };
+      }),
+    connect: async (from, to) => void (await from.client.connect({ nodeId: to.id })),
+    fund: async ({ name }, amountSat) => void host.simulation.chain.fund([coinFor(host, name, amountSat)]),
+    async mine(blocks) {
+      await host.simulation.mine(blocks);
+      await spreadGossip(host);
+    },
+    async until(what, missing) {
+      for (let waitedMs = 0; ; waitedMs += STEP_MS) {
+        const lack = await missing();
+        if (lack === undefined) return;
+        if (waitedMs >= PATIENCE_MS) throw new MeshError('timeout', `waited in vain until ${what}: ${lack}`);
+        await host.simulation.runFor(STEP_MS);
+        await spreadGossip(host);
+      }
+    },
   };
 }

@@ -1,18 +1,21 @@
 /** Gives a test the methods of a mesh over a cluster of processes. Each is a command of the cluster's control. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitForChain } from '../../cluster/funding.ts';
+import type { ClusterSnapshots } from '../../cluster/snapshots/snapshots.ts';
 import type { SavedMesh } from '../../cluster/snapshots/unpack.ts';
+import { linkText } from '../../link-shaping/text.ts';
+import { oneAtATime } from '../../topology/site.ts';
 import type { Topology } from '../../topology/topology.ts';
 import { chainCommands } from '../chain-commands.ts';
 import { holdCommands } from '../hold-commands.ts';
-import { assertDuration } from '../mesh-error.ts';
-import type { NodeName, TestMesh } from '../test-mesh.ts';
+import { linkCommands, type LinkCommands } from '../link-commands.ts';
+import { assertDuration, unknownSnapshot } from '../mesh-error.ts';
+import { writeMeshFile } from '../mesh-file.ts';
+import type { NodeName, Snapshot, SnapshotCommands, TestMesh } from '../test-mesh.ts';
 import { topologyMethods } from '../topology-methods.ts';
 import { faultsOf, openingBooks } from './faults.ts';
 import { ProcessHost, type ProcessOptions } from './host.ts';
-import { processLinks } from './links.ts';
 import { settle } from './settle.ts';
-import { snapshotCommands } from './snapshots.ts';
 
 export async function startOnProcesses(origin: Topology | SavedMesh, options: ProcessOptions): Promise<TestMesh> {
   const host = await ProcessHost.start(origin, options);
@@ -80,5 +83,44 @@ export async function processMesh(host: ProcessHost): Promise<TestMesh> {
     faults: async () => [...host.crashes, ...(await faultsOf(host.cluster, books))],
     story: () => host.story(),
     stop: () => host.stop(),
+  };
+}
+
+// Gives a mesh on processes its commands for links.
+
+function processLinks(host: ProcessHost): LinkCommands {
+  return linkCommands({
+    nameOf: (node) => host.node(node).name,
+    list: () => host.cluster.links.list(),
+    async change(edit) {
+      await host.control.onLinks([], edit);
+      const lines = host.cluster.links.list().map((link) => `${link.a} – ${link.b}: ${linkText(link)}`);
+      host.tell(lines.length === 0 ? 'all links are plain' : `the links are now ${lines.join(' | ')}`);
+    },
+  });
+}
+
+function snapshotCommands(host: ProcessHost): SnapshotCommands {
+  const own = new WeakSet<Snapshot>();
+  const inOrder = oneAtATime();
+  const run = <Result>(line: string, command: (snapshots: ClusterSnapshots) => Promise<Result>): Promise<Result> =>
+    inOrder(() => {
+      const { snapshots } = host.dashboard;
+      if (snapshots === undefined) throw new TypeError('expected a cluster that takes snapshots');
+      host.tell(line);
+      return command(snapshots);
+    });
+  return {
+    async snapshot() {
+      const snapshot = { id: (await run('a snapshot is taken', (snapshots) => snapshots.take())).id };
+      own.add(snapshot);
+      return snapshot;
+    },
+    async revert(snapshot) {
+      if (!own.has(snapshot)) throw unknownSnapshot();
+      await run(`all goes back to snapshot ${snapshot.id}`, (snapshots) => snapshots.revert(snapshot.id));
+      host.crashes.length = 0;
+    },
+    save: async (path) => writeMeshFile(path, await run('the mesh is saved', (snapshots) => snapshots.image())),
   };
 }

@@ -2,10 +2,37 @@
 import { EventEmitter } from 'node:events';
 // A test may fake the global timers, which would then never end a delay.
 import { clearTimeout, setTimeout } from 'node:timers';
+import type { z } from 'zod';
+import type { payment } from '../../../api/contract/payments.ts';
 import { contract, type MethodName } from '../../../features/all/contract.ts';
 import type { TestMesh, TestNode } from '../test-mesh.ts';
 import type { Fault, FaultDice } from './faults.ts';
-import { beforeItsEnd, type PaymentJson } from './stuck-payment.ts';
+
+// Shows a payment that has ended as it was a moment before its end.
+
+export type PaymentJson = z.input<typeof payment>;
+
+/**
+ * Returns the answer that the node gives if the call's time is up before the last attempt ends. Returns undefined if
+ * the payment was never in flight during the call.
+ */
+function beforeItsEnd(ended: PaymentJson): PaymentJson | undefined {
+  const last = ended.attempts.at(-1);
+  if (last === undefined || ended.status === 'inFlight' || ended.alreadyPaid === true) return undefined;
+  const attempts = ended.attempts.map((attempt) =>
+    attempt === last || attempt.status === 'succeeded'
+      ? { status: 'inFlight' as const, route: attempt.route, learnt: [] }
+      : attempt,
+  );
+  const feeMsat = attempts.reduce(
+    (sum, { status, route }) => (status === 'inFlight' ? sum + BigInt(route.feeMsat) : sum),
+    0n,
+  );
+  const known = Object.entries(ended).filter(([field]) => !KNOWN_AT_THE_END.has(field));
+  return { ...(Object.fromEntries(known) as PaymentJson), status: 'inFlight', feeMsat: String(feeMsat), attempts };
+}
+
+const KNOWN_AT_THE_END = new Set(['preimage', 'failure', 'finishedAt', 'finishedAtIso']);
 
 /** A late event and a stuck payment take this much real time. */
 const DELAY_MS = 200;

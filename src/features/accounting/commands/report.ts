@@ -4,16 +4,25 @@ import { exitStatus, NotDoneError, UsageError } from '../../../cli/exit.ts';
 import { writeNamedFile } from '../../../cli/files.ts';
 import { createProgress, showing, type Progress } from '../../../cli/follow.ts';
 import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
+import { formatMsat } from '../../../common/amounts.ts';
 import { timeInZone } from '../../../common/local-time.ts';
-import { harmless, json } from '../../../common/text.ts';
+import { harmless, json, list, paragraph, section, table } from '../../../common/text.ts';
 import { createClient, type Client, type Input } from '../../../sdk/client/client.ts';
 import { contract } from '../../all/contract.ts';
 import { entriesCsv, sumsCsv } from './csv.ts';
 import { BOOKS_EXAMPLE, type Grouping } from './options.ts';
 import { booksPage, MOST_ENTRIES } from './page.ts';
 import { readPeriod, type PeriodOptions, type ZonedPeriod } from './period.ts';
-import { verdictOf, type Entry, type Summary } from './tables.ts';
-import { booksText } from './text.ts';
+import {
+  headOf,
+  notesOf,
+  tablesOf,
+  verdictOf,
+  type BookCell,
+  type BookTable,
+  type Entry,
+  type Summary,
+} from './tables.ts';
 
 interface BooksOptions extends PeriodOptions {
   readonly html?: true;
@@ -107,4 +116,23 @@ async function firstOf(pages: AsyncIterable<readonly Entry[]>): Promise<Entry[]>
     if (first.length >= MOST_ENTRIES) break;
   }
   return first.slice(0, MOST_ENTRIES);
+}
+
+// Shows the sums of the books in a terminal.
+
+function booksText(summary: Summary, period: ZonedPeriod): string {
+  const notes = notesOf(summary);
+  return [
+    list(headOf(summary, period)),
+    ...Object.values(tablesOf(summary)).map(tableText),
+    ...(notes.length === 0 ? [] : [section('Notes', notes.map(paragraph).join('\n'))]),
+    verdictOf(summary),
+  ].join('\n\n');
+}
+
+function tableText({ title, columns, rows, total }: BookTable): string {
+  const shown = (cell: BookCell) => (typeof cell === 'bigint' ? formatMsat(cell) : cell);
+  const lines = [...rows, ...(total === undefined ? [] : [total])].map((row) => row.map(shown));
+  const titles = columns.map((column) => column.toUpperCase());
+  return section(`${title}, in sat`, table(titles, lines, 'nothing'));
 }

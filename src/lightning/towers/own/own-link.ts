@@ -25,7 +25,6 @@ import type { LinkOptions } from '../cover-options.ts';
 import type { LinkStatus, TowerLink } from '../tower-link.ts';
 import type { TowerCheck } from '../tower-store.ts';
 import { drillCommitment, drillFailure, LAG_BLOCKS } from './drill.ts';
-import { sayFarewell } from './farewell.ts';
 import { addStandings, helloOf, nodeKeyOf } from './greeting.ts';
 import { isWatchable, TowerKnowledge, type Batch } from './tower-knowledge.ts';
 
@@ -267,4 +266,35 @@ export class OwnLink implements TowerLink {
     this.#cancelDrillTimer();
     this.#cancelDrillTimer = clock.setTimer(delayMs, () => this.#send({ type: 'drillDue' }));
   }
+}
+
+/**
+ * Has a tower delete the node's channels, and returns whether it has confirmed that. The connection is for this alone,
+ * so that it also works with a tower that refuses every cover.
+ */
+async function sayFarewell(options: LinkOptions): Promise<boolean> {
+  const { transport, tower, clock } = options;
+  const ending = new AbortController();
+  const standings: ChannelStanding[] = [];
+  let connection: TowerConnection | undefined;
+  const confirmed = new Promise<boolean>((resolve) => {
+    const take: ConnectionTaker = (made) => {
+      connection = made;
+      made.send([encodeOwnMessage(helloOf(options))]);
+      const onMessage = (bytes: Uint8Array): void => {
+        const message = decodeOwnMessage(bytes);
+        if (message.type !== 'standing') return resolve(message.type === 'covered');
+        if (!addStandings(standings, message)) return;
+        const knowledge = new TowerKnowledge(options);
+        knowledge.compare(standings);
+        made.send(knowledge.farewell().map(encodeOwnMessage));
+      };
+      return { onMessage, onEnd: () => resolve(false) };
+    };
+    transport.dial(tower.address, nodeKeyOf(options), ending.signal, take).catch(() => resolve(false));
+  });
+  const isConfirmed = await answerWithin(clock, ANSWER_MS, confirmed);
+  ending.abort();
+  await connection?.close();
+  return isConfirmed === true;
 }

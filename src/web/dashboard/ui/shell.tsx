@@ -1,4 +1,5 @@
 /** Shows the frame around every view: the links, the state of the node, and the node's name. */
+import { effect, signal } from '@preact/signals';
 import { labelOf } from '../../../devnet/cluster/choices.ts';
 import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
 import { connection } from '../api/events.ts';
@@ -11,7 +12,6 @@ import { rights } from '../state/rights.ts';
 import { Badge, type Tone } from './badge.tsx';
 import { isOffered, sectionOf, sections } from './pages.ts';
 import { SearchForm } from './search-form.tsx';
-import { ThemeChooser } from './theme.tsx';
 import { clearToasts } from './toasts.tsx';
 
 export function Header() {
@@ -161,3 +161,36 @@ export function LostNotice() {
 }
 
 export const homeHref = (): string => hrefOf({ view: 'overview' });
+
+const KEY = 'runnel-theme';
+const themes = ['auto', 'light', 'dark'] as const;
+type Theme = (typeof themes)[number];
+
+const stored = localStorage.getItem(KEY);
+const theme = signal<Theme>(themes.find((known) => known === stored) ?? 'auto');
+
+effect(() => {
+  localStorage.setItem(KEY, theme.value);
+  document.documentElement.dataset.theme = theme.value;
+});
+
+const titles: Readonly<Record<Theme, string>> = { auto: 'Auto', light: 'Light', dark: 'Dark' };
+
+function ThemeChooser() {
+  return (
+    <select
+      class="quiet"
+      aria-label="Colours"
+      value={theme.value}
+      onChange={({ currentTarget }) => {
+        theme.value = currentTarget.value as Theme;
+      }}
+    >
+      {themes.map((known) => (
+        <option key={known} value={known}>
+          {titles[known]}
+        </option>
+      ))}
+    </select>
+  );
+}

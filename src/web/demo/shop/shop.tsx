@@ -2,8 +2,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { formatMsat } from '../../../common/amounts.ts';
 import { payer } from '../../../sdk/pay/payer.ts';
 import type { Address } from './address.ts';
-import { Live } from './live.tsx';
-import { Ware } from './ware.tsx';
+import { Readings, type Reading } from './readings.tsx';
+import { Card, Ware, type WareProps } from './ware.tsx';
 
 /** A page of a shop. All that it needs to pay is the line with `payer`. */
 export function Shop({ node, token, names, dashboard }: Address) {
@@ -69,5 +69,46 @@ export function Shop({ node, token, names, dashboard }: Address) {
         </p>
       )}
     </main>
+  );
+}
+
+/** This many readings are drawn. */
+const KEPT = 60;
+
+/** Weather that costs something while it flows. */
+function Live({ title, price, path, fetch, onEnd }: WareProps) {
+  const [readings, setReadings] = useState<readonly Reading[]>([]);
+  const [problem, setProblem] = useState<string>();
+  const [stop, setStop] = useState<AbortController>();
+  const listen = async (): Promise<void> => {
+    const controller = new AbortController();
+    setStop(controller);
+    setProblem(undefined);
+    try {
+      const { body } = await fetch(path, { signal: controller.signal });
+      const reader = body?.getReader();
+      const decoder = new TextDecoder();
+      let rest = '';
+      for (let part = await reader?.read(); part?.done === false; part = await reader?.read()) {
+        const lines = (rest + decoder.decode(part.value, { stream: true })).split('\n');
+        rest = lines.pop() ?? '';
+        const heard = lines.map((line) => JSON.parse(line) as Reading);
+        setReadings((before) => [...heard.toReversed(), ...before].slice(0, KEPT));
+      }
+    } catch (error) {
+      if (!controller.signal.aborted) setProblem((error as Error).message);
+    } finally {
+      setStop(undefined);
+      await onEnd();
+    }
+  };
+  return (
+    <Card title={title} price={price}>
+      <button type="button" onClick={() => (stop === undefined ? void listen() : stop.abort())}>
+        {stop === undefined ? 'Listen' : 'Stop'}
+      </button>
+      {problem !== undefined && <p role="alert">{problem}</p>}
+      <Readings readings={readings} />
+    </Card>
   );
 }

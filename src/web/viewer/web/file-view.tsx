@@ -1,20 +1,26 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
+import { sumOf, toMsat } from '../../../../protocols/units.ts';
+import { pastedWord } from '../../../common/input/clean.ts';
 import { localTime } from '../../../common/local-time.ts';
 import { isContradiction } from '../../../features/audit/report-words.ts';
-import { harmless } from '../../dashboard/lib/text.ts';
+import type { AuditedFunding } from '../../../features/audit/splice-record.ts';
+import { counted, harmless } from '../../dashboard/lib/text.ts';
 import { Sat } from '../../dashboard/ui/amount.tsx';
-import { ChannelState } from '../../dashboard/ui/badge.tsx';
-import { Facts, Panel } from '../../dashboard/ui/panel.tsx';
+import { Badge, ChannelState, type Tone } from '../../dashboard/ui/badge.tsx';
+import { Id } from '../../dashboard/ui/id.tsx';
+import { Pager } from '../../dashboard/ui/pager.tsx';
+import { Facts, Panel, Table, type ColumnTitle } from '../../dashboard/ui/panel.tsx';
+import { SequenceLink } from '../../dashboard/ui/sequence-link.tsx';
 import type { Ends } from '../../dashboard/views/channel/both-ends.tsx';
 import { History } from '../../dashboard/views/channel/history.tsx';
 import { Moments } from '../../dashboard/views/channel/moments.ts';
 import { shownThen } from '../../dashboard/views/channel/shown.ts';
 import { focusSlider } from '../../dashboard/views/channel/timeline.tsx';
 import { useLoaded } from '../../dashboard/views/channel/use-loaded.ts';
-import { Fundings } from './fundings.tsx';
+import { OutcomeBadge } from '../../dashboard/views/sequence/outcome-badge.tsx';
+import type { ListedPayment } from '../payment-list.ts';
 import type { Inspection, OpenFile } from './inspection.ts';
-import { Payments } from './payments.tsx';
 
 function endsOf({ files, verdict }: Inspection, file: OpenFile): Ends | string {
   const other = files.value.find(({ channelId, nodeId }) => channelId === file.channelId && nodeId === file.peerId);
@@ -111,5 +117,132 @@ export function FileView(props: {
         </Panel>
       )}
     </>
+  );
+}
+
+const TONES: Readonly<Record<AuditedFunding['status'], Tone>> = {
+  former: 'idle',
+  current: 'good',
+  signing: 'warn',
+  pending: 'busy',
+  confirmed: 'busy',
+};
+
+const HEAD: readonly ColumnTitle[] = [
+  'Made by',
+  'Entry',
+  'Output',
+  'Short channel id',
+  { number: 'We added' },
+  { number: 'The peer added' },
+  { number: 'Our fee' },
+  { number: 'Capacity' },
+  'Status',
+];
+
+/** Lists the fundings of a spliced channel. Each splice leads to the entry in which its transaction was complete. */
+function Fundings(props: {
+  readonly fundings: readonly AuditedFunding[];
+  readonly onEntry: (sequence: number) => void;
+}) {
+  const { fundings, onEntry } = props;
+  return (
+    <Panel title="Fundings">
+      <div class="stack">
+        <p class="muted">
+          Each splice spends the funding before it. Amounts are in sat, and a negative one left the channel. Of several
+          pending splices, only one can confirm.
+        </p>
+        <Table label="Table of fundings" head={HEAD}>
+          {fundings.map(({ outpoint, sequence, ...funding }, place) => (
+            <tr key={place}>
+              <th scope="row">{place === 0 ? 'the opening' : 'a splice'}</th>
+              <td>
+                {sequence !== undefined && (
+                  <button type="button" class="quiet" onClick={() => onEntry(sequence)}>
+                    {sequence}
+                  </button>
+                )}
+              </td>
+              <td>
+                <Id of={outpoint} what="funding output" />
+              </td>
+              <td>{funding.shortChannelId}</td>
+              <Amount sat={funding.nodeContributionSat} />
+              <Amount sat={funding.peerContributionSat} />
+              <Amount sat={funding.nodeFeeSat} />
+              <Amount sat={funding.capacitySat} />
+              <td>
+                <Badge tone={TONES[funding.status]}>{funding.status}</Badge>
+              </td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+    </Panel>
+  );
+}
+
+const Amount = ({ sat }: { readonly sat: string | undefined }) => (
+  <td class="number">{sat !== undefined && <Sat msat={toMsat(BigInt(sat))} unit={false} />}</td>
+);
+
+const PAGE = 25;
+const PAID: ReadonlySet<ListedPayment['outcome']> = new Set(['paid', 'claimed']);
+
+/** Lists the HTLCs of a file, with their sums. Each leads to the entry that added it, and to its sequence. */
+function Payments(props: {
+  readonly payments: readonly ListedPayment[];
+  readonly onEntry: (sequence: number) => void;
+}) {
+  const { payments, onEntry } = props;
+  const offset = useSignal(0);
+  const wanted = useSignal('');
+  useEffect(() => void (offset.value = 0), [wanted.value]);
+  const found = payments.filter(({ paymentHash }) => paymentHash.startsWith(wanted.value));
+  const paid = (direction: ListedPayment['direction']) => {
+    const all = payments.filter((each) => each.direction === direction && PAID.has(each.outcome));
+    return (
+      <>
+        <Sat msat={sumOf(all.map(({ amountMsat }) => amountMsat))} /> in {counted(all.length, 'HTLC')}
+      </>
+    );
+  };
+  return (
+    <Panel title="Payments">
+      <div class="stack">
+        <Facts pairs={{ 'We paid the peer': paid('offered'), 'The peer paid us': paid('received') }} />
+        <input
+          class="screen-only"
+          type="search"
+          aria-label="Payment hash, or its first digits"
+          placeholder="Payment hash, or its first digits"
+          onInput={({ currentTarget }) => (wanted.value = pastedWord(currentTarget.value).toLowerCase())}
+        />
+        <Table label="Table of payments" head={['Entry', 'When', 'From', { number: 'Sat' }, 'Payment hash', 'End']}>
+          {found.slice(offset.value, offset.value + PAGE).map((payment, index) => (
+            <tr key={index}>
+              <th scope="row">
+                <button type="button" class="quiet" onClick={() => onEntry(payment.sequence)}>
+                  {payment.sequence}
+                </button>
+              </th>
+              <td>{localTime(payment.timeMs)}</td>
+              <td>{payment.direction === 'offered' ? 'us' : 'the peer'}</td>
+              <td class="number">
+                <Sat msat={payment.amountMsat} unit={false} />
+              </td>
+              <td>
+                <Id of={payment.paymentHash} what="payment hash" /> <SequenceLink paymentHash={payment.paymentHash} />
+              </td>
+              <td>
+                <OutcomeBadge outcome={payment.outcome} />
+              </td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+      <Pager offset={offset} size={PAGE} total={found.length} back="Earlier" on="Later" />
+    </Panel>
   );
 }

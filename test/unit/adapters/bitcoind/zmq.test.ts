@@ -3,8 +3,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import fc from 'fast-check';
 import { concat, fromString } from 'uint8arrays';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { endpointOf, zmqBlockNotices } from '../../../../src/adapters/bitcoind/block-notices.ts';
-import { subscribe } from '../../../../src/adapters/bitcoind/zmq.ts';
+import { endpointOf, subscribe, zmqBlockNotices } from '../../../../src/adapters/bitcoind/block-notices.ts';
 import { OPENING, SubscriberReader, ZmqError, subscription } from '../../../../src/adapters/bitcoind/zmtp.ts';
 import type { ChainRpc } from '../../../../src/bitcoin/chain/chain.ts';
 import { ChainRpcError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';

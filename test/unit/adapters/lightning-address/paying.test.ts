@@ -1,8 +1,7 @@
 /** Whole nodes pay what an address leads to, and prove what they paid. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
-import { payApi } from '../../../../src/api/answers/payments/pay-api.ts';
-import { payerProofApi } from '../../../../src/api/answers/payments/payer-proof-api.ts';
+import { payApi, payerProofApi } from '../../../../src/api/answers/payments/pay-api.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { Hangup } from '../../../../src/common/hangup.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';

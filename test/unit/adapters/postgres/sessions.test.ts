@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PostgresConnection } from '../../../../src/adapters/postgres/connection.ts';
 import { tlsSettingsOf } from '../../../../src/adapters/postgres/tls-settings.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
-import { checkFailover } from '../../../../src/daemon/doctor/failover-check.ts';
+import { checkFailover } from '../../../../src/daemon/doctor/examine.ts';
 import { Connection } from '../../../../src/sdk/paywall/postgres/connection.ts';
 import { openPostgresStore } from '../../../../src/sdk/paywall/postgres/postgres-store.ts';
 import { hasPostgres, PostgresServer } from '../../../harness/postgres/postgres.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { watchStart } from '../../../../src/daemon/failover/fitness.ts';
+import { watchStart } from '../../../../src/daemon/failover/start-failover.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 
 it.each([

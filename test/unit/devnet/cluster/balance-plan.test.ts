@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { planOnBalances } from '../../../../src/devnet/cluster/balance-plan.ts';
+import { planOnBalances } from '../../../../src/devnet/cluster/run.ts';
 import type { NodeSnapshot } from '../../../../src/devnet/cluster/snapshot.ts';
 import { HashSeeded } from '../../../../src/devnet/testing/seeded.ts';
 

@@ -1,7 +1,6 @@
 /** Shows that the checks of a mesh on processes find a single millisatoshi. */
 import { describe, expect, it } from 'vitest';
-import { chainFaults } from '../../../../src/devnet/testing/processes/chain-faults.ts';
-import { bookOf, channelFaults, paymentFaults } from '../../../../src/devnet/testing/processes/faults.ts';
+import { bookOf, chainFaults, channelFaults, paymentFaults } from '../../../../src/devnet/testing/processes/faults.ts';
 import type { Holdings } from '../../../../src/devnet/testing/processes/holdings.ts';
 
 function holdings(name: string, peer: string, localMsat: bigint, remoteMsat: bigint, gainedMsat: bigint): Holdings {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createChainLog } from '../../../../src/devnet/regtest/chain-log.ts';
+import { createChainLog } from '../../../../src/devnet/regtest/program.ts';
 
 it("the chain's log is readable on a terminal, and JSON for programs", () => {
   const [shown, read] = [true, false].map((isTTY) => {

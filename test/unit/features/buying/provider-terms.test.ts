@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { decodeMessage, encodeMessage } from '../../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
-import { renderQuotes } from '../../../../src/features/buying/commands/text.ts';
+import { renderQuotes } from '../../../../src/features/buying/commands.ts';
 import { lie } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 

@@ -7,7 +7,7 @@ import type { Token } from '../../../../src/api/tokens/token.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { contract, type Input } from '../../../../src/features/all/contract.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
-import { renderInbox, renderSent } from '../../../../src/features/mail/commands/text.ts';
+import { renderInbox, renderSent } from '../../../../src/features/mail/commands.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 
 let mesh: Mesh;

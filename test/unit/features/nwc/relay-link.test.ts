@@ -3,8 +3,8 @@ import type { NostrEvent } from 'nostr-tools/pure';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { RelayLink, type Listener } from '../../../../src/features/nwc/relay-link.ts';
+import { JOBS, MAX_WAITING, WorkQueue } from '../../../../src/features/nwc/service.ts';
 import type { RelayHandlers } from '../../../../src/features/nwc/transport.ts';
-import { JOBS, MAX_WAITING, WorkQueue } from '../../../../src/features/nwc/work-queue.ts';
 
 const eventOf = (id: string) => ({ id, pubkey: 'wallet' }) as NostrEvent;
 

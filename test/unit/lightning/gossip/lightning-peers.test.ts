@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
-import { graphSyncOf } from '../../../../src/api/answers/graph-sync-view.ts';
+import { graphSyncOf } from '../../../../src/api/answers/info-api.ts';
 import { end, range } from '../../../harness/gossip/sync-pair.ts';
 import {
   announcement,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { updateChecksum } from '../../../../protocols/gossip/update-checksum.ts';
 import { decodeMessage, encodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
 import { defaultGossipLimits } from '../../../../src/lightning/gossip/limits.ts';
-import { NodeRounds } from '../../../../src/lightning/gossip/node-rounds.ts';
+import { NodeRounds } from '../../../../src/lightning/gossip/sync.ts';
 import { NetworkError } from '../../../../src/lightning/network/errors.ts';
 import { end, known, liar, range, setUp } from '../../../harness/gossip/sync-pair.ts';
 import {

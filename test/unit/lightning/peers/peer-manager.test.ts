@@ -14,7 +14,7 @@ import { PeerError } from '../../../../src/lightning/peers/errors.ts';
 import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../../../src/lightning/peers/peer-store.ts';
-import { defaultPeerTiming } from '../../../../src/lightning/peers/peer-timing.ts';
+import { defaultPeerTiming } from '../../../../src/lightning/peers/peer.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import { FakeNetwork, noteLog, settled } from '../../../harness/node/node-parts.ts';
 import { anyMessage } from '../../../harness/wire/arbitraries.ts';

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { holdInvoicesApi } from '../../../../src/api/answers/payments/hold-invoices-api.ts';
+import { holdInvoicesApi } from '../../../../src/api/answers/payments/receive-api.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { contract, type Output } from '../../../../src/features/all/contract.ts';
 import { FakeNet, finish } from '../../../harness/payments/fixtures.ts';

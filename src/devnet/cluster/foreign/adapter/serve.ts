@@ -6,9 +6,12 @@ import { packageVersion } from '../../../../adapters/process/version.ts';
 import { ApiError } from '../../../../api/errors.ts';
 import { EventHub, type NodeEvent } from '../../../../api/events.ts';
 import { startApiServer } from '../../../../daemon/http/server.ts';
-import type { Adapter } from './adapter.ts';
-import { adapterApi } from './api.ts';
+import { methodNames, type Api, type MethodName } from '../../../../features/all/contract.ts';
+import type { Adapter, Methods } from './adapter.ts';
+import { channelMethods } from './channel-methods.ts';
 import { Names } from './names.ts';
+import { nodeMethods } from './node-methods.ts';
+import { paymentMethods } from './payment-methods.ts';
 import { Watcher } from './watcher.ts';
 
 /** The node is asked at these intervals whether it has started, and then what has changed. */
@@ -55,4 +58,29 @@ export async function serve({ dataDir, port, ...node }: ServeOptions): Promise<n
     await sleep(WATCH_MS);
     await watcher.look().catch((error: unknown) => logger.warn(`${title} was not watched: ${String(error)}`));
   }
+}
+
+/** Answers the core of Runnel's API for a node of another implementation, and refuses the rest by name. */
+
+interface AnyMethod {
+  readonly takes: readonly string[];
+  readonly answer: (input: never) => Promise<unknown>;
+}
+
+export function adapterApi(adapter: Adapter): Api {
+  const { alias, title, commandPath } = adapter;
+  const methods: Methods = { ...nodeMethods(adapter), ...channelMethods(adapter), ...paymentMethods(adapter) };
+  const refusal = (what: string, offered: string): ApiError =>
+    new ApiError('refused', 'not_offered', `${alias} runs ${title}, for which Runnel does not offer ${what}`, {
+      hint: `${offered}; for more, use ${title}'s own command line: ${commandPath}`,
+    });
+  const answerOf = (name: MethodName) => async (input: object) => {
+    const method = methods[name] as AnyMethod | undefined;
+    if (method === undefined) throw refusal(`\`${name}\``, `it offers ${Object.keys(methods).sort().join(', ')}`);
+    const given = Object.entries(input).flatMap(([field, value]) => (value === undefined ? [] : [field]));
+    const unknown = given.filter((field) => !method.takes.includes(field));
+    if (unknown.length > 0) throw refusal(`\`${name}\` with ${unknown.join(', ')}`, 'leave that out');
+    return method.answer(input as never);
+  };
+  return Object.fromEntries(methodNames.map((name) => [name, answerOf(name)])) as unknown as Api;
 }

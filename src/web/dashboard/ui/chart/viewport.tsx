@@ -3,7 +3,6 @@ import type { ComponentChildren, RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Point, Size } from '../../../statechart/laid-out.ts';
 import { FONT_SIZE } from '../../../statechart/text.ts';
-import { moveFocus } from './roving.ts';
 
 export const zoomed = (scale: number, factor: number): number => Math.min(3, Math.max(0.2, scale * factor));
 
@@ -83,4 +82,22 @@ export function reveal(frame: HTMLElement | null, selector: string): void {
   const shift = (start: 'left' | 'top', end: 'right' | 'bottom'): number =>
     Math.min(first[start] - outer[start] - 40, Math.max(0, ...boxes.map((box) => box[end] - outer[end] + 40)));
   frame.scrollBy(shift('left', 'right'), shift('top', 'bottom'));
+}
+
+/** Moves the focus among the states of a drawing by the arrow keys, so that the Tab key stops at it only once. */
+function moveFocus(event: KeyboardEvent): void {
+  const states = [...(event.currentTarget as Element).querySelectorAll<SVGGElement>('[data-id]')];
+  const at = states.indexOf(event.target as SVGGElement);
+  const steps: Readonly<Record<string, number>> = {
+    ArrowDown: at + 1,
+    ArrowRight: at + 1,
+    ArrowUp: at - 1,
+    ArrowLeft: at - 1,
+    Home: 0,
+    End: states.length - 1,
+  };
+  const to = steps[event.key];
+  if (at < 0 || to === undefined) return;
+  event.preventDefault();
+  states[Math.max(0, Math.min(states.length - 1, to))]?.focus();
 }

@@ -1,6 +1,8 @@
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { hasClosingTransaction, hasEnded } from '../../../../../machines/channel/lifecycle.ts';
+import type { Msat } from '../../../../../protocols/units.ts';
 import { DOUBT_WARNINGS } from '../../../../common/doubt-warnings.ts';
+import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { RaiseSpliceFee, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
@@ -8,8 +10,10 @@ import { replace, route, routeNode } from '../../api/location.ts';
 import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
+import { Sat } from '../../ui/amount.tsx';
 import { Badge, ChannelState } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
+import { Facts, Panel } from '../../ui/panel.tsx';
 import { Loaded, Warnings } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
@@ -18,9 +22,7 @@ import { History } from './history.tsx';
 import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
 import { FormerFundings, PendingSplice } from './splices.tsx';
-import { Terms } from './terms.tsx';
 import { scrollToSlider } from './timeline.tsx';
-import { useHeldBack } from './use-held-back.ts';
 import { useLoaded } from './use-loaded.ts';
 
 /** Shows one channel, either live or as it was after any entry of its journal. */
@@ -156,4 +158,90 @@ function Head(props: {
       )}
     </div>
   );
+}
+
+// Shows the terms that both sides agreed on when the channel was opened, and their fees for forwarding.
+
+function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Shown }) {
+  const { limits, policies, nodeId, fundingOutpoint, minimumDepth, opener, announced } = detail;
+  const { fundingConfirmations, feeratePerKw } = shown;
+  const capacityMsat = satToMsat(detail.capacitySat);
+  return (
+    <Panel title="Terms">
+      <div class="stack">
+        <Facts
+          pairs={{
+            Peer: <Id of={nodeId} what="node id" />,
+            Funding: fundingOutpoint === undefined ? undefined : <Id of={fundingOutpoint} what="outpoint" />,
+            Confirmations:
+              fundingConfirmations < minimumDepth
+                ? `${fundingConfirmations} of ${minimumDepth}`
+                : `${fundingConfirmations} (${minimumDepth} were needed)`,
+            'Opened by': opener === 'local' ? 'us' : 'the peer',
+            Announced: announced ? 'yes' : 'no',
+            'Alias that we made': detail.localScidAlias,
+            'Alias that the peer made': detail.remoteScidAlias,
+            'Commitment feerate': `${feeratePerKw} sat/kw`,
+          }}
+        />
+        <div class="grid">
+          <Side title="We ask" capacityMsat={capacityMsat} limits={limits.local} policy={policies.local} />
+          {limits.remote !== undefined && (
+            <Side title="The peer asks" capacityMsat={capacityMsat} limits={limits.remote} policy={policies.remote} />
+          )}
+        </div>
+      </div>
+    </Panel>
+  );
+}
+
+interface SideProps {
+  readonly title: string;
+  readonly capacityMsat: Msat;
+  readonly limits: Detail['limits']['local'];
+  readonly policy: Detail['policies']['local'] | undefined;
+}
+
+function Side({ title, capacityMsat, limits, policy }: SideProps) {
+  const inFlightMsat = msatOf(limits.maxHtlcValueInFlightMsat);
+  const following = policy?.followsBalance;
+  return (
+    <div>
+      <h3>{title}</h3>
+      <Facts
+        pairs={{
+          'Dust limit': <Sat msat={satToMsat(limits.dustLimitSat)} />,
+          'Reserve to keep': <Sat msat={satToMsat(limits.channelReserveSat)} />,
+          'HTLC at least': <Sat msat={msatOf(limits.htlcMinimumMsat)} />,
+          'In flight at most': inFlightMsat > capacityMsat ? 'no limit' : <Sat msat={inFlightMsat} />,
+          'HTLCs at most': limits.maxAcceptedHtlcs,
+          'Delay of own money': `${limits.toSelfDelay} blocks`,
+          'Forwarding fee': policy && (
+            <>
+              <Sat msat={msatOf(policy.feeBaseMsat)} /> + {policy.feeProportionalMillionths} ppm
+            </>
+          ),
+          'Follows the balance':
+            following &&
+            `${following.minPpm} to ${following.maxPpm} ppm, step ${following.step} of ${following.numSteps}`,
+          'CLTV delta': policy && `${policy.cltvExpiryDelta} blocks`,
+        }}
+      />
+    </div>
+  );
+}
+
+const LONGEST_MS = 1_000;
+
+/** Returns the previous value until what belongs to the new one is ready, but for a second at most. */
+function useHeldBack<Value>(value: Value, isReady: boolean): Value {
+  const shown = useRef(value);
+  const [isOverdue, setOverdue] = useState(false);
+  if (isReady || isOverdue) shown.current = value;
+  useEffect(() => {
+    if (isReady) return setOverdue(false);
+    const timer = setTimeout(() => setOverdue(true), LONGEST_MS);
+    return () => clearTimeout(timer);
+  }, [isReady]);
+  return shown.current;
 }

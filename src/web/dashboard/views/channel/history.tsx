@@ -1,23 +1,26 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { harmless } from '../../lib/text.ts';
+import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
+import { partId } from '../../../../devnet/cluster/dashboard-route.ts';
+import { harmless, shortId } from '../../lib/text.ts';
+import { BalanceBar, Sat } from '../../ui/amount.tsx';
+import { words } from '../../ui/badge.tsx';
+import { ChartView } from '../../ui/chart/chart-view.tsx';
+import { Id } from '../../ui/id.tsx';
+import { Facts, Panel, Table } from '../../ui/panel.tsx';
 import { Problem, Waiting } from '../../ui/states.tsx';
-import { Balances } from './balances.tsx';
 import { BothEnds, type Ends } from './both-ends.tsx';
 import { Choice } from './choice.tsx';
 import { ClosingTree } from './closing-tree.tsx';
-import { Commitments } from './commitments.tsx';
+import './channel.css';
+import './stage.css';
 import { Entry } from './entry.tsx';
 import { Htlcs } from './htlcs.tsx';
-import { Outputs } from './outputs.tsx';
-import type { Shown } from './shown.ts';
+import type { Detail, Shown } from './shown.ts';
 import { Story } from './story.tsx';
 import { Summary, type Told } from './summary/summary.tsx';
 import { focusSlider, Timeline, type TimelineProps } from './timeline.tsx';
 import { Transitions } from './transitions.tsx';
-import { Why } from './why.tsx';
-import './channel.css';
-import './stage.css';
 
 const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', ends: 'Both ends' };
 
@@ -91,5 +94,158 @@ function State({ shown }: { readonly shown: Shown }) {
       {shown.outputs.length > 0 && <Outputs outputs={shown.outputs} />}
       {shown.commitments !== undefined && <Commitments commitments={shown.commitments} />}
     </>
+  );
+}
+
+/** Shows what each side has, and the HTLCs between them. */
+function Balances({ shown }: { readonly shown: Shown }) {
+  const { localMsat, remoteMsat, capacitySat, htlcs } = shown;
+  const [local, remote, capacity] = [msatOf(localMsat), msatOf(remoteMsat), satToMsat(capacitySat)];
+  const inFlight = capacity - local - remote;
+  return (
+    <Panel title="Balances" id={partId('balances')} class="balances">
+      <BalanceBar
+        localMsat={local}
+        remoteMsat={remote}
+        capacityMsat={capacity}
+        label={`${formatWholeSat(local)} sat ours, ${formatWholeSat(remote)} sat theirs`}
+      />
+      <p class="ends">
+        <span>
+          ours <Sat msat={local} />
+        </span>
+        {inFlight > 0n && htlcs.length > 0 && (
+          <span class="muted">
+            in {htlcs.length} {htlcs.length === 1 ? 'HTLC' : 'HTLCs'} <Sat msat={inFlight} />
+          </span>
+        )}
+        <span>
+          theirs <Sat msat={remote} />
+        </span>
+      </p>
+    </Panel>
+  );
+}
+
+type Both = NonNullable<Shown['commitments']>;
+
+/** Shows both commitment transactions, and who can spend each output. */
+function Commitments({ commitments: { local, remote } }: { readonly commitments: Both }) {
+  return (
+    <div class="grid" id={partId('commitments')}>
+      <CommitmentPanel title="Our commitment" owner="ours" other="theirs" commitment={local} />
+      <CommitmentPanel title="Their commitment" owner="theirs" other="ours" commitment={remote} />
+    </div>
+  );
+}
+
+function CommitmentPanel(props: {
+  readonly title: string;
+  readonly owner: string;
+  readonly other: string;
+  readonly commitment: Both['local'];
+}) {
+  const { title, owner, other, commitment } = props;
+  const { commitmentNumber, toLocalMsat, toRemoteMsat, feeSat, feeratePerKw, numTrimmed, outputs, txid } = commitment;
+  return (
+    <Panel title={title} aside={<span class="muted">number {commitmentNumber}</span>}>
+      <Facts
+        pairs={{
+          [owner]: <Sat msat={msatOf(toLocalMsat)} />,
+          [other]: <Sat msat={msatOf(toRemoteMsat)} />,
+          Fee: <Sat msat={satToMsat(feeSat)} />,
+          Feerate: `${feeratePerKw} sat/kw`,
+          'HTLCs too small for an output': numTrimmed === 0 ? undefined : numTrimmed,
+          Transaction: txid === undefined ? undefined : <Id of={txid} what="txid" />,
+        }}
+      />
+      <ol class="outputs" aria-label={`Outputs of ${title.toLowerCase()}`}>
+        {outputs.map(({ index, kind, amountSat, words }) => (
+          <li key={index}>
+            <p>
+              <span class="muted">{index}</span> <strong>{kind.replaceAll('_', ' ')}</strong>
+              <Sat msat={satToMsat(amountSat)} />
+            </p>
+            <p class="muted">{words}</p>
+          </li>
+        ))}
+      </ol>
+    </Panel>
+  );
+}
+
+type WatchedOutput = Shown['outputs'][number] & { readonly text?: string };
+
+/** Shows the outputs of an ended channel that concern us, each with the chart that resolves it. */
+function Outputs({ outputs }: { readonly outputs: readonly WatchedOutput[] }) {
+  const opened = useSignal<number | undefined>(undefined);
+  return (
+    <Panel title="Outputs on chain">
+      <Table
+        label="Outputs on chain"
+        head={['Output', { number: 'Amount' }, 'State', 'What it waits for', 'Where', 'Chart']}
+      >
+        {outputs.map(({ what, amountSat, state, text, outpoint, chart }, index) => {
+          const isOpen = opened.value === index;
+          return [
+            <tr key={index}>
+              <th scope="row">{what}</th>
+              <td class="number">
+                <Sat msat={satToMsat(amountSat)} />
+              </td>
+              <td>{words(state)}</td>
+              <td class="wide">{text}</td>
+              <td>{outpoint !== undefined && <Id of={outpoint} what="outpoint" />}</td>
+              <td>
+                <button
+                  type="button"
+                  aria-expanded={isOpen}
+                  onClick={() => (opened.value = isOpen ? undefined : index)}
+                >
+                  {isOpen ? 'Hide' : 'Show'}
+                </button>
+              </td>
+            </tr>,
+            isOpen && (
+              <tr key={`${index} chart`}>
+                <td colSpan={6} class="inner">
+                  <ChartView name={chart} value={state} label={`Statechart of the output: ${what}`} />
+                </td>
+              </tr>
+            ),
+          ];
+        })}
+      </Table>
+    </Panel>
+  );
+}
+
+/** Says in a sentence why the channel ended, and shows the evidence. */
+function Why({
+  why,
+  onEntry,
+}: {
+  readonly why: NonNullable<Detail['why']>;
+  readonly onEntry: (sequence: number) => void;
+}) {
+  return (
+    <Panel title="Why it closed" class="why">
+      <p>
+        <strong>{harmless(why.text, 600)}</strong>
+      </p>
+      <ul class="evidence">
+        {why.evidence.map(({ text, sequence, txid }, index) => (
+          <li key={index}>
+            {harmless(text, 400)}
+            {sequence !== undefined && (
+              <button type="button" class="link" onClick={() => onEntry(sequence)}>
+                entry {sequence}
+              </button>
+            )}
+            {txid !== undefined && <span class="mono muted"> {shortId(txid)}</span>}
+          </li>
+        ))}
+      </ul>
+    </Panel>
   );
 }

@@ -4,9 +4,6 @@
 import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
 import { share } from '../../../../common/short-amounts.ts';
 import { drawLabels } from './draw-labels.ts';
-import { drawSlowLinks } from './draw-links.ts';
-import { drawRoute } from './draw-route.ts';
-import { drawWatches } from './draw-watches.ts';
 import { endsOf, pointAlong, radiusOf } from './geometry.ts';
 import type { Label } from './label-board.ts';
 import type { ChannelLook } from './model.ts';
@@ -171,4 +168,82 @@ function cross(context: CanvasRenderingContext2D, x: number, y: number, size: nu
   context.moveTo(x + size, y - size);
   context.lineTo(x - size, y + size);
   context.stroke();
+}
+
+// Draws a band under each link that a cluster has slowed down.
+
+function drawSlowLinks(context: CanvasRenderingContext2D, { channels, transform, palette }: Frame): void {
+  context.strokeStyle = palette.warn;
+  context.globalAlpha = 0.25;
+  for (const placed of channels) {
+    const { shape } = placed.channel.link ?? {};
+    if (shape === undefined) continue;
+    const [x1, y1, x2, y2] = endsOf(placed, transform);
+    context.lineWidth = 5 + 4 * Math.log10(1 + shape.latencyMs);
+    context.beginPath();
+    context.moveTo(x1, y1);
+    context.lineTo(x2, y2);
+    context.stroke();
+  }
+  context.globalAlpha = 1;
+}
+
+const HEAD = 13;
+
+/** Draws an arrow for each leg of a route, and a cross on a channel that failed. */
+function drawRoute(context: CanvasRenderingContext2D, { legs, transform, palette }: Frame): void {
+  const colours = { carried: palette.accent, returned: palette.bad, beyond: palette.line, unseen: palette.remote };
+  for (const { leg, ends, target } of legs) {
+    const [x1, y1, x2, y2] = ends;
+    const length = Math.hypot(x2 - x1, y2 - y1);
+    const tip = length - radiusOf(target.degree, transform.k) - 3;
+    context.save();
+    context.translate(x1, y1);
+    context.rotate(Math.atan2(y2 - y1, x2 - x1));
+    context.strokeStyle = context.fillStyle = colours[leg.look];
+    context.lineWidth = leg.look === 'carried' ? 4.5 : leg.look === 'unseen' ? 1.5 : 2.5;
+    context.setLineDash(leg.shortChannelId === undefined ? [3, 5] : leg.look === 'beyond' ? [9, 5] : []);
+    context.stroke(new Path2D(`M0 0H${tip - HEAD}`));
+    context.beginPath();
+    context.moveTo(tip, 0);
+    context.lineTo(tip - HEAD, -7);
+    context.lineTo(tip - HEAD, 7);
+    context.fill();
+    if (leg.isFault) {
+      context.translate(length * 0.3, 0);
+      context.rotate(-Math.atan2(y2 - y1, x2 - x1));
+      context.setLineDash([]);
+      context.fillStyle = palette.bad;
+      context.beginPath();
+      context.arc(0, 0, 9, 0, 2 * Math.PI);
+      context.fill();
+      context.strokeStyle = palette.surface;
+      context.lineWidth = 2;
+      context.stroke(new Path2D('M-4 -4l8 8m0 -8l-8 8'));
+    }
+    context.restore();
+  }
+}
+
+/** Draws a line from a tower to each node that it watches for. The line to a victim is strong. */
+function drawWatches(context: CanvasRenderingContext2D, { nodes, transform, palette }: Frame): void {
+  const tower = nodes.find(({ node }) => node.watches !== undefined);
+  if (tower === undefined) return;
+  const { k, x, y } = transform;
+  const byId = new Map(nodes.map((placed) => [placed.id, placed]));
+  context.save();
+  for (const { nodeId, breach } of tower.node.watches ?? []) {
+    const node = byId.get(nodeId);
+    if (node === undefined || (breach === undefined && tower.node.state !== 'up')) continue;
+    const colour = breach === undefined || breach.isPunished ? palette.good : palette.bad;
+    context.globalAlpha = breach === undefined ? 0.55 : 1;
+    context.setLineDash(breach === undefined ? [1, 4] : []);
+    context.lineWidth = breach === undefined ? 1.5 : 3;
+    context.strokeStyle = colour;
+    context.beginPath();
+    context.moveTo(tower.x * k + x, tower.y * k + y);
+    context.lineTo(node.x * k + x, node.y * k + y);
+    context.stroke();
+  }
+  context.restore();
 }

@@ -1,30 +1,34 @@
-import { signal } from '@preact/signals';
+import { signal, useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
+import { msatOf } from '../../../../common/short-amounts.ts';
+import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { ChainControls } from '../../actions/chain-actions.tsx';
 import { MineBlocks, TrafficControl } from '../../actions/cluster-actions.tsx';
 import { AllLinksControl } from '../../actions/link-actions.tsx';
 import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
-import { clusterMesh, isCluster } from '../../api/server.ts';
-import { counted, shortId } from '../../lib/text.ts';
+import { clusterMesh, isCluster, nameOfNode, nodeClient, viewedNode } from '../../api/server.ts';
+import { counted, harmless, satText, shortId } from '../../lib/text.ts';
+import { Status } from '../../ui/badge.tsx';
 import { Panel } from '../../ui/panel.tsx';
-import { Problem } from '../../ui/states.tsx';
+import { Loaded, Problem } from '../../ui/states.tsx';
 import { useCalm } from '../../ui/use-calm.ts';
+import { useLoader } from '../../ui/use-loader.ts';
 import { Cheat } from '../towers/cheat.tsx';
 import { placeOf, useChosenPayment, useDrawnRoute } from './chosen-payment.ts';
 import type { Hit } from './hit.ts';
 import type { MeshCanvas } from './mesh-canvas.ts';
 import { MeshList, type Selection } from './mesh-list.tsx';
-import { MeshPanel } from './mesh-panel.tsx';
+import { Actor, MeshPanel } from './mesh-panel.tsx';
 import { MeshView } from './mesh-view.tsx';
 import { realNodes } from './model.ts';
-import { PaymentPicker } from './payment-picker.tsx';
+import './mesh.css';
 import { showPulses } from './pulses.ts';
 import { RoutePanel } from './route-panel.tsx';
 import { layerOf } from './route.ts';
 import type { Marks } from './scene.ts';
 import { createMeshSource } from './source.ts';
-import './mesh.css';
 
 /** What was unfolded stays so while the visitor looks at other pages. */
 const [isFinding, isChanging] = [signal(false), signal(false)];
@@ -156,4 +160,49 @@ function selectedBy(hit: Hit | undefined): Selection | undefined {
 function marksOf(selection: Selection | undefined): Marks {
   if (selection === undefined) return {};
   return 'node' in selection ? { selectedNode: selection.node } : { selectedChannel: selection.channel };
+}
+
+/** Offers a node's latest payments for drawing. It asks for them only while it is open. */
+function PaymentPicker() {
+  const isOpen = useSignal(false);
+  return (
+    <details class="panel payment-picker" onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
+      <summary>Draw a payment</summary>
+      {isOpen.value && <Latest />}
+    </details>
+  );
+}
+
+function Latest() {
+  const chosen = useSignal(viewedNode.value);
+  const payer = chosen.value;
+  const loader = useLoader(
+    `latest ${payer}`,
+    (abort) => nodeClient(payer).call('payments', { limit: 6 }, abort),
+    (event, node) => node === payer && event.type === 'payment',
+  );
+  const names = clusterMesh.value?.nodes.map(({ name }) => name) ?? [];
+  return (
+    <>
+      {payer !== undefined && <Actor names={names} chosen={payer} onChoose={(name) => (chosen.value = name)} />}
+      <Loaded from={loader}>
+        {({ payments }) => (
+          <ul aria-label="Latest payments">
+            {payments.length === 0 && <li class="muted">This node has made no payment yet.</li>}
+            {payments.map((payment) => (
+              <li key={payment.paymentHash}>
+                <a class="wrap" href={formatRoute(placeOf({ paymentHash: payment.paymentHash, payer }))}>
+                  {satText(msatOf(payment.amountMsat))} to{' '}
+                  {isPayeeHidden(payment)
+                    ? 'a hidden payee'
+                    : harmless(payment.destinationAlias || nameOfNode(payment.destination), 32)}
+                </a>
+                <Status status={payment.status} />
+              </li>
+            ))}
+          </ul>
+        )}
+      </Loaded>
+    </>
+  );
 }

@@ -1,11 +1,27 @@
 import { useMemo } from 'preact/hooks';
+import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../../../api/risk-parts.ts';
+import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
+import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
-import { routeNode } from '../../api/location.ts';
-import { currentClient, implementationOf, isCluster, isPlayground, isTowerOnly, isViewed } from '../../api/server.ts';
+import { hrefOf, routeNode } from '../../api/location.ts';
+import {
+  clusterMesh,
+  currentClient,
+  implementationOf,
+  isCluster,
+  isPlayground,
+  isTowerOnly,
+  isViewed,
+} from '../../api/server.ts';
+import type { Output } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
 import { nodeInfo } from '../../state/node-info.ts';
 import { may } from '../../state/rights.ts';
+import { BalanceBar, Sat } from '../../ui/amount.tsx';
+import { ChannelState, Status } from '../../ui/badge.tsx';
+import { Panel, Table } from '../../ui/panel.tsx';
 import { Loaded } from '../../ui/states.tsx';
+import { Ago } from '../../ui/time.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { FailoverPanel } from '../failover.tsx';
 import { ForeignNote } from '../foreign.tsx';
@@ -13,18 +29,15 @@ import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
 import { Guests } from '../towers/guests.tsx';
 import { towerLoads } from '../towers/loads.ts';
 import { TowerOverview } from '../towers/tower-overview.tsx';
+import './overview.css';
 import { Towers } from '../towers/towers.tsx';
-import { ActivityList } from './activity-list.tsx';
-import { MOST_RECENT } from './activity.ts';
+import { activityOf, MOST_RECENT, type Recent } from './activity.ts';
 import { Alarms } from './alarms.tsx';
 import { Balance } from './balance.tsx';
 import { ClusterSummary } from './cluster-summary.tsx';
-import { Figures } from './figures.tsx';
-import { Liquidity } from './liquidity.tsx';
+import { Figures, Pair } from './figures.tsx';
 import { NextStep } from './next-step.tsx';
-import { Risk } from './risk.tsx';
 import { SyncLine } from './sync-line.tsx';
-import './overview.css';
 
 /** Shows the overview of a node or tower, or of a whole cluster if the address names no node. */
 export function Overview() {
@@ -93,5 +106,144 @@ function NodeOverview() {
         </div>
       )}
     </Loaded>
+  );
+}
+
+const ARROWS = { sent: '↑', received: '↓', forwarded: '→' } as const;
+const SIGNS = { sent: '−', received: '+', forwarded: '' } as const;
+
+/** Each row leads to its payment, or to the messages of a receipt or a forward. */
+function ActivityList({ recent }: { readonly recent: Recent }) {
+  const rows = activityOf(recent, (id) => clusterMesh.value?.nodes.find(({ nodeId }) => nodeId === id)?.name);
+  const all = (
+    <span class="buttons">
+      <a href={hrefOf({ view: 'payments' })}>All sent</a>
+      <a href={hrefOf({ view: 'invoices' })}>All received</a>
+    </span>
+  );
+  return (
+    <Panel title="Activity" class="activity" aside={all}>
+      {rows.length === 0 && <p class="muted">No payments yet.</p>}
+      <ul>
+        {rows.map(({ key, kind, paymentHash: id, title, note, timeMs, amountMsat, status }) => (
+          <li key={key} class={status === undefined ? kind : undefined}>
+            <a href={kind === 'sent' ? hrefOf({ view: 'payment', id }) : formatRoute({ view: 'sequence', id })}>
+              <span class="direction" aria-hidden="true">
+                {ARROWS[kind]}
+              </span>
+              <span class="wrap">
+                <strong>{title}</strong>
+                <small class="muted">{note}</small>
+              </span>
+              <span class="moved">
+                <span>
+                  {status === undefined && SIGNS[kind]}
+                  <Sat msat={amountMsat} whole={amountMsat >= 1_000n} />
+                </span>
+                <small class="muted">
+                  {status !== undefined && <Status status={status} />} <Ago timeMs={timeMs} />
+                </small>
+              </span>
+            </a>
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+/** The page Channels has the rest. */
+const MOST_CHANNELS = 6;
+
+/** Shows what the channels can send and receive, and each side's share of each. */
+function Liquidity({ overview }: { readonly overview: Output<'overview'> }) {
+  const { liquidity, spendableMsat, receivableMsat } = overview;
+  if (liquidity.length === 0) return null;
+  const all = liquidity.length > MOST_CHANNELS ? `All ${liquidity.length} channels` : 'All channels';
+  return (
+    <Panel title="Liquidity" class="shares" aside={<a href={hrefOf({ view: 'channels' })}>{all}</a>}>
+      <dl class="pairs">
+        <Pair name="Can be sent" value={<Sat msat={msatOf(spendableMsat)} whole />} />
+        <Pair name="Can be received" value={<Sat msat={msatOf(receivableMsat)} whole />} />
+      </dl>
+      <ul>
+        {liquidity.slice(0, MOST_CHANNELS).map((channel) => {
+          const { channelId, nodeId, alias, connection, state } = channel;
+          const [ours, theirs] = [msatOf(channel.localMsat), msatOf(channel.remoteMsat)];
+          return (
+            <li key={channelId}>
+              <p>
+                <a class="wrap" href={hrefOf({ view: 'channel', id: channelId })}>
+                  {nameOr(alias, nodeId)}
+                </a>
+                {(state !== 'normal' || connection !== 'online') && (
+                  <ChannelState state={state} connection={connection} />
+                )}
+              </p>
+              <BalanceBar
+                localMsat={ours}
+                remoteMsat={theirs}
+                capacityMsat={satToMsat(channel.capacitySat)}
+                label={balanceText(ours, theirs)}
+              />
+              <p class="muted" aria-hidden="true">
+                <small>{formatWholeSat(ours)} ours</small>
+                <small>{formatWholeSat(theirs)} theirs</small>
+              </p>
+            </li>
+          );
+        })}
+      </ul>
+    </Panel>
+  );
+}
+
+const balanceText = (local: bigint, remote: bigint): string =>
+  `${formatWholeSat(local)} sat ours, ${formatWholeSat(remote)} sat theirs`;
+
+/** Says what the node can lose to its peers, and opens to show where that money is. */
+function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['risk']> }) {
+  const { totalSat, parts, countedSat = '0', limitSat = '0', peers = [] } = risk;
+  return (
+    <details class="panel risk">
+      <summary>
+        If all peers cheat now, you can lose at most <Sat msat={satToMsat(totalSat)} />, plus on-chain fees.
+      </summary>
+      <div class="grid">
+        <Table label="Parts of the money at risk" head={['Part', { number: 'At risk, sat' }]}>
+          {RISK_PART_NAMES.filter(([key]) => (parts?.[key] ?? '0') !== '0').map(([key, name]) => (
+            <Row key={key} name={name} amountsSat={[parts?.[key] ?? '0']} />
+          ))}
+        </Table>
+        <Table
+          label="Money at risk with each peer"
+          head={['Peer', { number: 'At risk, sat' }, { number: 'Counted, sat' }, { number: 'Limit, sat' }]}
+        >
+          {peers.map((peer) => (
+            <Row
+              key={peer.nodeId}
+              name={nameOr(peer.alias, peer.nodeId)}
+              amountsSat={[peer.totalSat, peer.countedSat, peer.limitSat]}
+            />
+          ))}
+          <Row name="all peers" amountsSat={[totalSat, countedSat, limitSat]} />
+        </Table>
+      </div>
+      <p class="muted">{RISK_LIMITS_NOTE}</p>
+      <p class="muted">{RISK_FEES_NOTE}</p>
+    </details>
+  );
+}
+
+function Row({ name, amountsSat }: { readonly name: string; readonly amountsSat: readonly string[] }) {
+  return (
+    <tr>
+      <th scope="row">{name}</th>
+      {amountsSat.map((amountSat, place) => (
+        <td key={place} class="number">
+          <Sat msat={satToMsat(amountSat)} unit={false} />
+        </td>
+      ))}
+    </tr>
   );
 }

@@ -18,10 +18,11 @@ import { Ago } from '../../ui/time.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { placeOf, useDrawnRoute } from '../mesh/chosen-payment.ts';
 import { MeshView } from '../mesh/mesh-view.tsx';
-import { createMeshSource } from '../mesh/source.ts';
-import { AttemptPanel } from './attempt.tsx';
+import type { Attempt } from '../mesh/route.ts';
 import '../mesh/mesh.css';
 import './payment.css';
+import { createMeshSource } from '../mesh/source.ts';
+import { Hops } from './hops.tsx';
 
 type Payment = Output<'payment'>;
 
@@ -153,5 +154,48 @@ function Attempts(props: {
         ))}
       </ol>
     </Panel>
+  );
+}
+
+/**
+ * Shows one attempt or part of a payment: its route hop by hop, where it failed, and what the node learned from that.
+ */
+function AttemptPanel(props: {
+  readonly index: number;
+  readonly attempt: Attempt;
+  readonly payer: string;
+  readonly nameOf: (nodeId: string) => string;
+  readonly isShown: boolean;
+  readonly onShow: () => void;
+}) {
+  const { index, attempt, payer, nameOf, isShown, onShow } = props;
+  const { status, route, learnt } = attempt;
+  return (
+    <li>
+      <header>
+        <h3>{index + 1}.</h3>
+        <Status status={status} />
+        <span>
+          <Sat msat={msatOf(route.amountMsat)} />, fee {status === 'failed' && 'would have been '}
+          <Sat msat={msatOf(route.feeMsat)} />
+        </span>
+        <button type="button" aria-pressed={isShown} onClick={onShow}>
+          {isShown ? 'Shown on the mesh' : 'Show on the mesh'}
+        </button>
+      </header>
+      <Hops attempt={attempt} payer={payer} nameOf={nameOf} />
+      {learnt.length > 0 && (
+        <>
+          <p class="muted">What the node learned:</p>
+          <ul class="learnt">
+            {learnt.map(({ kind, text }, place) => (
+              <li key={place} class={`learnt-${kind}`}>
+                {harmless(text, 300)}
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
+    </li>
   );
 }

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
+import type { Msat } from '../../../../../protocols/units.ts';
 import { formatWholeSat, grouped, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
@@ -10,7 +11,6 @@ import { ChartView } from '../../ui/chart/chart-view.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
 import { Loaded } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
-import { Rates } from './rates.ts';
 
 type Stream = Output<'streams'>['streams'][number];
 
@@ -171,4 +171,26 @@ function Start() {
       </p>
     </Panel>
   );
+}
+
+interface Sample {
+  readonly timeMs: number;
+  readonly paidMsat: Msat;
+}
+
+/** A rate is that of this time. */
+const SPAN_MS = 10_000;
+
+/** Finds out how fast money flows through stream channels, from what was paid at several times. */
+class Rates {
+  readonly #samples = new Map<string, readonly Sample[]>();
+
+  /** Notes what was paid through a channel until now, and returns what is paid in a minute at this pace. */
+  note(channel: string, paidMsat: Msat, timeMs: number): Msat {
+    const recent = (this.#samples.get(channel) ?? []).filter((sample) => timeMs - sample.timeMs <= SPAN_MS);
+    this.#samples.set(channel, [...recent, { timeMs, paidMsat }]);
+    const [first] = recent;
+    if (first === undefined || timeMs <= first.timeMs) return 0n;
+    return ((paidMsat - first.paidMsat) * 60_000n) / BigInt(timeMs - first.timeMs);
+  }
 }

@@ -11,8 +11,8 @@ import {
   implementations,
   type Implementation,
 } from '../../../../../src/devnet/cluster/choices.ts';
-import { adapterApi } from '../../../../../src/devnet/cluster/foreign/adapter/api.ts';
 import { Names } from '../../../../../src/devnet/cluster/foreign/adapter/names.ts';
+import { adapterApi } from '../../../../../src/devnet/cluster/foreign/adapter/serve.ts';
 import { Watcher } from '../../../../../src/devnet/cluster/foreign/adapter/watcher.ts';
 import { ClnDriver } from '../../../../../src/devnet/cluster/foreign/cln/driver.ts';
 import { ForeignRefusal, type Driver } from '../../../../../src/devnet/cluster/foreign/driver.ts';

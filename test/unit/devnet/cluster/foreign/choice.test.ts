@@ -2,9 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { chainFor } from '../../../../../src/devnet/cluster/foreign/mixed.ts';
+import { assertPrograms, chainFor, findProgram } from '../../../../../src/devnet/cluster/foreign/mixed.ts';
 import { implementationList } from '../../../../../src/devnet/cluster/foreign/option.ts';
-import { assertPrograms, findProgram } from '../../../../../src/devnet/cluster/foreign/programs.ts';
 import { layoutOf } from '../../../../../src/devnet/cluster/layout.ts';
 import { topologyOf } from '../../../../../src/devnet/topology/topology.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { gapsIn, unheardPolicies, type View } from '../../../../../src/devnet/cluster/foreign/gossip-gaps.ts';
+import { gapsIn, unheardPolicies, type View } from '../../../../../src/devnet/cluster/foreign/lost-gossip.ts';
 
 interface Line {
   /** Pairs such as `ab`, whose letters are the nodes. A pair is also its channel's id. */

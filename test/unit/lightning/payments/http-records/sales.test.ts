@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
-import { salesApi } from '../../../../../src/api/answers/trade/sales-api.ts';
+import { salesApi } from '../../../../../src/api/answers/trade/purchases-api.ts';
 import { EventHub, type NodeEvent } from '../../../../../src/api/events.ts';
 import { systemClock } from '../../../../../src/common/runtime/clock.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
+import { refundsApi } from '../../../../../src/api/answers/payments/pay-api.ts';
 import { paymentsApi } from '../../../../../src/api/answers/payments/payments-api.ts';
-import { refundsApi } from '../../../../../src/api/answers/payments/refunds-api.ts';
 import type { ApiNode } from '../../../../../src/api/core-parts.ts';
 import { FakeNet, finish } from '../../../../harness/payments/fixtures.ts';
 import { after } from '../../../../harness/payments/nets.ts';
