@@ -3,20 +3,20 @@
  * interface that the node implements all derive from this table.
  */
 import type { z } from 'zod';
-import { backupMethods, peerBackupsMethods } from './contract/backup.ts';
+import { backupMethods } from './contract/backup.ts';
 import { channelsMethods } from './contract/channels.ts';
 import { decodeMethods } from './contract/decode.ts';
 import { doctorMethods } from './contract/doctor.ts';
 import { failoverMethods } from './contract/failover.ts';
 import { feeEstimatesMethods } from './contract/fee-estimates.ts';
 import { feedMethods } from './contract/feed.ts';
-import { forwardsMethods, keepHtlcsMethods } from './contract/forwards.ts';
+import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
 import { invoicesMethods } from './contract/invoices.ts';
 import { labelsMethods } from './contract/labels.ts';
 import { messagesMethods } from './contract/messages.ts';
-import { journalSurveyMethods, momentsMethods } from './contract/moments.ts';
+import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
 import { offersMethods } from './contract/offers.ts';
 import { openingsMethods } from './contract/openings.ts';
@@ -24,11 +24,11 @@ import { ordersMethods } from './contract/orders.ts';
 import { overviewMethods } from './contract/overview.ts';
 import { payerProofMethods } from './contract/payer-proof.ts';
 import { paymentEstimatesMethods } from './contract/payment-estimates.ts';
-import { onionMethods, paymentsMethods } from './contract/payments.ts';
+import { paymentsMethods } from './contract/payments.ts';
 import { peersMethods } from './contract/peers.ts';
 import { pendingMethods } from './contract/pending.ts';
 import { probesMethods } from './contract/probes.ts';
-import { purchasesMethods, salesMethods } from './contract/purchases.ts';
+import { purchasesMethods } from './contract/purchases.ts';
 import { ratesMethods } from './contract/rates.ts';
 import { receivableMethods } from './contract/receivable.ts';
 import { receiveMethods } from './contract/receive.ts';
@@ -36,7 +36,7 @@ import { refundsMethods } from './contract/refunds.ts';
 import { routesMethods } from './contract/routes.ts';
 import { searchMethods } from './contract/search.ts';
 import { sequenceMethods } from './contract/sequence.ts';
-import { quiescenceMethods, splicesMethods } from './contract/splices.ts';
+import { splicesMethods } from './contract/splices.ts';
 import { streamsMethods } from './contract/streams.ts';
 import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
@@ -56,20 +56,16 @@ export const coreContract = {
   ...channelsMethods,
   ...openingsMethods,
   ...splicesMethods,
-  ...quiescenceMethods,
   ...feeEstimatesMethods,
   ...momentsMethods,
-  ...journalSurveyMethods,
   ...sequenceMethods,
   ...searchMethods,
   ...pendingMethods,
   ...backupMethods,
-  ...peerBackupsMethods,
   ...towersMethods,
   ...invoicesMethods,
   ...decodeMethods,
   ...paymentsMethods,
-  ...onionMethods,
   ...paymentEstimatesMethods,
   ...payerProofMethods,
   ...holdInvoicesMethods,
@@ -79,7 +75,6 @@ export const coreContract = {
   ...offersMethods,
   ...receiveMethods,
   ...purchasesMethods,
-  ...salesMethods,
   ...refundsMethods,
   ...streamsMethods,
   ...tipsMethods,
@@ -88,7 +83,6 @@ export const coreContract = {
   ...probesMethods,
   ...routesMethods,
   ...forwardsMethods,
-  ...keepHtlcsMethods,
   ...graphMethods,
   ...messagesMethods,
   ...tokensMethods,

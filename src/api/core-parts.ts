@@ -43,7 +43,7 @@ import type { Sales } from '../lightning/payments/http-records/sales.ts';
 import type { PaymentHub } from '../lightning/payments/hub.ts';
 import type { Orders } from '../lightning/payments/orders.ts';
 import type { Backlog } from '../lightning/peers/backlog.ts';
-import type { peerLog, PeerLog } from '../lightning/peers/peer-log.ts';
+import type { PeerLog } from '../lightning/peers/peer-log.ts';
 import type { PeerManager } from '../lightning/peers/peer-manager.ts';
 import type { BalanceFees } from '../lightning/policies/balance-fees.ts';
 import type { ForwardingPolicies } from '../lightning/policies/forwarding-policies.ts';
@@ -185,7 +185,7 @@ export interface CoreParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly towers: Towers;
 }
 
-/** The answers see a node as this. One that also serves something less than a node names just what it reads. */
+/** The answers see a node as this. A view that also serves other callers names less: see `answers/reads.ts`. */
 export interface ApiNode extends CoreParts {
   /** The height of the best block that the node has processed. */
   readonly height: number;

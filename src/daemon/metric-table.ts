@@ -4,32 +4,14 @@ import { spliceState } from '../api/contract/channel-types.ts';
 import type { ApiNode } from '../api/core-parts.ts';
 /** The numbers that Prometheus reads of a node. */
 import { alarmAdvice } from '../features/all/contract.ts';
-import type { ChannelStore } from '../lightning/channels/channel-store.ts';
 import { spliceProgress } from '../lightning/channels/splicing/splice-progress.ts';
-import type { GossipService } from '../lightning/gossip/gossip-service.ts';
-import type { Network } from '../lightning/network/network.ts';
-import type { Messenger } from '../lightning/onion-messages/messenger.ts';
-import type { Sales } from '../lightning/payments/http-records/sales.ts';
-import type { PaymentHub } from '../lightning/payments/hub.ts';
-import type { ChannelGraph } from '../lightning/routing/graph/channel-graph.ts';
 import { streamTotals } from '../lightning/streams/money.ts';
 import { countEach, type Metric } from './metrics.ts';
 
 type Facts = ReturnType<typeof factsOf>;
 
-/** The metrics read these parts of a node. */
-export interface Measurable extends ApiNode {
-  readonly options: ApiNode['options'] & { readonly network: Pick<Network, 'reachability'> };
-  readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
-  readonly graph: Pick<ChannelGraph, 'nodeCount' | 'channelCount'>;
-  readonly gossip: ApiNode['gossip'] & Pick<GossipService, 'tally'>;
-  readonly payments: ApiNode['payments'] & Pick<PaymentHub, 'purchases' | 'laneCounts'>;
-  readonly messenger: Pick<Messenger, 'counts'>;
-  readonly sales: Pick<Sales, 'total'>;
-}
-
 /** Reads everything that one scrape needs. */
-export function factsOf(node: Measurable) {
+export function factsOf(node: ApiNode) {
   const live = [...node.channels.all()];
   const htlcs = live.flatMap(({ htlcs: table }) => [...table.rows()]);
   const count = (direction: 'offered' | 'received'): number =>

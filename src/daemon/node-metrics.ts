@@ -1,6 +1,7 @@
 import { Histogram } from 'prom-client';
+import type { ApiNode } from '../api/core-parts.ts';
 import type { MetricsText } from './facade.ts';
-import { factsOf, metrics, type Measurable } from './metric-table.ts';
+import { factsOf, metrics } from './metric-table.ts';
 import { Metrics } from './metrics.ts';
 
 /** The metrics of one node and its process. */
@@ -29,7 +30,7 @@ export class NodeMetrics {
   }
 
   /** The present values in Prometheus' format. */
-  async scrape(node: Measurable): Promise<MetricsText> {
+  async scrape(node: ApiNode): Promise<MetricsText> {
     return this.#metrics.scrape(factsOf(node));
   }
 }

@@ -1,7 +1,7 @@
 import { awaitingChain } from '../api/answers/awaiting-chain.ts';
-import { backupApi, peerBackupsApi } from '../api/answers/backup-api.ts';
+import { backupApi } from '../api/answers/backup-api.ts';
 import { channelsApi } from '../api/answers/channels/channels-api.ts';
-import { journalSurveyApi, momentsApi } from '../api/answers/channels/moments-api.ts';
+import { momentsApi } from '../api/answers/channels/moments-api.ts';
 import { openApi } from '../api/answers/channels/open-api.ts';
 import { quiescenceApi, spliceApi } from '../api/answers/channels/splice-api.ts';
 import { pendingApi } from '../api/answers/closing/pending-api.ts';
@@ -13,10 +13,10 @@ import { infoApi } from '../api/answers/info-api.ts';
 import { messagesApi } from '../api/answers/messages-api.ts';
 import { overviewApi } from '../api/answers/overview-api.ts';
 import { decodeApi } from '../api/answers/payments/decode-api.ts';
-import { forwardsApi, keepHtlcsApi } from '../api/answers/payments/forwards-api.ts';
+import { forwardsApi } from '../api/answers/payments/forwards-api.ts';
 import { offersApi } from '../api/answers/payments/offers-api.ts';
 import { ordersApi } from '../api/answers/payments/orders-api.ts';
-import { payApi, payerProofApi, paymentEstimatesApi, refundsApi } from '../api/answers/payments/pay-api.ts';
+import { payApi } from '../api/answers/payments/pay-api.ts';
 import { paymentsApi } from '../api/answers/payments/payments-api.ts';
 import { probesApi } from '../api/answers/payments/probes-api.ts';
 import { ratesApi } from '../api/answers/payments/rates-api.ts';
@@ -31,7 +31,7 @@ import { withSpendingKeys } from '../api/answers/spend-once.ts';
 import { tokensApi } from '../api/answers/tokens-api.ts';
 import { towersApi } from '../api/answers/towers-api.ts';
 import { purchasesApi, salesApi } from '../api/answers/trade/purchases-api.ts';
-import { peerStreamsApi, streamsApi } from '../api/answers/trade/streams-api.ts';
+import { streamsApi } from '../api/answers/trade/streams-api.ts';
 import { transactionsApi } from '../api/answers/transactions-api.ts';
 import { walletApi } from '../api/answers/wallet-api.ts';
 import type { NodeApi } from '../api/contract.ts';
@@ -54,20 +54,17 @@ export function nodeApi(node: Node): NodeApi {
     ...quiescenceApi(node),
     ...feeEstimatesApi(node),
     ...momentsApi(node),
-    ...journalSurveyApi(node),
     ...sequenceApi(node),
     ...searchApi(node),
     ...pendingApi(node),
     ...backupApi(node),
     ...failoverApi(node),
-    ...peerBackupsApi(node),
     ...towersApi(node),
     ...graphApi(node),
     ...messagesApi(node),
     ...decodeApi(node),
     ...paymentsApi(node),
     ...payApi(node),
-    ...paymentEstimatesApi(node),
     ...offersApi(node),
     ...receiveApi(node, () => api),
     ...receivableApi(node),
@@ -76,16 +73,12 @@ export function nodeApi(node: Node): NodeApi {
     ...ratesApi(node),
     ...purchasesApi(node),
     ...salesApi(node),
-    ...payerProofApi(node),
-    ...refundsApi(node),
     ...streamsApi(node),
-    ...peerStreamsApi(node),
     ...tipsApi(node),
     ...feedApi(node),
     ...probesApi(node),
     ...routesApi(node),
     ...forwardsApi(node),
-    ...keepHtlcsApi(node),
     ...tokensApi(node),
   });
   const all: NodeApi = Object.assign({}, api, ...Object.values(node.features).map((feature) => feature.api));

@@ -6,8 +6,13 @@ import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 
-/** The API's methods for the channel backup. */
-export function backupApi({ backups, options }: ApiNode): Pick<NodeApi, 'exportbackup' | 'verifybackup'> {
+/** The API's methods for the channel backup, and for its copies at peers. */
+export function backupApi(node: ApiNode): Pick<NodeApi, 'exportbackup' | 'verifybackup' | 'peerbackups'> {
+  const { backups, options } = node;
+  const peer = (nodeId: NodeId) => {
+    const alias = aliasOf(node, nodeId);
+    return { nodeId, ...(alias !== undefined && { alias }) };
+  };
   return {
     exportbackup: async () => {
       const { text, numChannels } = backups.current();
@@ -37,18 +42,6 @@ export function backupApi({ backups, options }: ApiNode): Pick<NodeApi, 'exportb
         }),
       };
     },
-  };
-}
-
-const seconds = (timeMs: number): number => Math.floor(timeMs / 1_000);
-
-/** The API's method for the backup's copies at peers. */
-export function peerBackupsApi(node: ApiNode): Pick<NodeApi, 'peerbackups'> {
-  const peer = (nodeId: NodeId) => {
-    const alias = aliasOf(node, nodeId);
-    return { nodeId, ...(alias !== undefined && { alias }) };
-  };
-  return {
     peerbackups: async () => {
       const { copies, restorer, held } = node.peerStorage;
       const restores = restorer.progress();
@@ -66,10 +59,12 @@ export function peerBackupsApi(node: ApiNode): Pick<NodeApi, 'peerbackups'> {
           foundAt: seconds(foundAtMs),
           ...(height !== undefined && { scannedHeight: height }),
         })),
-        awaitsCopy: node.backups.isPastUnknown && restores.length === 0,
+        awaitsCopy: backups.isPastUnknown && restores.length === 0,
         blockHeight: node.height,
         numHeld: held.count,
       };
     },
   };
 }
+
+const seconds = (timeMs: number): number => Math.floor(timeMs / 1_000);

@@ -3,29 +3,19 @@ import { ago } from '../../common/ago.ts';
 import { listed } from '../../common/listed.ts';
 import { localTime } from '../../common/local-time.ts';
 import { counted } from '../../common/text.ts';
-import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { LightningOptions } from '../../lightning/options.ts';
 import { owedMsat } from '../../lightning/streams/money.ts';
-import type { Streams } from '../../lightning/streams/streams.ts';
 import { hasLostState } from '../../lightning/towers/tower-link.ts';
-import type { Towers, TowerStanding } from '../../lightning/towers/towers.ts';
+import type { TowerStanding } from '../../lightning/towers/towers.ts';
 import type { Output } from '../contract.ts';
+import type { ApiNode } from '../core-parts.ts';
 
 type Cover = Output<'towers'>['cover'];
-
-/** These parts of a node say whether it may be away. */
-export interface CoverParts {
-  readonly towers: Pick<Towers, 'list'>;
-  readonly channels: Pick<ChannelManager, 'all'>;
-  readonly streams: Pick<Streams, 'all' | 'steps'>;
-  readonly options: Pick<LightningOptions, 'clock'>;
-}
 
 const DAY_MS = 86_400_000;
 
 /** Returns the channels in which a peer could still broadcast a revoked commitment. */
-export const exposedChannels = ({ channels }: Pick<CoverParts, 'channels'>): LiveChannel[] =>
+export const exposedChannels = ({ channels }: Pick<ApiNode, 'channels'>): LiveChannel[] =>
   [...channels.all()].filter(
     (channel) =>
       channel.data.fundingSpend === undefined && (channel.data.remoteRevocations > 0 || hasLostState(channel)),
@@ -40,7 +30,7 @@ export const totalOf = (channels: readonly LiveChannel[]): Cover['uncovered'] =>
 export const isWorking = ({ state, lag, lastCheck }: TowerStanding): boolean =>
   state === 'covering' && !lag && !lastCheck?.failure;
 
-export function coverOf(node: CoverParts): Cover {
+export function coverOf(node: ApiNode): Cover {
   const towers = node.towers.list();
   const working = towers.filter(isWorking);
   const exposed = exposedChannels(node);
@@ -62,7 +52,7 @@ export function coverOf(node: CoverParts): Cover {
 }
 
 /** Only the node can take what it has earned in stream channels, and it must do so before their payers can. */
-function streamEarnings({ streams }: CoverParts): Cover['streams'] {
+function streamEarnings({ streams }: ApiNode): Cover['streams'] {
   const earning = streams.all().filter((stream) => owedMsat(stream) > 0n);
   if (earning.length === 0) return undefined;
   const firstExpiry = Math.min(...earning.map(({ terms }) => terms.expiryHeight));

@@ -1,7 +1,6 @@
 /** Interfaces for views that read little of a node, so that a caller or a test can give just that. */
 import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
-import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { Doubts } from '../../lightning/channels/doubts.ts';
@@ -30,10 +29,4 @@ export interface EndingParts extends OwnChannels, NodeNames {
   readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
   readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;
   readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
-}
-
-/** The alarms that are raised now. */
-export interface RaisedAlarms {
-  readonly alarms: Pick<Alarms, 'list'>;
-  readonly channels: Pick<ChannelManager, 'get'>;
 }

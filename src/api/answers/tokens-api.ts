@@ -1,22 +1,14 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
-import type { LightningOptions } from '../../lightning/options.ts';
 import type { Budget } from '../../lightning/payments/budget.ts';
-import type { PaymentHub } from '../../lightning/payments/hub.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
-import type { NewToken, TokenStore } from '../tokens/token-store.ts';
+import type { ApiNode } from '../core-parts.ts';
+import type { NewToken } from '../tokens/token-store.ts';
 import type { Token } from '../tokens/token.ts';
 
 type TokenView = Output<'revoketoken'>;
 
-/** The parts of a node that these methods use. */
-export interface TokensApiParts {
-  readonly tokens: Pick<TokenStore, 'create' | 'list' | 'revoke'>;
-  readonly payments: Pick<PaymentHub, 'spentMsat'>;
-  readonly options: Pick<LightningOptions, 'clock'>;
-}
-
 /** The API's methods for tokens with limits. */
-export function tokensApi(node: TokensApiParts): Pick<NodeApi, 'createtoken' | 'tokens' | 'showtoken' | 'revoketoken'> {
+export function tokensApi(node: ApiNode): Pick<NodeApi, 'createtoken' | 'tokens' | 'showtoken' | 'revoketoken'> {
   const { tokens, options } = node;
   return {
     createtoken: async (input) => {
@@ -40,7 +32,7 @@ export function newTokenOf(input: Input<'createtoken'>, nowMs: number): NewToken
   };
 }
 
-export function tokenView({ payments, options }: TokensApiParts, token: Token): TokenView {
+export function tokenView({ payments, options }: ApiNode, token: Token): TokenView {
   const { id, name, can, budget, topics, createdAtMs, expiresAtMs } = token;
   return {
     id,

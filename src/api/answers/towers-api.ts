@@ -8,7 +8,7 @@ import type { TowerStanding } from '../../lightning/towers/towers.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
-import { coverOf, exposedChannels, totalOf, type CoverParts } from './cover-view.ts';
+import { coverOf, exposedChannels, totalOf } from './cover-view.ts';
 
 type TowerView = Output<'towers'>['towers'][number];
 
@@ -43,7 +43,7 @@ export const towersApi = (node: ApiNode): Pick<NodeApi, 'towers' | 'addtower' | 
   },
 });
 
-function towerView(node: CoverParts, tower: TowerStanding): TowerView {
+function towerView(node: ApiNode, tower: TowerStanding): TowerView {
   const { name, address, isOwn, state, problem, lag, coveredAtMs, awaySinceMs, lastCheck, gaps, covers } = tower;
   return {
     name,

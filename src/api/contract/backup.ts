@@ -1,11 +1,39 @@
-/** Exports and verifies the backup of the channels. `runneld --restore-backup` restores one. */
+/**
+ * Exports and verifies the backup of the channels, and shows the copies that peers store and the restores from them.
+ * `runneld --restore-backup` restores a backup.
+ */
 import { z } from 'zod';
 import { blockHeight, channelId, count, nodeId, outpoint, sat, shortChannelId, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, CHANNEL, OUTPOINT, SCID } from './examples.ts';
 
-// Shows the copies of the channel backup that peers store, and the restores from them.
+/** A request's body may have at most this many bytes. That is enough for far more channels than a node has. */
+const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
+const EXAMPLE = 'runnel-channel-backup v1 regtest 5f0e2d91c3ab7764 AAECAwQFBgcICQoLDA0ODw==';
+
+const backup = z
+  .string()
+  .max(MAX_BACKUP_BYTES)
+  .meta({ description: 'Static channel backup: the content of the file channel.backup' });
+
+const backupChannel = z
+  .object({
+    channelId,
+    shortChannelId: shortChannelId
+      .optional()
+      .meta({ description: 'Absent if the funding transaction was not confirmed yet' }),
+    nodeId,
+    addresses: z.array(z.string()).meta({ description: 'Addresses where the peer may be reached' }),
+    fundingOutpoint: outpoint,
+    capacitySat: sat,
+    opener: z.enum(['local', 'remote']),
+    openedAtHeight: blockHeight,
+    known: z
+      .boolean()
+      .meta({ description: 'Whether this node has the channel already; a restore leaves such a channel alone' }),
+  })
+  .meta({ id: 'BackupChannel' });
 
 const peer = { nodeId, alias: z.string().optional() };
 
@@ -36,66 +64,6 @@ const restore = z
     error: z.string().optional(),
   })
   .meta({ id: 'BackupRestore' });
-
-export const peerBackupsMethods = {
-  peerbackups: method({
-    summary: 'Show which peers store the static channel backup, and how far a restore from one has come',
-    description:
-      'Each peer that has a channel with this node and offers storage gets an encrypted copy, and returns it on ' +
-      'each connection. After a loss, start with `runneld --restore-seed <file>` and `runnel connect` to one of ' +
-      'them: the node restores the channels by itself.',
-    http: { method: 'GET', path: '/v1/backup/peers' },
-    needs: ['read'],
-    input: z.strictObject({}),
-    output: z.object({
-      copies: z.array(copy),
-      restores: z.array(restore),
-      awaitsCopy: z.boolean().meta({ description: 'Whether the node began with an old seed and knows no channel yet' }),
-      blockHeight,
-      numHeld: count.meta({ description: 'Number of peers whose own backup this node stores' }),
-    }),
-    cli: { verb: 'backup peers', args: [], example: 'runnel backup peers' },
-    example: {
-      input: {},
-      output: {
-        copies: [
-          { nodeId: BOB, alias: 'bob', state: 'current', numChannels: 2, numLeftOut: 0, createdAt: 1_795_000_000 },
-        ],
-        restores: [],
-        awaitsCopy: false,
-        blockHeight: 120,
-        numHeld: 1,
-      },
-    },
-  }),
-};
-
-/** A request's body may have at most this many bytes. That is enough for far more channels than a node has. */
-const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
-const EXAMPLE = 'runnel-channel-backup v1 regtest 5f0e2d91c3ab7764 AAECAwQFBgcICQoLDA0ODw==';
-
-const backup = z
-  .string()
-  .max(MAX_BACKUP_BYTES)
-  .meta({ description: 'Static channel backup: the content of the file channel.backup' });
-
-const backupChannel = z
-  .object({
-    channelId,
-    shortChannelId: shortChannelId
-      .optional()
-      .meta({ description: 'Absent if the funding transaction was not confirmed yet' }),
-    nodeId,
-    addresses: z.array(z.string()).meta({ description: 'Addresses where the peer may be reached' }),
-    fundingOutpoint: outpoint,
-    capacitySat: sat,
-    opener: z.enum(['local', 'remote']),
-    openedAtHeight: blockHeight,
-    known: z
-      .boolean()
-      .meta({ description: 'Whether this node has the channel already; a restore leaves such a channel alone' }),
-  })
-  .meta({ id: 'BackupChannel' });
 
 export const backupMethods = {
   exportbackup: method({
@@ -165,6 +133,36 @@ export const backupMethods = {
             known: true,
           },
         ],
+      },
+    },
+  }),
+  peerbackups: method({
+    summary: 'Show which peers store the static channel backup, and how far a restore from one has come',
+    description:
+      'Each peer that has a channel with this node and offers storage gets an encrypted copy, and returns it on ' +
+      'each connection. After a loss, start with `runneld --restore-seed <file>` and `runnel connect` to one of ' +
+      'them: the node restores the channels by itself.',
+    http: { method: 'GET', path: '/v1/backup/peers' },
+    needs: ['read'],
+    input: z.strictObject({}),
+    output: z.object({
+      copies: z.array(copy),
+      restores: z.array(restore),
+      awaitsCopy: z.boolean().meta({ description: 'Whether the node began with an old seed and knows no channel yet' }),
+      blockHeight,
+      numHeld: count.meta({ description: 'Number of peers whose own backup this node stores' }),
+    }),
+    cli: { verb: 'backup peers', args: [], example: 'runnel backup peers' },
+    example: {
+      input: {},
+      output: {
+        copies: [
+          { nodeId: BOB, alias: 'bob', state: 'current', numChannels: 2, numLeftOut: 0, createdAt: 1_795_000_000 },
+        ],
+        restores: [],
+        awaitsCopy: false,
+        blockHeight: 120,
+        numHeld: 1,
       },
     },
   }),

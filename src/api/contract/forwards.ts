@@ -1,4 +1,4 @@
-/** Lists the payments that this node forwarded for others. */
+/** Lists the payments that this node forwarded for others, and makes a node of a test mesh keep HTLCs. */
 import { z } from 'zod';
 import { channelId, channelRef, count, integer, msat, paymentHash, shortChannelId, u64, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
@@ -42,6 +42,21 @@ const forward = z
     ...withIso({ createdAtMs: unixMs, finishedAtMs: unixMs.optional() }),
   })
   .meta({ id: 'Forward' });
+
+const SHARE = 'expected a share from 0 to 1, such as 0.5 for every second payment';
+
+/** The node's API, the mesh's `hold`, the cluster's verb and a scenario's step all take these. */
+export const keepTerms = {
+  share: z.number({ error: SHARE }).min(0, { error: SHARE }).max(1, { error: SHARE }).optional().meta({
+    description: 'Part of the payments whose HTLCs are kept, from 0 to 1 (default: 1); 0 fails all kept ones',
+  }),
+  untilBlocks: integer(1, 4_032).optional().meta({ description: 'Blocks from now after which the keeping ends' }),
+  seconds: integer(1, 31_536_000).optional().meta({ description: 'Seconds for which each HTLC is kept at most' }),
+  pastExpiry: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Keep HTLCs beyond their expiry, so that the peer has to close the channel' }),
+};
 
 export const forwardsMethods = {
   forwards: method({
@@ -88,26 +103,6 @@ export const forwardsMethods = {
       },
     },
   }),
-};
-
-// Makes a node of a test mesh keep HTLCs.
-
-const SHARE = 'expected a share from 0 to 1, such as 0.5 for every second payment';
-
-/** The node's API, the mesh's `hold`, the cluster's verb and a scenario's step all take these. */
-export const keepTerms = {
-  share: z.number({ error: SHARE }).min(0, { error: SHARE }).max(1, { error: SHARE }).optional().meta({
-    description: 'Part of the payments whose HTLCs are kept, from 0 to 1 (default: 1); 0 fails all kept ones',
-  }),
-  untilBlocks: integer(1, 4_032).optional().meta({ description: 'Blocks from now after which the keeping ends' }),
-  seconds: integer(1, 31_536_000).optional().meta({ description: 'Seconds for which each HTLC is kept at most' }),
-  pastExpiry: z
-    .boolean()
-    .optional()
-    .meta({ description: 'Keep HTLCs beyond their expiry, so that the peer has to close the channel' }),
-};
-
-export const keepHtlcsMethods = {
   keephtlcs: methodForPrograms({
     summary: 'On regtest only: keep received HTLCs and fail them late, to test other nodes',
     description:

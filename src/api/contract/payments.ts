@@ -1,4 +1,4 @@
-/** Methods that pay and list payments. */
+/** Methods that pay, list payments, and show what the onion of a payment tells each node. */
 import { z } from 'zod';
 import {
   channelRef,
@@ -217,6 +217,27 @@ export const examplePayment = {
 
 const paymentLabel = label.optional().meta({ description: 'Name for the payment that only you see' });
 
+const layer = z
+  .object({
+    nodeId: nodeId.meta({ description: 'Key for which the layer is encrypted; inside a blinded path, a blinded one' }),
+    sizeBytes: count.meta({ description: "The layer's share of the onion's 1300 bytes, with its length and HMAC" }),
+    amountMsat: msat.optional().meta({ description: '`amt_to_forward`' }),
+    cltvExpiry: integer(0, 499_999_999).optional().meta({ description: '`outgoing_cltv_value`' }),
+    shortChannelId: shortChannelId.optional().meta({ description: 'Channel over which the node is to forward' }),
+    totalMsat: msat.optional().meta({ description: 'Sum of all parts, which only the payee reads' }),
+    otherRecords: z
+      .array(
+        z.object({
+          name: z.string().meta({ description: 'Name in BOLT 4, `keysend_preimage`, or the type of a custom record' }),
+          sizeBytes: count,
+        }),
+      )
+      .meta({ description: 'The remaining records. Their values are left out, since some are secrets' }),
+  })
+  .meta({ id: 'OnionLayer' });
+
+const exampleTerms = { amountMsat: '1000000', cltvExpiry: 151 };
+
 export const paymentsMethods = {
   pay: method({
     summary: 'Pay an invoice, an offer or a Lightning address',
@@ -311,32 +332,6 @@ export const paymentsMethods = {
     cli: { args: ['paymentHash'], example: `runnel payment ${HASH}` },
     example: { input: { paymentHash: HASH }, output: examplePayment },
   }),
-};
-
-// The method that shows what the onion of a payment tells each node.
-
-const layer = z
-  .object({
-    nodeId: nodeId.meta({ description: 'Key for which the layer is encrypted; inside a blinded path, a blinded one' }),
-    sizeBytes: count.meta({ description: "The layer's share of the onion's 1300 bytes, with its length and HMAC" }),
-    amountMsat: msat.optional().meta({ description: '`amt_to_forward`' }),
-    cltvExpiry: integer(0, 499_999_999).optional().meta({ description: '`outgoing_cltv_value`' }),
-    shortChannelId: shortChannelId.optional().meta({ description: 'Channel over which the node is to forward' }),
-    totalMsat: msat.optional().meta({ description: 'Sum of all parts, which only the payee reads' }),
-    otherRecords: z
-      .array(
-        z.object({
-          name: z.string().meta({ description: 'Name in BOLT 4, `keysend_preimage`, or the type of a custom record' }),
-          sizeBytes: count,
-        }),
-      )
-      .meta({ description: 'The remaining records. Their values are left out, since some are secrets' }),
-  })
-  .meta({ id: 'OnionLayer' });
-
-const exampleTerms = { amountMsat: '1000000', cltvExpiry: 151 };
-
-export const onionMethods = {
   onion: methodForPrograms({
     summary: "Show what each node can read in the onion of a payment's attempt",
     description:

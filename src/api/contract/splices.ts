@@ -1,4 +1,4 @@
-/** Methods that resize a channel while it stays open. */
+/** Methods that resize a channel while it stays open, and that ask a channel and its peer to hold still. */
 import { z } from 'zod';
 import {
   bitcoinAddress,
@@ -14,30 +14,6 @@ import {
 import { method } from '../method.ts';
 import { ADDRESS, CHANNEL, HASH, OUTPOINT, SCID } from './examples.ts';
 import { keyFlag, spendingKey } from './idempotency.ts';
-
-// Asks a channel and its peer to hold still.
-
-export const quiescenceMethods = {
-  quiesce: method({
-    summary: 'Bring a channel to rest for a minute, to test a peer or to watch the protocol',
-    description:
-      'Both sides finish their pending updates and send `stfu` (BOLT 2). Returns once the channel is quiescent. It ' +
-      'then carries no payments until the connection ends: after a minute at the latest, or at once by ' +
-      '`runnel disconnect --force`. The node reconnects by itself, and settles what was held back.',
-    http: { method: 'POST', path: '/v1/channels/{channel}/quiesce', onlyReads: false, needsChain: true },
-    needs: 'all',
-    input: z.strictObject({ channel: channelRef }),
-    output: z.object({
-      channelId,
-      initiator: z
-        .enum(['local', 'remote'])
-        .meta({ description: 'Side that asked first; the opener of the channel if both asked at once' }),
-      numHtlcs: count.meta({ description: 'Number of HTLCs that rest in both commitments' }),
-    }),
-    cli: { args: ['channel'], example: `runnel quiesce ${SCID}` },
-    example: { input: { channel: SCID }, output: { channelId: CHANNEL, initiator: 'local', numHtlcs: 0 } },
-  }),
-};
 
 const options = {
   feeratePerKw: feeratePerKw
@@ -134,5 +110,24 @@ export const splicesMethods = {
       input: { channel: SCID, amountSat: '50000', address: ADDRESS },
       output: { ...example, address: ADDRESS, feeSat: '184', capacitySat: '49816' },
     },
+  }),
+  quiesce: method({
+    summary: 'Bring a channel to rest for a minute, to test a peer or to watch the protocol',
+    description:
+      'Both sides finish their pending updates and send `stfu` (BOLT 2). Returns once the channel is quiescent. It ' +
+      'then carries no payments until the connection ends: after a minute at the latest, or at once by ' +
+      '`runnel disconnect --force`. The node reconnects by itself, and settles what was held back.',
+    http: { method: 'POST', path: '/v1/channels/{channel}/quiesce', onlyReads: false, needsChain: true },
+    needs: 'all',
+    input: z.strictObject({ channel: channelRef }),
+    output: z.object({
+      channelId,
+      initiator: z
+        .enum(['local', 'remote'])
+        .meta({ description: 'Side that asked first; the opener of the channel if both asked at once' }),
+      numHtlcs: count.meta({ description: 'Number of HTLCs that rest in both commitments' }),
+    }),
+    cli: { args: ['channel'], example: `runnel quiesce ${SCID}` },
+    example: { input: { channel: SCID }, output: { channelId: CHANNEL, initiator: 'local', numHtlcs: 0 } },
   }),
 };

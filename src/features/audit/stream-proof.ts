@@ -4,6 +4,7 @@ import { LEAST_RETURN_SAT, spendableMsat, type StreamTerms } from '../../../mach
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
+import { parseJson } from '../../../protocols/json.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
 /** Checks the proof of what a stream channel has paid. */
 import { PROOF_FORMAT } from '../../lightning/streams/proof.ts';
@@ -52,7 +53,7 @@ export interface StreamProof {
  * is missing or wrong, and `audit_signature` if the payer has not signed this total.
  */
 export function verifyStreamProof(text: string): StreamProof | undefined {
-  const json = jsonOf(text);
+  const json = parseJson(text);
   if (Object(json).format !== PROOF_FORMAT) return undefined;
   const { data: proof, error } = schema.safeParse(json);
   if (proof === undefined) {
@@ -80,12 +81,4 @@ export function verifyStreamProof(text: string): StreamProof | undefined {
   }
   const fundingScript = hexOf(scriptHashOutput(streamScript(terms)));
   return { network, channel, capacitySat, expiryHeight, payeeKey, payerKey, paidMsat, fundingScript };
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

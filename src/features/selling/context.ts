@@ -7,7 +7,7 @@ import type { ChannelSales } from './sales.ts';
 import type { SellingSettings } from './settings.ts';
 
 /** A provider uses these parts of its node. */
-export type ProviderParts = Omit<CoreParts, 'alarms'> & Pick<Own<typeof contract>, 'alarms'>;
+export type ProviderParts = Omit<CoreParts, 'alarms' | 'sales'> & Pick<Own<typeof contract>, 'alarms'>;
 
 /** The files of this folder share these. */
 export interface Selling extends ProviderParts {

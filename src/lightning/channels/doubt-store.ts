@@ -23,10 +23,6 @@ export class DoubtStore {
     if (this.all().get(EVERY_CHANNEL) !== 'suspect') this.save(EVERY_CHANNEL, doubt);
   }
 
-  get isAllDoubted(): boolean {
-    return this.all().has(EVERY_CHANNEL);
-  }
-
   /** Returns the doubts by the indexes of their channels. */
   all(): Map<number, Doubt> {
     const rows = this.#database.all<{ at: number; state: string }>(

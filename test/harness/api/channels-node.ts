@@ -5,37 +5,19 @@ import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
 import { pendingApi } from '../../../src/api/answers/closing/pending-api.ts';
-import type { RaisedAlarms } from '../../../src/api/answers/reads.ts';
 import type { ApiNode } from '../../../src/api/core-parts.ts';
 import { EventHub } from '../../../src/api/events.ts';
-import type { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../../src/common/alarms/alarms.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { contract, type Output } from '../../../src/features/all/contract.ts';
-import type { ChannelManager } from '../../../src/lightning/channels/channel-manager.ts';
-import type { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../../src/lightning/fees/fee-reserve.ts';
 import { type Bench, benchWith } from '../node/bench.ts';
 import { silentLog } from '../node/node-parts.ts';
 import { Remote } from '../node/remote.ts';
+import { someParts } from './some-parts.ts';
 
-/** What the methods ask of a node. */
-interface ChannelsNode extends ApiNode, ApiNode, RaisedAlarms {
-  readonly channels: ChannelManager;
-  readonly channelStore: ChannelStore;
-  readonly options: ApiNode['options'] & ApiNode['options'];
-  readonly doubts: ApiNode['doubts'];
-  readonly wallet: Wallet;
-  readonly sweeper: ApiNode['sweeper'];
-  readonly peers: ApiNode['peers'];
-  readonly reserve: ApiNode['reserve'];
-  readonly alarms: Alarms;
-  readonly streams: { readonly all: () => [] };
-  readonly streamStore: { readonly endedWith: () => [] };
-}
-
-function nodeOf(bench: Bench): ChannelsNode {
-  return {
+function nodeOf(bench: Bench): ApiNode {
+  return someParts({
     doubts: { stateOf: () => 'trusted', end: () => [] },
     slots: { soldChannels: { leaseWarning: () => undefined } },
     towers: { compare: () => Promise.resolve(), list: () => [] },
@@ -84,13 +66,13 @@ function nodeOf(bench: Bench): ChannelsNode {
     get height() {
       return bench.blockHeight;
     },
-  };
+  });
 }
 
 export interface World {
   readonly bench: Bench;
   readonly alice: Remote;
-  readonly node: ChannelsNode;
+  readonly node: ApiNode;
   readonly channel: string;
   readonly close: (input?: {
     readonly force?: boolean;

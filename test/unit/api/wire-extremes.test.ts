@@ -22,6 +22,7 @@ import { exampleOutput } from '../../harness/api/fake-node.ts';
  * command line.
  */
 import { knownNodes } from '../../harness/api/known-nodes.ts';
+import { someParts } from '../../harness/api/some-parts.ts';
 import { makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
 import { benches } from '../../harness/node/bench.ts';
 import { arbitraries } from '../../harness/wire/arbitraries.ts';
@@ -125,7 +126,7 @@ describe('at the ends of the types on the wire', () => {
           },
           gossip: { store: { alias: () => announcement.alias, nodeAnnouncement: () => encodeMessage(announcement) } },
         };
-        graph = await graphApi(node).graph({});
+        graph = await graphApi(someParts(node)).graph({});
         expect(JSON.parse(await printed('graph', '--json'))).toMatchObject({
           channels: [{ policy1: { htlcMaximumMsat: `${message.htlcMaximumMsat}` } }],
         });

@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_PEER_SHARES, MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
-import { keepHtlcsApi } from '../../../src/api/answers/payments/forwards-api.ts';
+import { forwardsApi } from '../../../src/api/answers/payments/forwards-api.ts';
 import { NodeMetrics } from '../../../src/daemon/node-metrics.ts';
 import { faultsOf } from '../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
@@ -164,7 +164,7 @@ describe('a node that keeps HTLCs', () => {
   });
 
   it('is refused on another chain than regtest', async () => {
-    const node = { options: { chainName: 'main' } } as Parameters<typeof keepHtlcsApi>[0];
-    await expect(keepHtlcsApi(node).keephtlcs({})).rejects.toMatchObject({ code: 'regtest_only' });
+    const node = { options: { chainName: 'main' } } as Parameters<typeof forwardsApi>[0];
+    await expect(forwardsApi(node).keephtlcs({})).rejects.toMatchObject({ code: 'regtest_only' });
   });
 });

@@ -4,26 +4,20 @@ import { simpleCloseTxids } from '../../../../machines/channel/simple-close/clos
 import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../../protocols/units.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { hereOf, pendingOf } from '../closing/pending-api.ts';
 import type { PendingOutput } from '../closing/pending-view.ts';
-import type { EndingParts } from '../reads.ts';
 import { shownLive } from './shown-channel.ts';
 
 type ChannelBalances = Output<'balance'>['channels'];
-
-/** The parts of a node that the sums are made of. */
-export interface ChannelMoney extends EndingParts {
-  readonly wallet: Pick<Wallet, 'expects' | 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
-}
 
 /**
  * The money in the channels, without the wallet's. On chain an HTLC is an output like others. It counts as closing if
  * it is certainly ours, as an HTLC if the peer may still take it, and otherwise not at all.
  */
-export function channelBalances(node: ChannelMoney): ChannelBalances {
+export function channelBalances(node: ApiNode): ChannelBalances {
   const total = {
     localMsat: 0n,
     remoteMsat: 0n,
@@ -69,7 +63,7 @@ export function channelBalances(node: ChannelMoney): ChannelBalances {
  * Returns what a splice that is not locked changes in our balance. It counts as soon as the wallet counts its coins or a
  * block holds it, so that its money is in exactly one place.
  */
-function splicingOf({ wallet }: ChannelMoney, { data }: LiveChannel): Msat {
+function splicingOf({ wallet }: ApiNode, { data }: LiveChannel): Msat {
   const splice =
     confirmedSplice(data) ?? splicesOf(data).find(({ funding }) => wallet.expects(displayTxid(funding.txid)));
   return toMsat(splice?.contribution.amountSat ?? 0n);
@@ -79,7 +73,7 @@ function splicingOf({ wallet }: ChannelMoney, { data }: LiveChannel): Msat {
  * Whether the wallet already counts a mutual close that waits for a block. It does once the fee of the close was
  * raised by a child, also if the peer has replaced that close since.
  */
-const isCloseInWallet = ({ wallet }: ChannelMoney, { waitingClose, data }: LiveChannel): boolean =>
+const isCloseInWallet = ({ wallet }: ApiNode, { waitingClose, data }: LiveChannel): boolean =>
   waitingClose !== undefined &&
   [waitingClose.transaction.getId(), ...simpleCloseTxids(data)].some((txid) => wallet.expects(txid));
 

@@ -14,13 +14,10 @@ import { minOf, toMsat } from '../../../../protocols/units.ts';
 import { FEATURES, hasFeature, type FeatureName } from '../../../../protocols/wire/features.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { listed } from '../../../common/listed.ts';
-import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
-import type { BalanceFees } from '../../../lightning/policies/balance-fees.ts';
-import type { ForwardingPolicies } from '../../../lightning/policies/forwarding-policies.ts';
 import { hasLostState } from '../../../lightning/towers/tower-link.ts';
 import type { TowerStanding } from '../../../lightning/towers/towers.ts';
 import type { Output } from '../../contract.ts';
@@ -39,13 +36,6 @@ import { formerFundingsView, spliceView } from './splice-views.ts';
 export type ChannelSummary = Output<'channels'>['channels'][number];
 export type ChannelDetail = Output<'channel'>;
 type JournalEntryView = Output<'journal'>['entries'][number];
-
-/** The parts of a node that the views of forwarding policies use. */
-export interface ChannelPolicies {
-  readonly channels: Pick<ChannelManager, 'get'>;
-  readonly policies: Pick<ForwardingPolicies, 'of' | 'stepOf'>;
-  readonly balanceFees: Pick<BalanceFees, 'waiting'>;
-}
 
 export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(node)): ChannelSummary {
   const { snapshot, htlcs, committed, error } = shown;
@@ -153,11 +143,7 @@ function policiesOf(node: ApiNode, data: ChannelData, value: ChannelSnapshot['va
   };
 }
 
-export function localPolicy(
-  node: ChannelPolicies,
-  data: ChannelData,
-  disabled: boolean,
-): ChannelDetail['policies']['local'] {
+export function localPolicy(node: ApiNode, data: ChannelData, disabled: boolean): ChannelDetail['policies']['local'] {
   const { feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta } = node.policies.of(data.channelIndex);
   const followsBalance = followingOf(node, data);
   const capacityMsat = toMsat(data.fundingSatoshis);
@@ -175,7 +161,7 @@ export function localPolicy(
 
 /** Describes how the channel's fee follows its balance; undefined if it does not. Steps are counted from 1. */
 function followingOf(
-  { policies, balanceFees, channels }: ChannelPolicies,
+  { policies, balanceFees, channels }: ApiNode,
   { channelIndex }: ChannelData,
 ): ChannelDetail['policies']['local']['followsBalance'] {
   const { follow } = policies.of(channelIndex);

@@ -14,12 +14,14 @@ import { findChannel } from '../refs/find-channel.ts';
 import { momentView } from './moment-view.ts';
 import { aliasOf } from './shown-channel.ts';
 
-/** The API's view of a channel at an earlier moment. */
-export function momentsApi(node: ApiNode): Pick<NodeApi, 'moment'> {
+/** The API's views of a channel's past: an earlier moment, and what a part of its journal holds. */
+export function momentsApi(node: ApiNode): Pick<NodeApi, 'moment' | 'journaltransitions' | 'journalmessages'> {
   const { channelStore: store, options } = node;
   const endings = new EndingSearch();
   const waypoints = new Waypoints();
   const paths = new PathSearch(store, waypoints);
+  const survey = new JournalSurvey(store);
+  const indexOf = (ref: Parameters<typeof findChannel>[1]): number => findChannel(node, ref).snapshot.data.channelIndex;
   return {
     moment: async ({ channel: ref, sequence }) => {
       const { data } = findChannel(node, ref).snapshot;
@@ -52,13 +54,6 @@ export function momentsApi(node: ApiNode): Pick<NodeApi, 'moment'> {
         }),
       };
     },
-  };
-}
-
-export function journalSurveyApi(node: ApiNode): Pick<NodeApi, 'journaltransitions' | 'journalmessages'> {
-  const survey = new JournalSurvey(node.channelStore);
-  const indexOf = (ref: Parameters<typeof findChannel>[1]): number => findChannel(node, ref).snapshot.data.channelIndex;
-  return {
     journaltransitions: async ({ channel, from, to }) => survey.transitions(indexOf(channel), from, to),
     journalmessages: async ({ channel, ...place }) => survey.messages(indexOf(channel), place),
   };

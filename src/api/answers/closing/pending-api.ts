@@ -14,10 +14,11 @@ import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
-import type { EndingParts, OwnChannels, RaisedAlarms } from '../reads.ts';
-import { streamTransactions, type StreamTransactionParts } from '../trade/stream-transactions.ts';
+import type { EndingParts, OwnChannels } from '../reads.ts';
+import { streamTransactions } from '../trade/stream-transactions.ts';
 import { streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
 import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
@@ -36,7 +37,7 @@ const NEAR_BLOCKS = 24;
 const JOURNAL_SEARCH = 500;
 
 /** The API's view of everything that waits for the chain. */
-export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionParts): Pick<NodeApi, 'pending'> {
+export function pendingApi(node: ApiNode): Pick<NodeApi, 'pending'> {
   return {
     pending: async () => {
       const all = [...node.channels.all()];
@@ -65,10 +66,7 @@ export function pendingApi(node: EndingParts & RaisedAlarms & StreamTransactionP
 }
 
 /** The wallet's transactions that wait for a block, without splices and those that a pending channel shows. */
-function otherTransactions(
-  node: EndingParts & StreamTransactionParts,
-  channels: Pending['channels'],
-): Pending['transactions'] {
+function otherTransactions(node: ApiNode, channels: Pending['channels']): Pending['transactions'] {
   const shown = new Set([
     ...streamTransactions(node, []).keys(),
     ...[...node.channels.all()].flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : [])),
@@ -90,7 +88,7 @@ function otherTransactions(
 }
 
 /** The alarms that are raised now, each with advice. */
-export function alarmsOf(node: RaisedAlarms): AlarmView[] {
+export function alarmsOf(node: ApiNode): AlarmView[] {
   return node.alarms.list().map((alarm) => {
     const { code, message, channelIndex, sinceMs, isMild } = alarm;
     const advice = adviceOn(alarm);

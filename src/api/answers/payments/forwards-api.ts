@@ -3,23 +3,19 @@ import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { ForwardRecord } from '../../../lightning/payments/records.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { NodeNames, OwnChannels } from '../reads.ts';
+import type { OwnChannels } from '../reads.ts';
 import { pageOf } from './list-query.ts';
 
 type ForwardView = Output<'forwards'>['forwards'][number];
 type ChannelNames = Pick<ForwardView['incoming'], 'channelId' | 'shortChannelId'>;
 type ChannelReader = (channelIndex: number | undefined) => ChannelData | undefined;
 
-/** The API's list of forwarded payments. */
-export function forwardsApi(
-  node: OwnChannels &
-    NodeNames & { readonly payments: Pick<PaymentHub, 'listForwards' | 'forwardTotals' | 'earnedWithin'> },
-): Pick<NodeApi, 'forwards'> {
+/** The API's methods that list forwarded payments, and make a node keep HTLCs. */
+export function forwardsApi(node: ApiNode): Pick<NodeApi, 'forwards' | 'keephtlcs'> {
   return {
     forwards: async ({ status, ...query }, caller) => {
       const page = pageOf(node, query, caller);
@@ -39,6 +35,13 @@ export function forwardsApi(
         forwards: views,
         ...(next !== undefined && { next }),
       };
+    },
+    // On another chain than regtest this would lock the money of strangers.
+    keephtlcs: async ({ share = 1, ...terms }) => {
+      const { chainName } = node.options;
+      if (chainName === 'regtest') return node.payments.keepHtlcs({ share, ...terms });
+      const message = `a node keeps HTLCs on regtest only, and this one is on ${chainName}`;
+      throw new ApiError('refused', 'regtest_only', message, { hint: 'start a test mesh with `runnel cluster`' });
     },
   };
 }
@@ -95,17 +98,5 @@ function forwardView(forward: ForwardRecord, channelAt: ChannelReader): ForwardV
     ...(forward.limit !== undefined && { limit: forward.limit }),
     createdAtMs: forward.createdAtMs,
     ...(forward.finishedAtMs !== undefined && { finishedAtMs: forward.finishedAtMs }),
-  };
-}
-
-/** The API's method that makes a node keep HTLCs. On another chain that would lock the money of strangers. */
-export function keepHtlcsApi(node: ApiNode): Pick<NodeApi, 'keephtlcs'> {
-  return {
-    keephtlcs: async ({ share = 1, ...terms }) => {
-      const { chainName } = node.options;
-      if (chainName === 'regtest') return node.payments.keepHtlcs({ share, ...terms });
-      const message = `a node keeps HTLCs on regtest only, and this one is on ${chainName}`;
-      throw new ApiError('refused', 'regtest_only', message, { hint: 'start a test mesh with `runnel cluster`' });
-    },
   };
 }

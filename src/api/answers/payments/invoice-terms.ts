@@ -4,14 +4,10 @@ import { invoicedMsat, worthOf, type FiatPrice } from '../../../common/currencie
 import { readFiatPrice } from '../../../common/input/prices.ts';
 import type { InvoiceRequest } from '../../../lightning/payments/invoice-maker.ts';
 import { PRICED_EXPIRY_SECONDS } from '../../../lightning/rates/rate.ts';
-import type { Rates } from '../../../lightning/rates/rates.ts';
 import type { Input } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { invalidRequest } from '../../errors.ts';
 import { defined } from './payment-views.ts';
-
-export interface PricingParts {
-  readonly rates: Pick<Rates, 'get' | 'recall'>;
-}
 
 type Asked = Pick<Input<'invoice'>, 'amountMsat' | 'price' | 'convertedAt'>;
 
@@ -24,7 +20,7 @@ export function priceIn({ amountMsat, price }: Asked): FiatPrice | undefined {
 
 /** Returns the amount to ask for, and with a price its rate and the default expiry. Rejects with `RateError`. */
 export async function amountTerms(
-  { rates }: PricingParts,
+  { rates }: ApiNode,
   asked: Asked,
 ): Promise<Pick<InvoiceRequest, 'amountMsat' | 'price' | 'expirySeconds'>> {
   const { amountMsat, convertedAt } = asked;
@@ -42,7 +38,7 @@ export async function amountTerms(
 
 /** Returns the terms that `invoice` and `holdinvoice` share. */
 export async function invoiceTermsOf(
-  node: PricingParts,
+  node: ApiNode,
   input: Omit<Input<'invoice'>, 'temporary'>,
 ): Promise<InvoiceRequest & { readonly label?: string }> {
   const { amountMsat, price, expirySeconds } = await amountTerms(node, input);

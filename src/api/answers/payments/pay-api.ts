@@ -14,11 +14,9 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { FetchTerms } from '../../../lightning/offers/fetch-invoice.ts';
 import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts';
 import { PaymentError, stillInFlight } from '../../../lightning/payments/errors.ts';
 import { defaultMaxFeeMsat } from '../../../lightning/payments/fee-limit.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import { paymentHashOf } from '../../../lightning/payments/payable.ts';
 import type { PaymentKey } from '../../../lightning/payments/payment-keys.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/payment-request.ts';
@@ -29,12 +27,12 @@ import { DEFAULT_PROOF_PARTS, PROOF_PARTS } from '../../contract/payer-proof.ts'
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
-import type { NodeNames } from '../reads.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { defined, paymentView, routeView } from './payment-views.ts';
 
-/** The API's method that pays an invoice, or asks for the invoice of an offer or an address and pays that. */
-export function payApi(node: ApiNode): Pick<NodeApi, 'pay'> {
+/** The API's methods that pay, estimate, prove and refund. For an offer or an address, `pay` first asks for an invoice. */
+export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' | 'payerproof' | 'refund'> {
+  const { options, payments } = node;
   // A payment that begins now is in flight at first.
   const view = (payment: PaymentRecord) => ({
     ...paymentView(payment, node),
@@ -44,17 +42,80 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay'> {
     pay: async (input, caller, hangup) => {
       const { quantity, payerNote, idempotencyKey, ...request } = input;
       const key = idempotencyKey === undefined ? undefined : keyOf(idempotencyKey, input, caller?.id);
-      const earlier = key && node.payments.paymentOfKey(key);
+      const earlier = key && payments.paymentOfKey(key);
       if (earlier !== undefined) return view(earlier);
       try {
         const asked = await invoiceToPay(node, request.invoice, { ...request, quantity, payerNote, hangup });
-        return view(await node.payments.pay(defined({ key, ...request, ...asked }), caller?.id));
+        return view(await payments.pay(defined({ key, ...request, ...asked }), caller?.id));
       } catch (error) {
         // Another call with the key may have paid meanwhile. An error would then say wrongly that nothing is paid.
-        const meanwhile = key && node.payments.paymentOfKey(key);
+        const meanwhile = key && payments.paymentOfKey(key);
         if (meanwhile === undefined) throw error;
         return view(meanwhile);
       }
+    },
+    // This plans a payment as `pay` does, and stops before the first HTLC.
+    async estimatepayment({ invoice: code, maxFeeMsat, ...terms }, _, hangup) {
+      const { desk } = node.payments;
+      // Without rates, `pay` refuses an offer in another currency, since nobody would see its amount. This caller does.
+      const invoice =
+        kindOf(code) === 'offer' && node.rates.settings.sources.length === 0
+          ? writeBolt12Invoice(await node.offers.fetchInvoice(readOffer(code), { hangup, ...terms }))
+          : (await invoiceToPay(node, code, { hangup, ...terms })).invoice;
+      const paymentHash = paymentHashOf(invoice);
+      const { amountMsat, payee, description, search } = await desk.command(() => {
+        // This comes before the expiry, which would invite the payer to ask for another invoice and pay again.
+        const state = desk.payments.stateOf(paymentHash);
+        if (state === 'succeeded') throw paidBefore(invoice !== code);
+        if (state !== undefined && state !== 'failed') throw stillInFlight(hexOf(paymentHash));
+        return desk.plan(defined({ invoice, amountMsat: terms.amountMsat, maxFeeMsat }));
+      });
+      const result = node.router.findParts(search.request, search.maxParts);
+      if (!result.found) throw new ApiError('refused', 'no_route', `no route: ${result.cause}`);
+      return {
+        invoice,
+        paymentHash: hexOf(paymentHash),
+        destination: payee,
+        amountMsat,
+        feeMsat: sumOf(result.parts.map(({ route }) => routeView(route).feeMsat)),
+        maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
+        ...defined({ description, destinationAlias: aliasOf(node, payee) }),
+        ...(search.request.blindedPaths !== undefined && { blinded: true }),
+      };
+    },
+    // This stores nothing: the payer's key follows from the seed and the invoice.
+    payerproof: async ({ paymentHash: digits, show = DEFAULT_PROOF_PARTS, note }, caller) => {
+      const paymentHash = findHash(payments, 'payment', digits, caller?.id);
+      const { invoice: text, preimage, status, tokenId } = payments.getPayment(paymentHash);
+      // A proof speaks for the payer, so a token makes one only for what it paid itself.
+      if (caller !== undefined && tokenId !== caller.id) {
+        throw new ApiError('notFound', 'payment_unknown', `this token made no payment with the payment hash ${digits}`);
+      }
+      if (status !== 'succeeded' || preimage === undefined) throw noProof('the payment has not succeeded');
+      if (text?.startsWith('lni1') !== true) throw noProof('it was not made for an offer or a payout', PREIMAGE_HINT);
+      const invoice = readStoredInvoice(text);
+      const signer = options.signer.offers;
+      const key = (['node', { role: 'payer', metadata: invoice.invreqMetadata }] as const).find((each) =>
+        equals(signer.publicKey(each), invoice.invreqPayerId),
+      );
+      if (key === undefined) throw noProof('another node asked for its invoice', PREIMAGE_HINT);
+
+      const words = show.split(',');
+      const names = PROOF_PARTS.filter((part) => words.includes(part)).flatMap((part) => FIELDS_OF[part]);
+      // Without its chain, a payment on a test network would look like one on mainnet.
+      const chosen = words.includes('all')
+        ? invoiceForm.records(invoice)
+        : [INVOICE_FIELDS.invreqChain, ...names.map((name) => INVOICE_FIELDS[name])];
+      const terms = { preimage, note, shown: chosen.map(({ type }) => type) };
+      return {
+        paymentHash: hexOf(paymentHash),
+        proof: writePayerProof(invoice, terms, (hash) => signer.sign(hash, key)),
+      };
+    },
+    refund: async ({ paymentHash: digits, ...request }, caller): Promise<Output<'refund'>> => {
+      const paymentHash = findHash(payments, 'invoice', digits, caller?.id);
+      const payment = await payments.refund({ ...defined(request), paymentHash }, caller?.id);
+      return { ...paymentView(payment, node), ...refundAmountsOf(payments.getInvoice(paymentHash)) };
     },
   };
 }
@@ -137,40 +198,6 @@ function countdown(clock: Clock, { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS }: F
   return () => Math.max(1, Math.round((deadlineMs - clock.now()) / 1_000));
 }
 
-/** The API's method that plans a payment as `pay` does, and stops before the first HTLC. */
-export function paymentEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatepayment'> {
-  return {
-    async estimatepayment({ invoice: code, maxFeeMsat, ...terms }, _, hangup) {
-      const { desk } = node.payments;
-      // Without rates, `pay` refuses an offer in another currency, since nobody would see its amount. This caller does.
-      const invoice =
-        kindOf(code) === 'offer' && node.rates.settings.sources.length === 0
-          ? writeBolt12Invoice(await node.offers.fetchInvoice(readOffer(code), { hangup, ...terms }))
-          : (await invoiceToPay(node, code, { hangup, ...terms })).invoice;
-      const paymentHash = paymentHashOf(invoice);
-      const { amountMsat, payee, description, search } = await desk.command(() => {
-        // This comes before the expiry, which would invite the payer to ask for another invoice and pay again.
-        const state = desk.payments.stateOf(paymentHash);
-        if (state === 'succeeded') throw paidBefore(invoice !== code);
-        if (state !== undefined && state !== 'failed') throw stillInFlight(hexOf(paymentHash));
-        return desk.plan(defined({ invoice, amountMsat: terms.amountMsat, maxFeeMsat }));
-      });
-      const result = node.router.findParts(search.request, search.maxParts);
-      if (!result.found) throw new ApiError('refused', 'no_route', `no route: ${result.cause}`);
-      return {
-        invoice,
-        paymentHash: hexOf(paymentHash),
-        destination: payee,
-        amountMsat,
-        feeMsat: sumOf(result.parts.map(({ route }) => routeView(route).feeMsat)),
-        maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
-        ...defined({ description, destinationAlias: aliasOf(node, payee) }),
-        ...(search.request.blindedPaths !== undefined && { blinded: true }),
-      };
-    },
-  };
-}
-
 const paidBefore = (isFetched: boolean): Error =>
   isFetched
     ? new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before')
@@ -186,62 +213,7 @@ const FIELDS_OF: Readonly<Record<(typeof PROOF_PARTS)[number], readonly (keyof t
   address: ['invreqBip353Name'],
 };
 
-/** The parts of a node that the method uses. */
-export interface PayerProofApiParts {
-  readonly options: Pick<LightningOptions, 'signer'>;
-  readonly payments: Pick<PaymentHub, 'getPayment' | 'searchHashes'>;
-}
-
-/** The API's method that makes payer proofs. It stores nothing: the payer's key follows from the seed and the invoice. */
-export function payerProofApi({ options, payments }: PayerProofApiParts): Pick<NodeApi, 'payerproof'> {
-  return {
-    payerproof: async ({ paymentHash: digits, show = DEFAULT_PROOF_PARTS, note }, caller) => {
-      const paymentHash = findHash(payments, 'payment', digits, caller?.id);
-      const { invoice: text, preimage, status, tokenId } = payments.getPayment(paymentHash);
-      // A proof speaks for the payer, so a token makes one only for what it paid itself.
-      if (caller !== undefined && tokenId !== caller.id) {
-        throw new ApiError('notFound', 'payment_unknown', `this token made no payment with the payment hash ${digits}`);
-      }
-      if (status !== 'succeeded' || preimage === undefined) throw noProof('the payment has not succeeded');
-      if (text?.startsWith('lni1') !== true) throw noProof('it was not made for an offer or a payout', PREIMAGE_HINT);
-      const invoice = readStoredInvoice(text);
-      const signer = options.signer.offers;
-      const key = (['node', { role: 'payer', metadata: invoice.invreqMetadata }] as const).find((each) =>
-        equals(signer.publicKey(each), invoice.invreqPayerId),
-      );
-      if (key === undefined) throw noProof('another node asked for its invoice', PREIMAGE_HINT);
-
-      const words = show.split(',');
-      const names = PROOF_PARTS.filter((part) => words.includes(part)).flatMap((part) => FIELDS_OF[part]);
-      // Without its chain, a payment on a test network would look like one on mainnet.
-      const chosen = words.includes('all')
-        ? invoiceForm.records(invoice)
-        : [INVOICE_FIELDS.invreqChain, ...names.map((name) => INVOICE_FIELDS[name])];
-      const terms = { preimage, note, shown: chosen.map(({ type }) => type) };
-      return {
-        paymentHash: hexOf(paymentHash),
-        proof: writePayerProof(invoice, terms, (hash) => signer.sign(hash, key)),
-      };
-    },
-  };
-}
-
 const PREIMAGE_HINT = 'the invoice and its preimage show that it was paid, but not by whom: see `runnel payment`';
 
 const noProof = (reason: string, hint?: string): ApiError =>
   new ApiError('refused', 'proof_unavailable', `this payment has no payer proof: ${reason}`, hint ? { hint } : {});
-
-/** The parts of a node that this method uses. */
-export interface RefundsApiParts extends NodeNames {
-  readonly payments: Pick<PaymentHub, 'getInvoice' | 'refund' | 'searchHashes'>;
-}
-
-/** The API's method that gives back what an invoice received. */
-export const refundsApi = (node: RefundsApiParts): Pick<NodeApi, 'refund'> => ({
-  refund: async ({ paymentHash: digits, ...request }, caller): Promise<Output<'refund'>> => {
-    const { payments } = node;
-    const paymentHash = findHash(payments, 'invoice', digits, caller?.id);
-    const payment = await payments.refund({ ...defined(request), paymentHash }, caller?.id);
-    return { ...paymentView(payment, node), ...refundAmountsOf(payments.getInvoice(paymentHash)) };
-  },
-});

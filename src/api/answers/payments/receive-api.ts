@@ -3,14 +3,13 @@ import { maxOf, minOf, toSatCeil, type Msat } from '../../../../protocols/units.
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
 import { isBolt12 } from '../../../lightning/payments/desk.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { invalidRequest } from '../../errors.ts';
 import { isAllowed } from '../../rights.ts';
 import { renewedView } from '../inbound-warning.ts';
 import { findHash } from '../refs/find-hash.ts';
-import { invoiceTermsOf, type PricingParts } from './invoice-terms.ts';
+import { invoiceTermsOf } from './invoice-terms.ts';
 import { defined, invoiceView, newInvoiceView } from './payment-views.ts';
 
 const RECORD_TTL_SECONDS = 3_600;
@@ -110,16 +109,11 @@ export const receivableApi = (node: ApiNode): Pick<NodeApi, 'receivable' | 'rene
   },
 });
 
-/** The parts of a node that these methods use. */
-export interface HoldInvoicesApiParts extends PricingParts {
-  readonly payments: Pick<PaymentHub, 'cancelInvoice' | 'createInvoice' | 'searchHashes' | 'settleInvoice'>;
-}
-
 /** The API's methods for invoices whose owner decides how they end. */
 export const holdInvoicesApi = ({
   payments,
   rates,
-}: HoldInvoicesApiParts): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
+}: ApiNode): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
   holdinvoice: async ({ paymentHash, holdBlocks, ...input }, caller) => {
     const hold = {
       ...(paymentHash !== undefined && { paymentHash: bytesOf(paymentHash) }),

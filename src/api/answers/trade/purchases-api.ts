@@ -1,12 +1,10 @@
 import { hexOf, bytesOf } from '../../../../protocols/hex.ts';
-import type { LightningOptions } from '../../../lightning/options.ts';
 import { placeOf } from '../../../lightning/payments/http-records/place.ts';
 import type { PurchaseRecord } from '../../../lightning/payments/http-records/purchases.ts';
-import { sumOf, type Sales } from '../../../lightning/payments/http-records/sales.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import { sumOf } from '../../../lightning/payments/http-records/sales.ts';
 import type { NodeApi, Output } from '../../contract.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import type { EventHub } from '../../events.ts';
 import { isAllowed } from '../../rights.ts';
 import type { Token } from '../../tokens/token.ts';
 import { purchaseEvent } from '../events/payment-events.ts';
@@ -14,14 +12,8 @@ import { defined } from '../payments/payment-views.ts';
 
 type PurchaseView = Output<'updatepurchase'>;
 
-/** The parts of a node that these methods use. */
-export interface PurchasesApiParts {
-  readonly payments: Pick<PaymentHub, 'purchases' | 'allow'>;
-  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
-}
-
 /** The API's methods for what was bought by HTTP. */
-export function purchasesApi(node: PurchasesApiParts): Pick<NodeApi, 'purchases' | 'updatepurchase' | 'allowance'> {
+export function purchasesApi(node: ApiNode): Pick<NodeApi, 'purchases' | 'updatepurchase' | 'allowance'> {
   const { purchases } = node.payments;
   const { clock, events } = node.options;
   const view = (purchase: PurchaseRecord, caller: Token | undefined): PurchaseView => {
@@ -91,14 +83,8 @@ function purchaseView(purchase: PurchaseRecord): PurchaseView {
 
 const MINUTE_MS = 60_000;
 
-/** The parts of a node that these methods use. */
-export interface SalesApiParts {
-  readonly sales: Sales;
-  readonly options: Pick<LightningOptions, 'clock'> & { readonly events: EventHub };
-}
-
 /** The API's methods for what was sold by HTTP. */
-export function salesApi({ sales, options }: SalesApiParts): Pick<NodeApi, 'sales' | 'reportsales'> {
+export function salesApi({ sales, options }: ApiNode): Pick<NodeApi, 'sales' | 'reportsales'> {
   const { clock, events } = options;
   return {
     sales: async ({ by, since, until, ...rest }) => {

@@ -1,19 +1,10 @@
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
-import type { Sweeper } from '../../../bitcoin/sweep/sweeper.ts';
 import { claimsOf } from '../../../lightning/streams/claims.ts';
-import type { StreamStore } from '../../../lightning/streams/stream-store.ts';
 import type { Stream } from '../../../lightning/streams/stream.ts';
-import type { Streams } from '../../../lightning/streams/streams.ts';
+import type { ApiNode } from '../../core-parts.ts';
 import type { ChannelRole } from '../channels/channel-transactions.ts';
-
-/** The parts of a node that know the transactions of its stream channels. */
-export interface StreamTransactionParts {
-  readonly streams: Pick<Streams, 'all'>;
-  readonly streamStore: Pick<StreamStore, 'endedWith'>;
-  readonly sweeper: Pick<Sweeper, 'status'>;
-}
 
 /** What a transaction does for stream channels, and the outpoints that name them. */
 export interface StreamTransaction {
@@ -23,7 +14,7 @@ export interface StreamTransaction {
 
 /** Finds those of the wallet's transactions that open or close stream channels, or take what came back from them. */
 export function streamTransactions(
-  node: StreamTransactionParts,
+  node: ApiNode,
   txids: readonly DisplayTxid[],
 ): ReadonlyMap<DisplayTxid, StreamTransaction> {
   const found = new Map<DisplayTxid, StreamTransaction>();
@@ -39,7 +30,7 @@ export function streamTransactions(
   return found;
 }
 
-function rolesOf({ sweeper }: StreamTransactionParts, stream: Stream): [DisplayTxid | undefined, ChannelRole][] {
+function rolesOf({ sweeper }: ApiNode, stream: Stream): [DisplayTxid | undefined, ChannelRole][] {
   const { terms, spend } = stream;
   // The sweeper knows the transaction that waits for a block.
   const [claim] = claimsOf(stream);

@@ -10,6 +10,7 @@ import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
 import { formatStreamProof } from '../../../lightning/streams/proof.ts';
 import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
 import type { NodeApi } from '../../contract.ts';
+import type { streamsMethods } from '../../contract/streams.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import type { Token } from '../../tokens/token.ts';
@@ -18,24 +19,13 @@ import { findPayee } from '../refs/find-node.ts';
 import { findStream } from './find-stream.ts';
 import { paywallView, refundView, streamView } from './stream-views.ts';
 
-type StreamMethods =
-  | 'streams'
-  | 'closestream'
-  | 'streampurse'
-  | 'streamproof'
-  | 'streamterms'
-  | 'acceptstream'
-  | 'reportstreams'
-  | 'fundstream'
-  | 'findstream';
-
 const MAX_ENDED = 1_000;
 /** No transaction by which a payer takes its coins back by itself is heavier. */
 const REFUND_WEIGHT = 580;
 
 /** The API's methods for stream channels. */
-export function streamsApi(node: ApiNode): Pick<NodeApi, StreamMethods> {
-  const { streamStore, options } = node;
+export function streamsApi(node: ApiNode): Pick<NodeApi, keyof typeof streamsMethods> {
+  const { streamStore, peerPayer, options } = node;
   return {
     streams: async ({ all = false }) => ({
       streams: [...streamStore.live(), ...(all ? streamStore.ended(MAX_ENDED) : [])].map((stream) => ({
@@ -131,6 +121,21 @@ export function streamsApi(node: ApiNode): Pick<NodeApi, StreamMethods> {
         .sort((a, b) => (leftMsat(a) > leftMsat(b) ? -1 : 1));
       return best === undefined ? {} : { stream: { ...streamView(node, best), purse: purseOf(node, best) } };
     },
+    openstream: async ({ nodeId, capacitySat, feeratePerKw }, caller) => {
+      const request = { nodeId: findPayee(node, nodeId), capacitySat, feeratePerKw, tokenId: caller?.id };
+      return streamView(node, await peerPayer.open(request));
+    },
+    paystream: async ({ channel, amountMsat, message }, caller) => {
+      const text = message === undefined ? undefined : new TextEncoder().encode(message);
+      const stream = findStream(node, 'payer', channel, (each) => isOf(caller, each));
+      const paid = await peerPayer.pay(payableBy(caller, stream), amountMsat, text);
+      return {
+        channel: outpointKey(paid.terms.outpoint),
+        amountMsat,
+        totalMsat: paidMsat(paid),
+        leftMsat: leftMsat(paid),
+      };
+    },
   };
 }
 
@@ -160,28 +165,6 @@ function purseOf({ options }: ApiNode, { channelIndex, terms, payee, payeeSalt }
     channel: outpointKey(terms.outpoint),
     payerSecret: options.signer.streams.payerSecret(channelIndex),
   });
-}
-
-/** The API's methods for stream channels by which this node pays other nodes. */
-export function peerStreamsApi(node: ApiNode): Pick<NodeApi, 'openstream' | 'paystream'> {
-  const { peerPayer } = node;
-  return {
-    openstream: async ({ nodeId, capacitySat, feeratePerKw }, caller) => {
-      const request = { nodeId: findPayee(node, nodeId), capacitySat, feeratePerKw, tokenId: caller?.id };
-      return streamView(node, await peerPayer.open(request));
-    },
-    paystream: async ({ channel, amountMsat, message }, caller) => {
-      const text = message === undefined ? undefined : new TextEncoder().encode(message);
-      const stream = findStream(node, 'payer', channel, (each) => isOf(caller, each));
-      const paid = await peerPayer.pay(payableBy(caller, stream), amountMsat, text);
-      return {
-        channel: outpointKey(paid.terms.outpoint),
-        amountMsat,
-        totalMsat: paidMsat(paid),
-        leftMsat: leftMsat(paid),
-      };
-    },
-  };
 }
 
 const isOf = (caller: Token | undefined, stream: Stream): boolean =>

@@ -1,13 +1,14 @@
 /** Whole nodes pay what an address leads to, and prove what they paid. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
-import { payApi, payerProofApi } from '../../../../src/api/answers/payments/pay-api.ts';
+import { payApi } from '../../../../src/api/answers/payments/pay-api.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { Hangup } from '../../../../src/common/hangup.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { contract, type Input } from '../../../../src/features/all/contract.ts';
 import type { Addresses, Resolved } from '../../../../src/lightning/payments/addresses/addresses.ts';
+import { someParts } from '../../../harness/api/some-parts.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, paid } from '../../../harness/offers/offer-mesh.ts';
 
@@ -25,7 +26,7 @@ beforeAll(async () => {
 
 /** Ann pays an address, whose look-up is `resolve`. */
 async function payAddress(resolve: Addresses['resolve'], input: Partial<Input<'pay'>>, hangup?: Hangup) {
-  const { pay } = payApi({ ...ann.node, options: { ...ann.node.options, addresses: { resolve } } });
+  const { pay } = payApi(someParts({ ...ann.node, options: { ...ann.node.options, addresses: { resolve } } }));
   const { paymentHash } = await mesh.outcome(pay({ invoice: 'bob@shop.test', ...input }, undefined, hangup));
   await mesh.settle();
   return api(ann).payment({ paymentHash });
@@ -114,7 +115,7 @@ describe('a payer proof', () => {
     const plain = await paid(mesh, ann, { invoice: (await api(shop).invoice({ amountMsat: 1_000n })).invoice! });
     await expect(proven({}, plain.paymentHash)).rejects.toThrow('it was not made for an offer');
     await expect(proven({}, paymentHash, { id: 7 } as Token)).rejects.toMatchObject({ code: 'payment_unknown' });
-    const { payerproof } = payerProofApi({ payments: ann.node.payments, options: shop.node.options });
+    const { payerproof } = payApi(someParts({ payments: ann.node.payments, options: shop.node.options }));
     await expect(payerproof({ paymentHash }, undefined)).rejects.toThrow('another node asked for its invoice');
   });
 });

@@ -131,11 +131,11 @@ it("is the only way out for the adapters, apart from the owner's bitcoind, Postg
   // Three of these ask the system's resolvers. The tests of each show that it does not in Tor's strict mode.
   expect(files.filter((name) => wayOut.test(textOf(name)) && name !== overDialer).toSorted()).toEqual([
     'bitcoin-p2p/tcp-transport.ts',
+    'bitcoind/block-notices.ts',
     'bitcoind/rpc.ts',
-    'bitcoind/zmq.ts',
     'dns-seeds/dns-sources.ts',
     'lightning-address/dns/system-resolvers.ts',
-    'postgres/cancel.ts',
+    'postgres/connection.ts',
     'tcp/dialer.ts',
   ]);
 });

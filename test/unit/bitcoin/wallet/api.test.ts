@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { walletApi } from '../../../../src/api/answers/wallet-api.ts';
-import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { EventHub } from '../../../../src/api/events.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
 import { render } from '../../../../src/cli/topics.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
+import { someParts } from '../../../harness/api/some-parts.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
@@ -25,7 +25,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     await chain.broadcast(transaction);
   };
   const feeratePerKw = async (): Promise<number> => 2_000;
-  const node: ApiNode = {
+  const node = someParts({
     wallet: rig.wallet,
     height: 0,
     doubts: { stateOf: () => 'trusted' },
@@ -46,7 +46,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
       logger: silentLog,
     },
     dispatcher: { inTurn: () => Promise.reject(new Error('the wallet needs no turn')) },
-  };
+  });
   return { rig, api: walletApi(node), fate };
 }
 

@@ -5,6 +5,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { holdInvoicesApi } from '../../../../src/api/answers/payments/receive-api.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { contract, type Output } from '../../../../src/features/all/contract.ts';
+import { someParts } from '../../../harness/api/some-parts.ts';
 import { FakeNet, finish } from '../../../harness/payments/fixtures.ts';
 import { after } from '../../../harness/payments/nets.ts';
 
@@ -21,7 +22,7 @@ afterEach(() => finish(net));
 const sent = (answer: Output<'settleinvoice'>): unknown => z.encode(contract.settleinvoice.output as z.ZodType, answer);
 
 it('a hold invoice is made, settled and shown through the API', async () => {
-  const api = holdInvoicesApi({ payments: net.node('bob').hub, rates });
+  const api = holdInvoicesApi(someParts({ payments: net.node('bob').hub, rates }));
   const preimage = '07'.repeat(32);
   const paymentHash = hexOf(sha256(new Uint8Array(32).fill(7)));
   const made = await after(
@@ -35,7 +36,7 @@ it('a hold invoice is made, settled and shown through the API', async () => {
 });
 
 it('a token with limits settles only its own hold invoices, or those whose preimage it has', async () => {
-  const api = holdInvoicesApi({ payments: net.node('bob').hub, rates });
+  const api = holdInvoicesApi(someParts({ payments: net.node('bob').hub, rates }));
   const [shop, other] = [{ id: 1 } as Token, { id: 2 } as Token];
   const held = async (terms: { paymentHash?: string }, maker?: Token): Promise<string> => {
     const { invoice, paymentHash } = await after(net, api.holdinvoice({ amountMsat: 1_000n, ...terms }, maker));

@@ -3,6 +3,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { messagesApi } from '../../../../src/api/answers/messages-api.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
 import { contract } from '../../../../src/features/all/contract.ts';
+import { someParts } from '../../../harness/api/some-parts.ts';
 
 const signer = createSigner(new Uint8Array(64).fill(5), 'regtest');
 const nodeId = hexOf(signer.node.nodeId);
@@ -11,12 +12,14 @@ const stranger = output.nodeId!;
 
 /** The API of a node that knows these nodes from gossip. */
 const apiOf = (...known: readonly string[]) =>
-  messagesApi({
-    nodeId,
-    options: { signer },
-    graph: { hasNode: (id) => known.includes(id) },
-    gossip: { store: { alias: () => undefined } },
-  });
+  messagesApi(
+    someParts({
+      nodeId,
+      options: { signer },
+      graph: { hasNode: (id) => known.includes(id) },
+      gossip: { store: { alias: () => undefined } },
+    }),
+  );
 
 it('a node knows its own signature', async () => {
   const { signature } = await apiOf().signmessage({ message: 'hi' });

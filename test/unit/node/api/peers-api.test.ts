@@ -4,6 +4,7 @@ import { findPayee } from '../../../../src/api/answers/refs/find-node.ts';
 import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
+import { someParts } from '../../../harness/api/some-parts.ts';
 import { idOf } from '../../../harness/node/bench.ts';
 
 describe('connect', () => {
@@ -18,12 +19,12 @@ describe('connect', () => {
       unname: vi.fn(),
       list: () => [],
     };
-    const node: ApiNode = {
+    const node = someParts({
       ...knownNodes(),
       peers,
       chosenPeers: new Set(),
       channels: { all: () => [].values(), ofPeer: () => [] },
-    };
+    });
     await expect(peersApi(node).connect({ nodeId: `02${'ff'.repeat(32)}` })).rejects.toMatchObject({
       code: 'invalid_node_id',
       message: expect.stringContaining('it is not a public key') as string,
@@ -51,12 +52,12 @@ describe('connect', () => {
       unname: vi.fn(),
       list: () => [peer],
     };
-    const node: ApiNode = {
+    const node = someParts({
       ...knownNodes(),
       peers,
       chosenPeers: new Set(),
       channels: { all: () => [].values(), ofPeer: () => [] },
-    };
+    });
     const { connect } = peersApi(node);
     expect(await connect({ nodeId: bob, address: '10.9.9.9:1' })).toMatchObject({
       address,

@@ -3,6 +3,7 @@ import type { Msat } from '../../../../protocols/units.ts';
 import { paymentsApi } from '../../../../src/api/answers/payments/payments-api.ts';
 import { tokensApi } from '../../../../src/api/answers/tokens-api.ts';
 import type { ApiNode } from '../../../../src/api/core-parts.ts';
+import { someParts } from '../../../harness/api/some-parts.ts';
 import { FakeNet, finish, type FakeNode } from '../../../harness/payments/fixtures.ts';
 
 let net: FakeNet;
@@ -19,7 +20,7 @@ const apis = () => {
   const { tokens, hub: payments } = alice;
   const gossip = { store: { alias: () => undefined } };
   return {
-    ...tokensApi({ tokens, payments, options: net }),
+    ...tokensApi(someParts({ tokens, payments, options: net })),
     ...paymentsApi({ payments, buyer: payments, gossip } as unknown as ApiNode),
   };
 };

@@ -5,6 +5,7 @@ import type { Token } from '../../../../../src/api/tokens/token.ts';
 import type { Input } from '../../../../../src/features/all/contract.ts';
 import { periodsMs } from '../../../../../src/lightning/payments/budget.ts';
 import type { PurchaseTerms } from '../../../../../src/lightning/payments/http-records/purchases.ts';
+import { someParts } from '../../../../harness/api/some-parts.ts';
 import { FakeNet, finish, quietly, run, type FakeNode } from '../../../../harness/payments/fixtures.ts';
 
 const CHALLENGE = 'L402 macaroon="AgEE", invoice="lnbcrt1…"';
@@ -52,7 +53,7 @@ function api() {
   const events = new EventHub();
   heard.length = 0;
   events.subscribe((event) => heard.push(event));
-  return purchasesApi({ payments: alice.hub, options: { clock: net.clock, events } });
+  return purchasesApi(someParts({ payments: alice.hub, options: { clock: net.clock, events } }));
 }
 const list = (input: Input<'purchases'> = {}, caller?: Token) => api().purchases(input, caller);
 

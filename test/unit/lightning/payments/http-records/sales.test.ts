@@ -6,6 +6,7 @@ import { systemClock } from '../../../../../src/common/runtime/clock.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';
 import type { Input } from '../../../../../src/features/all/contract.ts';
 import { Sales } from '../../../../../src/lightning/payments/http-records/sales.ts';
+import { someParts } from '../../../../harness/api/some-parts.ts';
 
 const QUARTER = 15;
 /** A whole quarter of an hour, in minutes. */
@@ -19,7 +20,7 @@ beforeEach(() => {
   const events = new EventHub();
   heard = [];
   events.subscribe((event) => heard.push(event));
-  api = salesApi({ sales: new Sales(database), options: { clock: systemClock, events } });
+  api = salesApi(someParts({ sales: new Sales(database), options: { clock: systemClock, events } }));
 });
 afterEach(() => database.close());
 

@@ -3,11 +3,12 @@ import { createCipheriv } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
-import { payApi, paymentEstimatesApi } from '../../../../../src/api/answers/payments/pay-api.ts';
+import { payApi } from '../../../../../src/api/answers/payments/pay-api.ts';
 import { render } from '../../../../../src/cli/topics.ts';
 import type { Mesh } from '../../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../../src/devnet/testing/simulated/node.ts';
 import { UNPAID_KEPT } from '../../../../../src/lightning/payments/addresses/success-actions.ts';
+import { someParts } from '../../../../harness/api/some-parts.ts';
 import { meshOf } from '../../../../harness/messages/message-mesh.ts';
 import { apiOf, paid } from '../../../../harness/offers/offer-mesh.ts';
 
@@ -49,7 +50,7 @@ describe('a success action', () => {
   it.each(cases)('with %s is shown after the success, also across a crash', async (name, action, shown) => {
     const preimage = preimageOf(cases.findIndex(([each]) => each === name));
     const { invoice, paymentHash } = await api(shop).holdinvoice({ amountMsat, paymentHash: hexOf(sha256(preimage)) });
-    await mesh.outcome(payApi(finding(invoice, action)).pay(address, undefined));
+    await mesh.outcome(payApi(someParts(finding(invoice, action))).pay(address, undefined));
     await mesh.runFor(1_000);
     expect(await api(ann).payment({ paymentHash })).not.toHaveProperty('successAction');
     ann.crash();
@@ -64,7 +65,7 @@ describe('a success action', () => {
   it('stays with the invoice of an estimate, as the dashboard pays it, and is printed as text', async () => {
     const { invoice } = await api(shop).invoice({ amountMsat });
     const action = { tag: 'url', description: 'PIN\u001b[2J\nhere', url };
-    await mesh.outcome(paymentEstimatesApi(finding(invoice, action)).estimatepayment(address, undefined));
+    await mesh.outcome(payApi(someParts(finding(invoice, action))).estimatepayment(address, undefined));
     ann.crash();
     await mesh.settle();
     const payment = await paid(mesh, ann, { invoice });
@@ -75,7 +76,7 @@ describe('a success action', () => {
   it("is not added to another payee's payment", async () => {
     const { invoice, paymentHash } = await api(shop).invoice({ amountMsat });
     await paid(mesh, ann, { invoice });
-    const paying = payApi(finding(invoice, { tag: 'url', url })).pay(address, undefined);
+    const paying = payApi(someParts(finding(invoice, { tag: 'url', url }))).pay(address, undefined);
     await expect(mesh.outcome(paying)).rejects.toMatchObject({ code: 'payment_hash_used' });
     expect(await api(ann).payment({ paymentHash })).not.toHaveProperty('successAction');
   });
@@ -83,7 +84,7 @@ describe('a success action', () => {
   it('is deleted after many more only if its invoice was not paid', async () => {
     const { successActions } = ann.node.payments;
     const { invoice } = await api(shop).invoice({ amountMsat });
-    await mesh.outcome(payApi(finding(invoice, { tag: 'url', url })).pay(address, undefined));
+    await mesh.outcome(payApi(someParts(finding(invoice, { tag: 'url', url }))).pay(address, undefined));
     await mesh.settle();
     const before = await api(ann).payments({});
     const hashes = Array.from({ length: UNPAID_KEPT + 2 }, (_, at) => sha256(Buffer.from(`unpaid ${at}`)));

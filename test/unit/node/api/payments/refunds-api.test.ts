@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
-import { refundsApi } from '../../../../../src/api/answers/payments/pay-api.ts';
+import { payApi } from '../../../../../src/api/answers/payments/pay-api.ts';
 import { paymentsApi } from '../../../../../src/api/answers/payments/payments-api.ts';
 import type { ApiNode } from '../../../../../src/api/core-parts.ts';
 import { FakeNet, finish } from '../../../../harness/payments/fixtures.ts';
@@ -17,7 +17,7 @@ afterEach(() => finish(net));
 it('a token refunds an invoice that it made by its first digits, and not that of another', async () => {
   const [shop, payer] = [net.node('shop'), net.node('payer')];
   const parts = { payments: shop.hub, buyer: { inbound: shop.hub }, gossip: { store: { alias: () => undefined } } };
-  const api = { ...paymentsApi(parts as unknown as ApiNode), ...refundsApi(parts) };
+  const api = { ...paymentsApi(parts as unknown as ApiNode), ...payApi(parts as unknown as ApiNode) };
   const limits = { budget: undefined, expiresAtMs: undefined };
   const [one, two] = ['one', 'two'].map(
     (name) => shop.tokens.create({ name, can: ['invoice', 'refund'], ...limits }).token,
