@@ -11,7 +11,7 @@ import { punisherOf } from './closing/punisher.ts';
 import { sweepFees } from './closing/sweep-fees.ts';
 import { findChannel } from './refs/find-channel.ts';
 import { findWalletTransaction } from './refs/find-transaction.ts';
-import { streamTransactions, type StreamTransaction } from './trade/stream-transactions.ts';
+import { streamTransactions, type StreamTransaction } from './trade/stream-views.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
 

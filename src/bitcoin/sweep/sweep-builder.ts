@@ -15,10 +15,10 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import type { ClaimSigner } from './claim-signer.ts';
+import { checkKeptCoins } from './coin-supply.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
-import { checkKeptCoins } from './kept-coins.ts';
 import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
 

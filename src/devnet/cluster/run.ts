@@ -10,7 +10,7 @@ import { readTopology } from '../topology/file.ts';
 import { waysFrom } from '../topology/ways.ts';
 import { NoBitcoindError, findBitcoind } from './bitcoind.ts';
 import { checkCheat } from './cheat/check.ts';
-import { planCheat } from './cheat/plan.ts';
+import { planCheat } from './cheat/play.ts';
 import { findProblems } from './check.ts';
 import { startCluster, type Cluster } from './cluster.ts';
 import { registerCluster } from './control/registry.ts';

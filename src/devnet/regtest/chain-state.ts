@@ -12,8 +12,7 @@ import { type Coin, CoinChanges, type CoinView, checkSpend, coinsOf, spentCoins 
 import { type LockContext, sequenceLocksMet } from './consensus/locks.ts';
 import { MAX_BLOCK_SIGOPS_COST, REGTEST_GENESIS_HEX, blockSubsidySat } from './consensus/params.ts';
 import type { ScriptChecker } from './consensus/script-checker.ts';
-import { sigopsCost } from './consensus/sigops.ts';
-import type { ChainTransaction } from './consensus/transaction.ts';
+import { sigopsCost, type ChainTransaction } from './consensus/transaction.ts';
 import { RejectedError } from './rejection.ts';
 
 /**

@@ -4,12 +4,11 @@ import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
-import { toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import { sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
 import { decodeMessage } from '../../../protocols/wire/messages.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import { heightOf } from '../../lightning/channels/splicing/own-splices.ts';
-import type { ChainEntry, Confirmed } from './entry.ts';
-import { bookedSplices, spliceEntries, type BookedSplice } from './splice-entries.ts';
+import { heightOf, ownSplicesOf, type OwnSplice } from '../../lightning/channels/splicing/own-splices.ts';
+import { isBy, type ChainEntry, type Confirmed } from './entry.ts';
 import type { WalletTransactions } from './wallet-entries.ts';
 
 export interface BookedChannel extends ChannelSnapshot {
@@ -92,5 +91,31 @@ function openingEntries({ data, account, peer, firstCapacitySat, firstMsat, fund
   return [
     { kind: 'channelOpen', amountMsat: capacityMsat, ...common },
     { kind: 'push', amountMsat: firstMsat - capacityMsat, ...common },
+  ];
+}
+
+// Books the splices of a channel. A splice counts from its block, as the wallet's coins do, and not from its lock.
+
+export interface BookedSplice extends OwnSplice {
+  readonly blockHeight: number;
+}
+
+/** Returns our splices that blocks hold. The wallet knows the block better, since it follows every reorg. */
+const bookedSplices = (data: ChannelData, wallet: WalletTransactions): BookedSplice[] =>
+  ownSplicesOf(data).flatMap((splice) => {
+    const { blockHeight } = wallet.get(splice.txid) ?? splice;
+    return blockHeight === undefined ? [] : [{ ...splice, blockHeight }];
+  });
+
+/** Returns what the splices up to a block have added to our balance. */
+export const splicedByMsat = (splices: readonly BookedSplice[], height: number): Msat =>
+  toMsat(sumOf(splices.filter(({ blockHeight }) => isBy(height, blockHeight)).map((each) => each.contributionSat)));
+
+/** The channel bears the fee, as it does that of its opening. So the wallet gives a splice in its amount and its fee. */
+function spliceEntries(splice: BookedSplice, party: Pick<ChainEntry, 'account' | 'counterparty'>): ChainEntry[] {
+  const { txid: reference, kind, contributionSat, feeSat, blockHeight } = splice;
+  return [
+    { kind, amountMsat: toMsat(contributionSat + feeSat), reference, blockHeight, ...party },
+    { kind: 'spliceFee', amountMsat: -toMsat(feeSat), reference, blockHeight, ...party },
   ];
 }

@@ -17,14 +17,13 @@ import type { Database } from '../../common/storage/database.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { StreamStore } from '../../lightning/streams/stream-store.ts';
 import type { Stream } from '../../lightning/streams/stream.ts';
-import { bookedChannel, fundingEntries, type BookedChannel } from './booked-channel.ts';
+import { bookedChannel, fundingEntries, splicedByMsat, type BookedChannel } from './booked-channel.ts';
 import { Ending } from './ending.ts';
 import { isBy, WALLET, type BookEntry, type ChainEntry } from './entry.ts';
 import { HtlcBookings } from './htlc-bookings.ts';
 import type { JournalReceipts } from './journal-receipts.ts';
 import { LightningEntries } from './lightning-entries.ts';
 import { sharesAt, type Share } from './shares.ts';
-import { splicedByMsat } from './splice-entries.ts';
 import { streamEntries } from './stream-entries.ts';
 import { readTransactions, withWalletEntries, type WalletTransactions } from './wallet-entries.ts';
 

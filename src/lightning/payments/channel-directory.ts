@@ -13,8 +13,7 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { ChannelUpdates } from '../gossip/own/channel-updates.ts';
 import type { ForwardingPolicies } from '../policies/forwarding-policies.ts';
 import type { RiskAccount } from '../risk/risk-account.ts';
-import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
-import { channelsInto } from '../routing/graph/channels-into.ts';
+import { channelsInto, type ChannelGraph } from '../routing/graph/channel-graph.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
 
 export interface DirectoryOptions {

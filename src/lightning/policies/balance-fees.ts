@@ -7,13 +7,15 @@ import {
   type FeeDecision,
   type UpdateRate,
 } from '../../../machines/forwarding/balance-fee.ts';
-import { toMsat } from '../../../protocols/units.ts';
+import { toMsat, type NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
+import { directionOf } from '../routing/graph/channel.ts';
 import type { ChosenPolicy, ForwardingPolicies } from './forwarding-policies.ts';
 
 export interface BalanceFeesOptions {
@@ -106,3 +108,32 @@ const shareOf = ({ data: { toLocalMsat, fundingSatoshis } }: LiveChannel): Chann
   localMsat: toLocalMsat,
   capacityMsat: toMsat(fundingSatoshis),
 });
+
+interface Parts {
+  readonly nodeId: NodeId;
+  readonly channels: ChannelManager;
+  readonly dispatcher: Dispatcher;
+  readonly balanceFees: BalanceFees;
+  readonly graph: ChannelGraph;
+  readonly policies: ForwardingPolicies;
+}
+
+/**
+ * Updates the fees that follow balances before any peer hears of them. Fees that an earlier run announced stay valid
+ * for a while.
+ */
+export async function takeUpFees({ nodeId, channels, dispatcher, balanceFees, graph, policies }: Parts): Promise<void> {
+  const restored = [...channels.all()];
+  await dispatcher.inTurn(() => {
+    for (const channel of restored) {
+      const {
+        index,
+        data: { shortChannelId },
+        nodeId: peer,
+      } = channel;
+      balanceFees.follow(channel);
+      const told = shortChannelId === undefined ? undefined : graph.policy(shortChannelId, directionOf(nodeId, peer));
+      if (told !== undefined) policies.noteOlder(index, told);
+    }
+  });
+}

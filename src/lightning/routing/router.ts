@@ -1,19 +1,19 @@
 import type { Route } from '../../../machines/payment/route.ts';
-import type { NodeId } from '../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
 import { findBlindedParts } from './blinded/find-blinded-parts.ts';
-import { explainRoute, type RouteReasons } from './explain-route.ts';
 import { AdjacencyIndex } from './graph/adjacency-index.ts';
 import type { ChannelGraph } from './graph/channel-graph.ts';
 import { directionOf, type ChannelDirection } from './graph/channel.ts';
 import { applyGraphChange, type GraphChange } from './graph/graph-change.ts';
+import { htlcsOf } from './hop-payloads.ts';
 import { interpretOutcome, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
-import type { Liquidity } from './liquidity/liquidity.ts';
+import { penalized, probabilityOf, type Liquidity } from './liquidity/liquidity.ts';
+import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from './msat.ts';
 import type { NoRoute } from './no-route.ts';
 import { findParts, type FoundParts } from './parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from './route-request.ts';
-import { findPath, type FoundRoute, type PathContext, type RouteResult } from './search/find-path.ts';
-import { findPaths } from './search/k-shortest-paths.ts';
-import { DEFAULT_WEIGHTS, type Weights } from './weights.ts';
+import { findPath, findPaths, type FoundRoute, type PathContext, type RouteResult } from './search/find-path.ts';
+import { DEFAULT_WEIGHTS, Prices, type Weights } from './weights.ts';
 
 /** The router works with these parts and holds no other state. */
 export interface RouterOptions {
@@ -84,4 +84,61 @@ export class Router {
     const { self, localChannels, weights } = this.#options;
     return { adjacency: this.#adjacency, self, localChannels: localChannels(), ...(weights && { weights }) };
   }
+}
+
+/** A channel adds these prices to the score by which its route was chosen. */
+export interface HopReason {
+  readonly shortChannelId: bigint;
+  /** The node that forwards over the channel keeps this. */
+  readonly feeMsat: Msat;
+  readonly lockPriceMsat: Msat;
+  readonly riskPriceMsat: Msat;
+  /** The channel carries the amount, and its node forwards it, with this probability in millionths. */
+  readonly chancePpm: number;
+  /** The balance on this side is believed to be at least `atLeastMsat` and less than `lessThanMsat`. */
+  readonly atLeastMsat: Msat;
+  readonly lessThanMsat: Msat;
+  /** True if an attempt has taught the router something about the channel or its node. */
+  readonly isLearned: boolean;
+}
+
+/** The score of a route is the sum over its hops, from the second on: our own channel has no price. */
+export interface RouteReasons {
+  readonly weights: Weights;
+  readonly hops: readonly HopReason[];
+  /** All channels carry the amount with this probability in millionths. */
+  readonly chancePpm: number;
+  readonly costMsat: Msat;
+}
+
+/** Computes the score of a route with the same arithmetic as the search. */
+export function explainRoute(adjacency: AdjacencyIndex, weights: Weights, self: NodeId, route: Route): RouteReasons {
+  const { graph, liquidity } = adjacency;
+  const prices = new Prices(weights);
+  const htlcs = htlcsOf(route);
+  let chance = 1;
+  const hops = route.hops.slice(1).map(({ shortChannelId, nodeId }, index): HopReason => {
+    const from = route.hops[index]?.nodeId ?? self;
+    const { capacityMsat: capacity, maybeSpliced } = graph.channel(shortChannelId) ?? {};
+    const incoming = htlcs[index];
+    const sent = clampMsat(htlcs[index + 1]?.amountMsat ?? 0n);
+    const blocks = (incoming?.cltvExpiry ?? 0) - (htlcs[index + 1]?.cltvExpiry ?? 0);
+    const bounds = liquidity.boundsOf({ shortChannelId, direction: directionOf(from, nodeId) });
+    const estimate = liquidity.estimate(bounds, capacity === undefined ? MAX_AMOUNT_MSAT : clampMsat(capacity));
+    const works = penalized(estimate, maybeSpliced).works * liquidity.nodeProbability(from);
+    const hopChance = probabilityOf({ ...estimate, works }, sent);
+    chance *= hopChance;
+    return {
+      shortChannelId,
+      feeMsat: route.hops[index]?.feeMsat ?? 0n,
+      lockPriceMsat: msatOf(prices.ofLock(clampMsat(incoming?.amountMsat ?? 0n), blocks)),
+      riskPriceMsat: msatOf(prices.ofRisk(estimate.lower, estimate.upper, sent, works)),
+      chancePpm: Math.round(hopChance * 1e6),
+      atLeastMsat: msatOf(estimate.lower),
+      lessThanMsat: msatOf(estimate.upper),
+      isLearned: bounds !== undefined || liquidity.hasNodeFailed(from),
+    };
+  });
+  const costMsat = hops.reduce((sum, hop) => sum + hop.feeMsat + hop.lockPriceMsat + hop.riskPriceMsat, 0n);
+  return { weights, hops, chancePpm: Math.round(chance * 1e6), costMsat };
 }

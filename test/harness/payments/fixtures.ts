@@ -14,9 +14,8 @@ import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.t
 import type { ChannelDirectory, OwnChannel } from '../../../src/lightning/payments/directory.ts';
 import { PaymentHub } from '../../../src/lightning/payments/hub.ts';
 import type { PaymentsNotice, UnexpectedEvent } from '../../../src/lightning/payments/records.ts';
-import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
+import { ChannelGraph, channelsInto } from '../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../src/lightning/routing/graph/channel.ts';
-import { channelsInto } from '../../../src/lightning/routing/graph/channels-into.ts';
 import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { LocalChannel } from '../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../src/lightning/routing/router.ts';

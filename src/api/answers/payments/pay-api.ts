@@ -12,7 +12,7 @@ import { kindOf } from '../../../common/input/payment-code.ts';
 import { refundAmountsOf } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
-import type { FetchTerms } from '../../../lightning/offers/fetch-invoice.ts';
+import type { FetchTerms } from '../../../lightning/offers/offer-hub.ts';
 import { fiatPriceOf } from '../../../lightning/offers/offer-price.ts';
 import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts';
 import { PaymentError, stillInFlight } from '../../../lightning/payments/errors.ts';

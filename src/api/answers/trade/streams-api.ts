@@ -8,6 +8,7 @@ import { placeOf } from '../../../lightning/payments/http-records/place.ts';
 import { leftMsat, paidMsat } from '../../../lightning/streams/money.ts';
 import { isNodeId } from '../../../lightning/streams/peers/peer-link.ts';
 import { formatStreamProof } from '../../../lightning/streams/proof.ts';
+import type { StreamStore } from '../../../lightning/streams/stream-store.ts';
 import type { PayerStream, Stream } from '../../../lightning/streams/stream.ts';
 import type { NodeApi } from '../../contract.ts';
 import type { streamsMethods } from '../../contract/streams.ts';
@@ -15,8 +16,8 @@ import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import type { Token } from '../../tokens/token.ts';
 import { defined } from '../payments/payment-views.ts';
+import { onlyCandidate } from '../refs/candidates.ts';
 import { findPayee } from '../refs/find-node.ts';
-import { findStream } from './find-stream.ts';
 import { paywallView, refundView, streamView } from './stream-views.ts';
 
 const MAX_ENDED = 1_000;
@@ -180,4 +181,42 @@ function payableBy(caller: Token | undefined, stream: PayerStream): PayerStream 
   throw new ApiError('refused', 'stream_of_server', `the stream channel pays a server: ${stream.payee}`, {
     hint: 'pay there by `runnel fetch`, or by a program with `runnel/pay`',
   });
+}
+
+export interface StreamRows {
+  readonly streamStore: Pick<StreamStore, 'live' | 'ended' | 'search'>;
+}
+
+const MAX_MATCHES = 20;
+
+/**
+ * Finds the channel that a person means by the first digits of its outpoint. Throws `ApiError`, which names no channel
+ * that `isVisible` rejects.
+ */
+function findStream<Role extends Stream['role']>(
+  { streamStore }: StreamRows,
+  roles: Role | readonly Role[],
+  beginning: string,
+  isVisible: (stream: Stream) => boolean = () => true,
+): Extract<Stream, { role: Role }> {
+  const matches = [roles].flat().flatMap((role) => streamStore.search(role as Role, beginning, MAX_MATCHES));
+  const visible = matches.filter(isVisible);
+  const found = onlyCandidate(
+    'stream',
+    beginning,
+    (visible.length > 0 ? visible : matches.slice(0, 1)).map((stream) => ({
+      id: outpointKey(stream.terms.outpoint),
+      label: stream.role === 'payer' ? stream.payee : stream.shop,
+      value: stream as Extract<Stream, { role: Role }>,
+    })),
+  );
+  if (found !== undefined) return found;
+  throw new ApiError(
+    'notFound',
+    'stream_not_found',
+    `no stream channel as ${[roles].flat().join(' or ')} begins with ${beginning}`,
+    {
+      hint: 'see `runnel streams`',
+    },
+  );
 }

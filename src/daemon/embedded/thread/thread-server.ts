@@ -7,8 +7,8 @@ import { Hangup } from '../../../common/hangup.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { systemClock } from '../../../common/runtime/clock.ts';
 import { contract, type Api, type Contract } from '../../../features/all/contract.ts';
+import { readCall } from '../../http/call-connection.ts';
 import { parseTypes } from '../../http/event-types.ts';
-import { readCall } from '../../http/read-call.ts';
 import type { Request, ToApp, ToThread } from '../messages.ts';
 import { failureOf } from './endings.ts';
 

@@ -3,8 +3,7 @@ import { ApiError } from '../../../api/errors.ts';
 import { messageOf } from '../../../lightning/network/errors.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Cheat } from '../control/contract.ts';
-import { planCheat } from './plan.ts';
-import { playCheat } from './play.ts';
+import { planCheat, playCheat } from './play.ts';
 
 export interface CheatsOptions {
   readonly cluster: Cluster;

@@ -3,8 +3,7 @@ import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { takeSnapshot, type NodeSnapshot } from '../snapshot.ts';
-import type { CheatPlan } from './plan.ts';
-import { playCheat, type CheatOutcome, type Staging } from './play.ts';
+import { playCheat, type CheatOutcome, type CheatPlan, type Staging } from './play.ts';
 
 export interface CheatReport {
   readonly cheater: string;

@@ -1,15 +1,20 @@
 /** Plays a cheat: a node broadcasts a revoked commitment while its peer is dead, and the tower punishes it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Transaction } from 'bitcoinjs-lib';
-import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { sumOf, toMsat, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { ApiError } from '../../../api/errors.ts';
 import type { Output } from '../../../sdk/client/client.ts';
 import type { Site } from '../../topology/site.ts';
+import type { ChainProcess } from '../chain-process.ts';
 import { mineUntilSwept } from '../chain/until-swept.ts';
+import type { Cluster } from '../cluster.ts';
+import type { DaemonProcess } from '../daemon-process.ts';
 import { waitForChain } from '../funding.ts';
+import type { NodeProcess } from '../node-process.ts';
+import type { TowerProcess } from '../tower-process.ts';
 import { patienceMs, waitUntil } from '../wait.ts';
 import type { KeptCommitment } from './commitment.ts';
-import type { CheatPlan } from './plan.ts';
-import { payToRevoke } from './revoke.ts';
+import { LEAST_SAT, payToRevoke, type Revocation } from './revoke.ts';
 import type { CheatStep } from './steps.ts';
 
 export interface Staging {
@@ -110,4 +115,49 @@ async function collect({ chain, victim, channelId }: CheatPlan): Promise<CheatOu
   await mineUntilSwept({ rpc: chain.rpc, mine, until }, [{ name: victim.name, client: victim.client, channelId }]);
   const { transactions } = await victim.client.transactions({ channel: channelId });
   return transactions.filter(({ kind }) => kind === 'sweep');
+}
+
+// Finds the parties of a cheat, and refuses one that could not be played to its end.
+
+export interface CheatPlan extends Revocation {
+  readonly chain: ChainProcess;
+  readonly tower: TowerProcess;
+  readonly cheater: NodeProcess;
+  readonly victim: NodeProcess;
+}
+
+/** `channel` names a channel of the cheater, as its API takes it. Throws `ApiError`. */
+export async function planCheat({ chain, nodes, tower }: Cluster, name: string, channel: string): Promise<CheatPlan> {
+  if (tower === undefined)
+    throw new ApiError('refused', 'no_tower', 'this cluster has no tower to punish a cheat', {
+      hint: 'start the cluster with --tower',
+    });
+  const cheater = nodes.find((node) => node.name === name);
+  if (cheater === undefined) throw new ApiError('notFound', 'unknown_node', `this cluster has no node named ${name}`);
+  assertUp(cheater);
+  assertOfRunnel(cheater);
+  const { channelId, nodeId, state, connection, spendableMsat } = await cheater.client.channel({ channel });
+  const victim = nodes.find(({ id }) => id === nodeId);
+  if (victim === undefined) throw refusal('the peer of this channel is no node of the cluster');
+  assertUp(victim);
+  assertOfRunnel(victim);
+  assertUp(tower);
+  if (state !== 'normal' || connection !== 'online')
+    throw refusal(`this channel cannot carry a payment: it is ${state === 'normal' ? connection : state}`);
+  const spendableSat = toSatFloor(spendableMsat);
+  if (spendableSat < LEAST_SAT)
+    throw refusal(`${name} can send ${spendableSat} sat over this channel, and a cheat needs ${LEAST_SAT}`);
+  return { chain, tower, cheater, victim, channelId, amountMsat: toMsat(spendableSat / 2n) };
+}
+
+const refusal = (message: string): ApiError =>
+  new ApiError('refused', 'cannot_cheat', message, { hint: 'choose another channel or cheater' });
+
+function assertOfRunnel({ name, implementation }: NodeProcess): void {
+  if (implementation !== undefined) throw refusal(`a cheat needs two nodes of Runnel, and ${name} is none`);
+}
+
+function assertUp({ name, state }: DaemonProcess): void {
+  if (state !== 'up')
+    throw new ApiError('refused', 'cannot_cheat', `${name} does not run`, { hint: `start ${name} first` });
 }

@@ -13,8 +13,7 @@ import {
   REGTEST_TARGET,
   WITNESS_SCALE_FACTOR,
 } from './params.ts';
-import { legacySigopsCost } from './sigops.ts';
-import { type ChainTransaction, checkTransaction, describeTransaction } from './transaction.ts';
+import { checkTransaction, describeTransaction, legacySigopsCost, type ChainTransaction } from './transaction.ts';
 
 /** Holds a block with its transactions described. `hash`, `previousHash` and `merkleRoot` are hex in display order. */
 export interface ChainBlock {

@@ -4,8 +4,7 @@ import { type Coin, checkSpend, coinsOf, spentCoins } from '../consensus/coins.t
 import { isFinal, sequenceLocksMet } from '../consensus/locks.ts';
 import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
 import type { ScriptChecker } from '../consensus/script-checker.ts';
-import { sigopsCost } from '../consensus/sigops.ts';
-import { type ChainTransaction, checkTransaction } from '../consensus/transaction.ts';
+import { checkTransaction, sigopsCost, type ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError } from '../rejection.ts';
 import { feeAtRateSat, feerateSatPerKvb } from './feerate.ts';
 import { MIN_RELAY_FEERATE_SAT_PER_KVB, type MempoolFloor } from './floor.ts';

@@ -10,8 +10,7 @@ import {
 } from '../../../bitcoin/script/parse.ts';
 import type { Coin } from '../consensus/coins.ts';
 import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
-import { countSigops } from '../consensus/sigops.ts';
-import type { ChainTransaction } from '../consensus/transaction.ts';
+import { countSigops, type ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError } from '../rejection.ts';
 import { feeAtRateSat } from './feerate.ts';
 

@@ -1,4 +1,5 @@
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import type { Sat } from '../../../../protocols/units.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { ChainControl } from '../../cluster/chain/chain-control.ts';
 import { chainRulesSchema } from '../../cluster/chain/inputs.ts';
@@ -7,9 +8,10 @@ import { linkStateSchema } from '../../link-shaping/plan.ts';
 import { addChannel } from '../../topology/add-channel.ts';
 import { channelsBetween, channelsOfLeaver, closeChannels } from '../../topology/close-channels.ts';
 import { assertJoinable, equip } from '../../topology/newcomers.ts';
+import { openChannel, type Party } from '../../topology/open.ts';
 import { oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
-import type { Topology } from '../../topology/topology.ts';
+import type { Topology, TopologyChannel, TopologyNode } from '../../topology/topology.ts';
 import { chainCommands, type ChainCommands } from '../chain-commands.ts';
 import { holdCommands } from '../hold-commands.ts';
 import { linkCommands, type LinkCommands } from '../link-commands.ts';
@@ -17,12 +19,11 @@ import { assertDuration, MeshError, unknownSnapshot } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
 import { minerAddress } from '../simulated/chain.ts';
 import { faultsOf } from '../simulated/invariants.ts';
-import type { Mesh } from '../simulated/mesh.ts';
+import { COIN_SAT, COINS_PER_NODE, type Mesh } from '../simulated/mesh.ts';
 import type { Snapshot, SnapshotCommands, TestMesh } from '../test-mesh.ts';
 import type { TopologyCommands } from '../topology-commands.ts';
 import { topologyMethods, type TopologyChanges } from '../topology-methods.ts';
 import { MeshHost, type HostOptions } from './host.ts';
-import { coinFor, openChannels } from './open-channels.ts';
 import { platform } from './platform.ts';
 import { spreadGossip, waitForEnabling } from './spread-gossip.ts';
 
@@ -264,4 +265,50 @@ export function siteOf(host: MeshHost): Site {
       }
     },
   };
+}
+
+/** BOLT 7, "The announcement_signatures Message": channels are announced from six confirmations on. */
+const ANNOUNCEMENT_DEPTH = 6;
+/** A channel's coin has this much more than its capacity, for the fee of the funding. */
+const FEES_SAT = 100_000n;
+
+/**
+ * Funds and opens channels, and resolves once every node that can hear of them has. The wallets of `newcomers` get coins
+ * for a test to spend, unless they are to start empty.
+ */
+async function openChannels(
+  host: MeshHost,
+  channels: readonly TopologyChannel[],
+  newcomers: readonly TopologyNode[] = [],
+): Promise<void> {
+  const { simulation } = host;
+  const coins = [
+    ...newcomers
+      .filter(({ empty }) => empty !== true)
+      .flatMap(({ name }) => Array.from({ length: COINS_PER_NODE }, () => coinFor(host, name, COIN_SAT))),
+    ...channels.map(({ from, capacitySat }) => coinFor(host, from, capacitySat + FEES_SAT)),
+  ];
+  if (coins.length > 0) simulation.chain.fund(coins);
+  await simulation.everybodySees();
+  if (channels.length === 0) return host.quiet();
+  for (const channel of channels) await open(host, channel);
+  const depths = channels.map(({ to }) => host.simulated(to).node.options.channelPolicy.minimumDepth);
+  await simulation.mine(Math.max(ANNOUNCEMENT_DEPTH, ...depths));
+  await spreadGossip(host);
+}
+
+/** Returns a payment to a new address of a node, for the chain's faucet. */
+function coinFor(host: MeshHost, name: string, amountSat: Sat) {
+  return { script: host.simulated(name).node.wallet.newAddress().script, amountSat };
+}
+
+async function open(host: MeshHost, channel: TopologyChannel) {
+  const { from, to } = channel;
+  const party = (name: string): Party => ({ name, id: host.node(name).nodeId, client: host.node(name) });
+  try {
+    await host.node(from).connect({ nodeId: host.node(to).nodeId });
+    await openChannel(party(from), party(to), channel);
+  } catch (cause) {
+    throw new MeshError('channel_refused', (cause as Error).message, { from, to }, { cause });
+  }
 }

@@ -1,6 +1,5 @@
 /** Says what must hold in every mesh that has come to rest. */
-import { channelFaults } from './invariants/channels.ts';
-import { pairUp } from './invariants/ends.ts';
+import { channelFaults, pairUp } from './invariants/channels.ts';
 import { moneyFaults } from './invariants/money.ts';
 import { paymentFaults } from './invariants/payments.ts';
 import type { Mesh } from './mesh.ts';

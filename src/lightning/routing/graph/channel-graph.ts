@@ -5,6 +5,7 @@ import { clampMsat, msatOf } from '../msat.ts';
 import {
   checkChannel,
   checkPolicy,
+  directionOf,
   type Direction,
   type EdgePolicy,
   type GraphChannel,
@@ -310,4 +311,18 @@ const usabilityCode = ({ usable, maybeSpliced }: Usability): number => (usable ?
 /** Reads an element that exists: every index here comes from the graph itself. */
 function at(array: { readonly [index: number]: number }, index: number): number {
   return array[index] ?? 0;
+}
+
+/** Returns the channels over which payments can come to a node, each with the policy of the node at its other end. */
+export function channelsInto(
+  graph: ChannelGraph,
+  nodeId: NodeId,
+): (EdgePolicy & { readonly from: NodeId; readonly shortChannelId: bigint })[] {
+  return graph.channelsOf(nodeId).flatMap((shortChannelId) => {
+    const channel = graph.channel(shortChannelId);
+    if (channel?.usable !== true) return [];
+    const from = channel.nodeId1 === nodeId ? channel.nodeId2 : channel.nodeId1;
+    const policy = graph.policy(shortChannelId, directionOf(from, nodeId));
+    return policy === undefined || policy.disabled ? [] : [{ from, shortChannelId, ...policy }];
+  });
 }

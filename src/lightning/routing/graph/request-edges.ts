@@ -1,11 +1,10 @@
-import type { NodeId } from '../../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { edgeOfPath, estimateOfPath, HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
 import type { Estimate } from '../liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import { policyOfHint, type RouteRequest } from '../route-request.ts';
 import type { ChannelGraph } from './channel-graph.ts';
-import { directionKeyOf, directionOf, type ChannelDirection, type EdgePolicy } from './channel.ts';
-import type { ExcludedChannels } from './excluded-channels.ts';
+import { directionKeyOf, directionOf, type ChannelDirection, type Direction, type EdgePolicy } from './channel.ts';
 
 /** A request brings this edge, by a route hint, a blinded path or its own policy or limit for a channel. */
 export interface RequestEdge extends ChannelDirection {
@@ -81,4 +80,51 @@ function isRoutable(graph: ChannelGraph, { shortChannelId, direction }: ChannelD
 export function mostExtraNodes(peers: number, { routeHints = [], blindedPaths, exclude }: RouteRequest): number {
   const hintHops = routeHints.reduce((sum, hint) => sum + hint.length, 0);
   return peers + hintHops + (blindedPaths?.length ?? 0) + (exclude?.nodes?.length ?? 0) + 2;
+}
+
+/** A request may exclude a channel for every amount, or only from some amount on. */
+export class ExcludedChannels {
+  readonly #channels: ReadonlySet<bigint>;
+  readonly #directions = new Map<bigint, ChannelDirection>();
+  /** These directions are excluded for large amounts only. They may be asked for at most `mostMsat`. */
+  readonly #caps = new Map<bigint, ChannelDirection & { readonly mostMsat: Msat }>();
+  readonly #reserved: RouteRequest['reserved'];
+
+  constructor({ exclude = {}, reserved = [] }: RouteRequest) {
+    this.#channels = new Set(exclude.channels);
+    this.#reserved = reserved;
+    for (const { fromMsat, ...edge } of exclude.directions ?? []) {
+      const key = directionKeyOf(edge);
+      if (fromMsat === undefined) this.#directions.set(key, edge);
+      else if (fromMsat <= (this.#caps.get(key)?.mostMsat ?? fromMsat))
+        this.#caps.set(key, { ...edge, mostMsat: fromMsat - 1n });
+    }
+  }
+
+  has(edge: ChannelDirection): boolean {
+    // Large nodes have thousands of channels and most payments exclude nothing, so this case must be fast.
+    if (this.#channels.size === 0 && this.#directions.size === 0) return false;
+    return this.#channels.has(edge.shortChannelId) || this.#directions.has(directionKeyOf(edge));
+  }
+
+  /** Yields the directions that are excluded for every amount. */
+  *directions(): IterableIterator<ChannelDirection> {
+    for (const shortChannelId of this.#channels) {
+      for (const direction of [0, 1] as Direction[]) yield { shortChannelId, direction };
+    }
+    yield* this.#directions.values();
+  }
+
+  capped(): Iterable<ChannelDirection> {
+    return this.#caps.values();
+  }
+
+  /** Returns the most that a direction may be asked for in total, with what it holds for parts in flight. */
+  capOf(edge: ChannelDirection): number {
+    const key = directionKeyOf(edge);
+    const cap = this.#caps.get(key);
+    if (cap === undefined) return Infinity;
+    const held = this.#reserved?.filter((other) => directionKeyOf(other) === key) ?? [];
+    return clampMsat(held.reduce((sum, { amountMsat }) => sum + amountMsat, cap.mostMsat));
+  }
 }

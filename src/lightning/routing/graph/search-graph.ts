@@ -7,10 +7,9 @@ import type { SearchWorkspace } from '../search/search-workspace.ts';
 import type { AdjacencyIndex } from './adjacency-index.ts';
 import type { ChannelGraph } from './channel-graph.ts';
 import { directionOf, type ChannelDirection } from './channel.ts';
-import { ExcludedChannels } from './excluded-channels.ts';
 import { ExtraEdges, type ExtraEdge } from './extra-edges.ts';
 import { MAYBE_SPLICED, type GraphArrays } from './graph-arrays.ts';
-import { mostExtraNodes, requestEdges, type RequestEdge } from './request-edges.ts';
+import { ExcludedChannels, mostExtraNodes, requestEdges, type RequestEdge } from './request-edges.ts';
 
 /** `SearchGraph.edgeMask` has one of these marks for an edge. */
 export const EDGE_EXCLUDED = 1;

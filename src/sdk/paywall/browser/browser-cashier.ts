@@ -2,10 +2,9 @@
 import { createHash } from 'node:crypto';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Answer } from '../admission/answer.ts';
-import type { Admission, Cashier } from '../admission/cashier.ts';
+import { asksForPrice, type Admission, type Cashier } from '../admission/cashier.ts';
 import type { CreditHolders } from '../admission/credit-holders.ts';
 import type { HolderSearch } from '../admission/holder.ts';
-import { asksForPrice } from '../admission/without-ledger.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import type { Tariff } from '../prices.ts';
 import { Served } from '../visit/served.ts';

@@ -1,7 +1,6 @@
 import { systemClock } from '../../../common/runtime/clock.ts';
 import { problemAnswer } from '../admission/answer.ts';
-import type { Admission } from '../admission/cashier.ts';
-import { admitWithoutLedger } from '../admission/without-ledger.ts';
+import { admitWithoutLedger, type Admission } from '../admission/cashier.ts';
 import { PaywallError } from '../errors.ts';
 import type { PaidRequest } from '../http/paid-request.ts';
 import { openLedger, type OpenLedger } from '../open-ledger.ts';

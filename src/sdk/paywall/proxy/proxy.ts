@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { minOf, type Msat } from '../../../../protocols/units.ts';
 import { problemAnswer, type Answer } from '../admission/answer.ts';
-import { isCopyForPayment } from '../admission/without-ledger.ts';
+import { isCopyForPayment } from '../admission/cashier.ts';
 import { showCuts } from '../http/cut.ts';
 import { sendAnswer, type ExpressRequestLike, type ExpressResponseLike } from '../http/node.ts';
 import { Proxies } from '../http/paid-request.ts';

@@ -10,11 +10,10 @@ import { Refusal } from '../admission/refusal.ts';
 import type { Seller } from '../admission/seller.ts';
 import type { StreamRecord } from '../credit/stream-account.ts';
 import type { StreamStore } from '../store.ts';
-import { ENDED, offerStream, stateOf, UNFUNDED } from './node-streams.ts';
 import type { NodeTerms, StreamOffer } from './node-terms.ts';
 import { isPayeeSaltOf } from './payee-salts.ts';
 import { unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
-import type { StreamReporter } from './stream-reporter.ts';
+import { ENDED, offerStream, stateOf, UNFUNDED, type StreamReporter } from './stream-reporter.ts';
 
 export type Opening = Extract<StreamPayload, { readonly action: 'open' }>;
 

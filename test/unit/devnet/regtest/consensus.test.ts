@@ -4,9 +4,9 @@ import { encodeCoinbaseHeight } from '../../../../src/devnet/regtest/consensus/b
 import { type Coin, checkSpend } from '../../../../src/devnet/regtest/consensus/coins.ts';
 import { isFinal, sequenceLocksMet } from '../../../../src/devnet/regtest/consensus/locks.ts';
 import { MAX_MONEY_SAT, blockSubsidySat } from '../../../../src/devnet/regtest/consensus/params.ts';
-import { countSigops } from '../../../../src/devnet/regtest/consensus/sigops.ts';
 import {
   checkTransaction,
+  countSigops,
   decodeTransaction,
   describeTransaction,
 } from '../../../../src/devnet/regtest/consensus/transaction.ts';

@@ -11,6 +11,7 @@ import { formatMsat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { peersWords } from '../../../../lightning/channels/entry-words.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
+import { commitmentChanges, htlcWords, knownHtlc } from './deeds.ts';
 import { confirmations, type Scene } from './scene.ts';
 import {
   depthWords,
@@ -20,7 +21,6 @@ import {
   requestWords,
   spliceMessageWords,
 } from './splices.ts';
-import { commitmentChanges, htlcWords, knownHtlc } from './updates.ts';
 
 /** Longer texts of the peer are cut. The entry's message has all of them. */
 const MOST_QUOTED = 120;

@@ -6,8 +6,7 @@ import { isOfFunding } from '../../simulated/conduct.ts';
 import type { Mined } from '../blocks.ts';
 import type { Payment } from '../payments.ts';
 import * as bounds from './bounds.ts';
-import type { Evidence, Loss } from './evidence.ts';
-import { accountOf, netMsat } from './statement.ts';
+import { accountOf, netMsat, type Evidence, type Loss } from './evidence.ts';
 
 /** The budget of a provider may count a sale at this share of what it has cost, since it does not know each fee exactly. */
 const COUNTED_PERCENT = 90n;

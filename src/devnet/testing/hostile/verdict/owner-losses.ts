@@ -12,9 +12,8 @@ import { WALLET } from '../../../../features/accounting/entry.ts';
 import type { Stream } from '../../../../lightning/streams/stream.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
 import * as bounds from './bounds.ts';
-import type { Evidence, Loss } from './evidence.ts';
+import { accountOf, netMsat, type Evidence, type Loss } from './evidence.ts';
 import type { Excuses } from './excuses.ts';
-import { accountOf, netMsat } from './statement.ts';
 
 const OWN_OUTPUTS: ReadonlySet<OutputRow['kind']> = new Set([
   'to_local',

@@ -8,8 +8,7 @@ import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import { WALLET } from '../../../../features/accounting/entry.ts';
 import { inputsOf, keyOf, type Mined } from '../blocks.ts';
-import type { Evidence } from './evidence.ts';
-import { accountOf, netMsat } from './statement.ts';
+import { accountOf, netMsat, type Evidence } from './evidence.ts';
 
 type Comparison = readonly [what: string, gotMsat: Msat, leastMsat: Msat, mostMsat?: Msat];
 

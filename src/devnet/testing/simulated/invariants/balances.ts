@@ -6,8 +6,7 @@ import { sumOf } from '../../../../../protocols/units.ts';
 import { channelBalances } from '../../../../api/answers/channels/channel-balances.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
-import { sharesOf } from './channels.ts';
-import { ALL, endsOf, type ChannelEnd } from './ends.ts';
+import { ALL, endsOf, sharesOf, type ChannelEnd } from './channels.ts';
 import { Ledger, type Coin } from './ledger.ts';
 
 /** No node counts money twice, in its wallet and in a channel. All nodes must be up, and have seen the last block. */

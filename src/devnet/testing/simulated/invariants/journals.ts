@@ -5,7 +5,7 @@ import { rowText } from '../../../../lightning/channels/journal.ts';
 import { replayChannel } from '../../../../lightning/channels/replay.ts';
 import { auditLines, verifyTexts } from '../audit-lines.ts';
 import type { Mesh } from '../mesh.ts';
-import { ALL, endName, endsOf, type ChannelEnd } from './ends.ts';
+import { ALL, endName, endsOf, type ChannelEnd } from './channels.ts';
 
 /**
  * The journals of all channels, as an auditor would get them: each holds by itself, as a whole and from its last

@@ -14,8 +14,17 @@ import { decodeMessage } from '../../../../../protocols/wire/messages.ts';
 import { splicedMsat } from '../../../../lightning/channels/splicing/own-splices.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
-import { isForced, sharesOf, trimmedHtlcs } from './channels.ts';
-import { ALL, allEnds, endName, type ChannelEnd, type Channels, type MeshChannel } from './ends.ts';
+import {
+  ALL,
+  allEnds,
+  endName,
+  isForced,
+  sharesOf,
+  trimmedHtlcs,
+  type ChannelEnd,
+  type Channels,
+  type MeshChannel,
+} from './channels.ts';
 import { Ledger, takerOf, type Coin, type Transfer } from './ledger.ts';
 
 export function moneyFaults(mesh: Mesh, channels: Channels): string[] {

@@ -5,8 +5,7 @@ import { sumOf } from '../../../../../protocols/units.ts';
 import type { PaymentRecord } from '../../../../lightning/payments/records.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
-import { trimmedHtlcs } from './channels.ts';
-import { ALL, allEnds, type Channels } from './ends.ts';
+import { ALL, allEnds, trimmedHtlcs, type Channels } from './channels.ts';
 
 export interface MeshPayment {
   readonly payer: MeshNode;

@@ -10,8 +10,7 @@ import { directionOf, type EdgePolicy } from '../../../../../src/lightning/routi
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
 import { Liquidity, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
-import { findPath, type PathContext } from '../../../../../src/lightning/routing/search/find-path.ts';
-import { findPaths } from '../../../../../src/lightning/routing/search/k-shortest-paths.ts';
+import { findPath, findPaths, type PathContext } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { nodeNamed, policy } from '../../../../harness/graph/graph.ts';
 
 interface Edge {

@@ -8,8 +8,7 @@ import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquid
 import type { NoRoute } from '../../../../../src/lightning/routing/no-route.ts';
 import { findParts } from '../../../../../src/lightning/routing/parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
-import { findPath, type RouteResult } from '../../../../../src/lightning/routing/search/find-path.ts';
-import { findPaths } from '../../../../../src/lightning/routing/search/k-shortest-paths.ts';
+import { findPath, findPaths, type RouteResult } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { connect, localChannel, nodeNamed, policy } from '../../../../harness/graph/graph.ts';
 
 const HEIGHT = 800_000;

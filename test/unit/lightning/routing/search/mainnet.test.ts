@@ -8,8 +8,7 @@ import { directionOf } from '../../../../../src/lightning/routing/graph/channel.
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
 import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
-import { findPath } from '../../../../../src/lightning/routing/search/find-path.ts';
-import { findPaths } from '../../../../../src/lightning/routing/search/k-shortest-paths.ts';
+import { findPath, findPaths } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { mainnetGraph } from '../../../../harness/graph/mainnet.ts';
 
 const graph = mainnetGraph();
