@@ -20,7 +20,7 @@ export function priceIn({ amountMsat, price }: Asked): FiatPrice | undefined {
 
 /** Returns the amount to ask for, and with a price its rate and the default expiry. Rejects with `RateError`. */
 export async function amountTerms(
-  { rates }: ApiNode,
+  { rates }: Pick<ApiNode, 'rates'>,
   asked: Asked,
 ): Promise<Pick<InvoiceRequest, 'amountMsat' | 'price' | 'expirySeconds'>> {
   const { amountMsat, convertedAt } = asked;
@@ -38,7 +38,7 @@ export async function amountTerms(
 
 /** Returns the terms that `invoice` and `holdinvoice` share. */
 export async function invoiceTermsOf(
-  node: ApiNode,
+  node: Pick<ApiNode, 'rates'>,
   input: Omit<Input<'invoice'>, 'temporary'>,
 ): Promise<InvoiceRequest & { readonly label?: string }> {
   const { amountMsat, price, expirySeconds } = await amountTerms(node, input);
