@@ -1,4 +1,5 @@
 /** Writes docs/reference/alarms.md. The advice is the node's own, so the page says what `runnel overview` says. */
+import type { AlarmCode as CoreCode } from '../../../src/common/alarms/alarms.ts';
 import { alarmAdvice, type AlarmCode } from '../../../src/features/all/contract.ts';
 
 const topics = [
@@ -28,8 +29,8 @@ const streams = '[stream channels](../building/streams.md)';
 const towers = '[watchtowers](../operating/towers.md#alarms)';
 const bitcoind = '[bitcoind](../operating/running-a-node.md#bitcoind)';
 
-/** The type makes the compiler ask for an entry for each new code. */
-const entries: Readonly<Record<AlarmCode, Entry>> = {
+/** The type makes the compiler ask for an entry for each new code of the core. A feature's alarm without one is listed with its advice. */
+const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entry>>> = {
   fee_reserve_low: {
     topic: 'Fees and transactions',
     meaning:
@@ -251,8 +252,10 @@ const entries: Readonly<Record<AlarmCode, Entry>> = {
 
 /** Returns the whole page. */
 export function alarmsDocument(): string {
-  const codes = Object.keys(entries) as AlarmCode[];
-  const groups = topics.map((topic) => [topic, codes.filter((code) => entries[code].topic === topic)] as const);
+  const codes = Object.keys({ ...entries, ...alarmAdvice }) as AlarmCode[];
+  const groups = [...topics, 'Others']
+    .map((topic) => [topic, codes.filter((code) => (entries[code]?.topic ?? 'Others') === topic)] as const)
+    .filter(([, own]) => own.length > 0);
   return [
     '# Alarms',
     '',
@@ -272,13 +275,12 @@ export function alarmsDocument(): string {
 }
 
 function section(code: AlarmCode): string[] {
-  const { meaning, see } = entries[code];
+  const { meaning, see } = entries[code] ?? {};
   const advice = alarmAdvice[code];
   return [
     `### \`${code}\``,
     '',
-    see === undefined ? meaning : `${meaning} See ${see}.`,
-    '',
+    ...(meaning === undefined ? [] : [see === undefined ? meaning : `${meaning} See ${see}.`, '']),
     `**What to do:** ${advice.charAt(0).toUpperCase()}${advice.slice(1)}.`,
     '',
   ];
