@@ -1,4 +1,4 @@
-import { Transaction } from 'bitcoinjs-lib';
+import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
 import { FORMAT } from '../channel/commitments/balances.ts';

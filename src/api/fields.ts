@@ -142,7 +142,7 @@ export const shortChannelId = z
 
 /**
  * A word by which a person names something: the first digits of an id, an alias, or another name that a table shows.
- * `src/node/api/refs` finds what it means.
+ * `src/api/answers/refs` finds what it means.
  */
 const ref = (what: string, description: string) =>
   z

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../protocols/units.ts';
 /** A feature joins a node through this interface, and in no other way. */
+import type { NodeId } from '../../protocols/units.ts';
 import type { Answers, Methods } from '../api/method.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
 import type { TurnParticipant } from '../common/runtime/turn.ts';

@@ -40,7 +40,7 @@ const FORWARDED = "state = 'settled' AND finished_ms >= ? AND finished_ms < ?";
 const labelOf = (kind: string, table: string): string =>
   `(SELECT label FROM labels l WHERE l.kind = '${kind}' AND l.payment_hash = ${table}.payment_hash) AS label`;
 
-/** These columns tell the price of a channel from other payments. Their tables are those of `src/node/liquidity`. */
+/** These columns tell the price of a channel from other payments. The features `buying` and `selling` own their tables. */
 const IS_ORDER = `EXISTS (SELECT 1 FROM liquidity_purchases b WHERE b.payment_hash = payments.payment_hash
   AND b.kind = 'order') AS is_order`;
 const DEDUCTED = `(SELECT fee_paid_msat FROM liquidity_purchases b WHERE b.payment_hash = invoices.payment_hash

@@ -14,7 +14,7 @@ import { type StoredCircuit } from './circuit-store.ts';
 import { htlcKey } from './htlc-key.ts';
 import { type Lane, type LaneForward } from './lanes.ts';
 import type { NextHop, ReadOnion } from './onion-reader.ts';
-import { outgoingChannel } from './outgoing-channel.ts';
+import type { outgoingChannel } from './outgoing-channel.ts';
 
 export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
   readonly key: string;
