@@ -1,16 +1,6 @@
 /** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import { randomBytes } from 'node:crypto';
-import { sourcesOf } from '../../adapters/rates/sources.ts';
-import { Dialer } from '../../adapters/tcp/dialer.ts';
-import { configKeys } from '../../daemon/config/keys.ts';
-import {
-  callRateFunction,
-  functionSources,
-  splitRateOptions,
-  type RateOptions,
-} from '../../daemon/config/rate-functions.ts';
-import { rateSettings } from '../../daemon/config/rate-settings.ts';
-import type { RateSettings } from '../../lightning/rates/rate.ts';
+import type { RateOptions } from '../../daemon/config/rate-functions.ts';
 import { chainKinds, type ChainKind } from '../cluster/choices.ts';
 import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
@@ -18,6 +8,7 @@ import type { HostOptions } from './in-process/host.ts';
 import { startInProcess } from './in-process/mesh.ts';
 import { MeshError } from './mesh-error.ts';
 import { loadingError, readMeshFile } from './mesh-file.ts';
+import { meshRates, rateFlags } from './mesh-rates.ts';
 import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
 import { START_MS } from './simulated/chain.ts';
 import type { Unreliable } from './unreliable/faults.ts';
@@ -143,31 +134,4 @@ function dateOf({ seed, date }: MeshOptions): number | 'today' {
     'invalid_options',
     `date: expected 'today' or a Date from ${earliest} to 2099, got ${String(date)}`,
   );
-}
-
-// Gives the option `rates` of `startMesh` to all nodes.
-
-/** Returns the settings for nodes in this process. Throws `MeshError`. */
-export function meshRates(options: RateOptions = {}): RateSettings {
-  const { settings, functions } = splitRateOptions(options);
-  const { data, error } = rateSettings.safeParse(settings);
-  if (data === undefined) {
-    const problems = error.issues.map(({ path, message }) => `${['rates', ...path].join('.')}: ${message}`);
-    throw new MeshError('invalid_options', `${problems.join('; ')}. For example: { sources: ['fixed:100000usd'] }`);
-  }
-  const own = functionSources(functions.length, (index, currency) => callRateFunction(functions[index], currency));
-  return { ...data, sources: [...sourcesOf(data.sources, new Dialer()), ...own] };
-}
-
-/** Returns the flags for nodes that are processes. Throws `MeshError` for a function. */
-function rateFlags(options: RateOptions = {}): string[] {
-  if (splitRateOptions(options).functions.length > 0)
-    throw new MeshError(
-      'invalid_options',
-      "rates.sources: a process cannot call a function: name a URL or 'fixed:100000usd'",
-    );
-  return configKeys.flatMap(({ path: [table, key], flag = '' }) => {
-    const value = table === 'rates' ? options[key as keyof RateOptions] : undefined;
-    return value === undefined ? [] : [flag, String(value)];
-  });
 }

@@ -9,7 +9,7 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import type { RateOptions } from '../../../../src/daemon/config/rate-functions.ts';
-import { meshRates } from '../../../../src/devnet/testing/testing.ts';
+import { meshRates } from '../../../../src/devnet/testing/mesh-rates.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { Rates } from '../../../../src/lightning/rates/rates.ts';
 import { listenFor } from '../../../harness/paywall/listen.ts';
