@@ -1,6 +1,3 @@
-import { z } from 'zod';
-import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
-import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
 /**
  * Defines the scalar fields that the API's methods and events share, as zod schemas.
  *
@@ -8,6 +5,9 @@ import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
  * short channel id is `block x transaction x output` (`1x2x3`). The codecs turn decimal strings into bigint on the way
  * in and back on the way out. So neither the node nor a user of the client ever sees a number that has lost digits.
  */
+import { z } from 'zod';
+import { FLOOR_FEERATE_PER_KW } from '../../protocols/feerate.ts';
+import { MAX_TEXT_LENGTH } from '../../protocols/offer/limits.ts';
 import { MAX_MSAT, MAX_SATOSHIS, type DisplayTxid, type Msat, type NodeId, type Sat } from '../../protocols/units.ts';
 import { feerateProblem } from '../common/feerates.ts';
 import { addressIn } from '../common/input/bitcoin-address.ts';

@@ -1,9 +1,9 @@
+/** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
 import type { FailoverInfo } from '../api/contract/failover.ts';
 import type { Sync } from '../api/contract/sync.ts';
 import type { NodeEvents } from '../api/events.ts';
 import type { LightBackend } from '../bitcoin/chain/chain.ts';
 import type { Logger } from '../common/logging.ts';
-/** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
 import type { NodeApi, TowerApi } from '../features/all/contract.ts';
 import type { RateSource } from '../lightning/rates/rate.ts';
 import type { Config } from './config/config.ts';

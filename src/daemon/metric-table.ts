@@ -1,8 +1,8 @@
+/** The numbers that Prometheus reads of a node. */
 import { overviewOf } from '../api/answers/overview-api.ts';
 import { channelState } from '../api/contract/channel-state.ts';
 import { spliceState } from '../api/contract/channel-types.ts';
 import type { ApiNode } from '../api/core-parts.ts';
-/** The numbers that Prometheus reads of a node. */
 import { alarmAdvice } from '../features/all/contract.ts';
 import { spliceProgress } from '../lightning/channels/splicing/splice-progress.ts';
 import { streamTotals } from '../lightning/streams/money.ts';

@@ -1,6 +1,6 @@
+/** Tells load balancers and clients whether this daemon is the one to call. */
 import type { Answerer } from '../api/answerer.ts';
 import { Hangup } from '../common/hangup.ts';
-/** Tells load balancers and clients whether this daemon is the one to call. */
 import type { Contract } from '../features/all/contract.ts';
 import type { RunningNode } from './facade.ts';
 

@@ -1,8 +1,8 @@
+/** Says what a daemon does while it lacks blocks. `SyncProgress` adds the time that is left. */
 import { systemClock } from '../common/runtime/clock.ts';
 import { answerWithin } from '../common/runtime/patience.ts';
 import type { Tower } from '../features/tower/tower.ts';
 import type { CopyRestorer } from '../lightning/backup/copy-restorer.ts';
-/** Says what a daemon does while it lacks blocks. `SyncProgress` adds the time that is left. */
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
 import type { ChainConnection } from './chain-connection.ts';

@@ -1,3 +1,7 @@
+/**
+ * Programs keep working: no export, command, flag, setting, route or JSON field that `test/released/surface.txt` has may
+ * go. `RUNNEL_WRITE_DOCS=1` adds new ones to that file, and never removes one.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
@@ -6,10 +10,6 @@ import { createProgramVerbs } from '../../src/cli/local/program-verbs.ts';
 import { createDaemonCommand } from '../../src/cli/runneld-flags.ts';
 import { createVerbs } from '../../src/cli/topics.ts';
 import { configKeys } from '../../src/daemon/config/keys.ts';
-/**
- * Programs keep working: no export, command, flag, setting, route or JSON field that `test/released/surface.txt` has may
- * go. `RUNNEL_WRITE_DOCS=1` adds new ones to that file, and never removes one.
- */
 import { contract } from '../../src/features/all/contract.ts';
 
 const path = new URL('../released/surface.txt', import.meta.url);

@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 /** Threads are started from compiled files, as in a daemon. */
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';

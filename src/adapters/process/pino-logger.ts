@@ -1,7 +1,7 @@
+/** The daemon's log: pino, as JSON lines or readable. */
 import { pino, stdSerializers, type DestinationStream, type LevelWithSilent } from 'pino';
 import { hexOf } from '../../../protocols/hex.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
-/** The daemon's log: pino, as JSON lines or readable. */
 import type { Logger } from '../../common/logging.ts';
 import { isReadByJournal, withSeverity } from './systemd-log-prefix.ts';
 

@@ -1,6 +1,6 @@
+/** Tells the maker of an invoice or an offer whether it can be paid. */
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
-/** Tells the maker of an invoice or an offer whether it can be paid. */
 import type { Obstacle } from '../../lightning/slots.ts';
 import type { Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';

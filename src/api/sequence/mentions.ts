@@ -1,5 +1,5 @@
-import { letOthersWork } from '../../common/runtime/other-work.ts';
 /** Finds the entries of a node's journals that have a payment hash, without reading the whole journals. */
+import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { HtlcPeriod } from '../../lightning/payments/htlc-periods.ts';
 

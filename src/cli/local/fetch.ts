@@ -1,9 +1,9 @@
+/** `runnel fetch` gets a URL, and pays for it if that is needed. */
 import { Argument, Option } from 'commander';
 import { MAX_MSAT, toSatCeil, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { ambiguityOf, readAmountMsat } from '../../common/input/amounts.ts';
 import { harmless, json } from '../../common/text.ts';
-/** `runnel fetch` gets a URL, and pays for it if that is needed. */
 import { isWithoutTls } from '../../sdk/client/transport.ts';
 import type { PaidResponse, PayError, Payer, Payment } from '../../sdk/pay/payer.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';

@@ -1,5 +1,5 @@
-import { json } from '../../common/text.ts';
 /** `runnel simulate --jamming` prints what held HTLCs cost one node of a scenario. */
+import { json } from '../../common/text.ts';
 import { compareJamming } from '../../devnet/testing/jamming/compare.ts';
 import { renderReport, type ReportTerms } from '../../devnet/testing/jamming/report.ts';
 import { loadScenario } from '../../devnet/testing/scenarios/load.ts';

@@ -1,5 +1,5 @@
-import { harmless, list, table, time } from '../../common/text.ts';
 /** Renders backups for people. */
+import { harmless, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 
 export function renderBackup({ createdAt, nodeId, network, scanFromHeight, channels }: Output<'verifybackup'>): string {

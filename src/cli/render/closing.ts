@@ -1,5 +1,5 @@
-import { harmless } from '../../common/text.ts';
 /** Renders the reason for a channel's end, and the transactions of its end, for people. */
+import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 type Channel = Output<'channel'>;

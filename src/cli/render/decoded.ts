@@ -1,5 +1,5 @@
-import { harmless } from '../../common/text.ts';
 /** Renders the fields of messages and events for people. */
+import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 type Decoded = Output<'moment'>['event'];

@@ -1,5 +1,5 @@
-import { list } from '../../common/text.ts';
 /** Renders the answers about signed texts for people. */
+import { list } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 export const renderSignature = ({ signature }: Output<'signmessage'>): string => signature;

@@ -1,7 +1,7 @@
+/** Renders a payment's way through the channels of a node, for people. */
 import { sequenceOf } from '../../api/sequence/sequence.ts';
 import { isMessage } from '../../api/sequence/trace.ts';
 import { gapWords, OUTCOME_WORDS, PARTLY_SEARCHED, rowWords } from '../../api/sequence/words.ts';
-/** Renders a payment's way through the channels of a node, for people. */
 import { formatMsat } from '../../common/amounts.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
 import { paragraph, section, table } from '../../common/text.ts';

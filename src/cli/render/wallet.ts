@@ -1,7 +1,7 @@
+/** Renders the on-chain wallet for people. */
 import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../api/risk-parts.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { cut, list, table, time } from '../../common/text.ts';
-/** Renders the on-chain wallet for people. */
 import type { Output } from '../../features/all/contract.ts';
 import { withTotal } from './payments.ts';
 

@@ -1,5 +1,5 @@
-import { readFileBytes } from '../../adapters/files/read-file.ts';
 /** Reads the passphrase of the seed from its file or variable. */
+import { readFileBytes } from '../../adapters/files/read-file.ts';
 import { decodeText } from '../../common/input/decode-text.ts';
 import { InputError } from '../../common/input/errors.ts';
 

@@ -1,6 +1,6 @@
+/** Makes the results of the checks of `runnel doctor`. */
 import { checkNames, type Check } from '../../api/contract/doctor.ts';
 import { counted } from '../../common/text.ts';
-/** Makes the results of the checks of `runnel doctor`. */
 import type { Output } from '../../features/all/contract.ts';
 
 export type Finding = Omit<Check, 'name'>;

@@ -1,5 +1,5 @@
-import type { ErrorBody, ErrorKind } from '../../api/errors.ts';
 /** Defines what an app and its node's thread tell each other. Inputs, outputs and events are the JSON of the API. */
+import type { ErrorBody, ErrorKind } from '../../api/errors.ts';
 import type { MethodName } from '../../features/all/contract.ts';
 import type { RateAnswer } from '../../lightning/rates/rate.ts';
 import type { ThreadOptions } from './options.ts';

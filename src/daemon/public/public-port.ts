@@ -1,10 +1,10 @@
+/** Says what a node serves at `public.listen`. */
 import { Answerer } from '../../api/answerer.ts';
 import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
 import type { NodeEvents } from '../../api/events.ts';
 import { Hangup } from '../../common/hangup.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
-/** Says what a node serves at `public.listen`. */
 import { contract, type Api } from '../../features/all/contract.ts';
 import { addressRouter } from '../../sdk/checkout/address-router.ts';
 import { orderRouter } from '../../sdk/checkout/order-routes.ts';

@@ -1,5 +1,5 @@
-import { HashSeeded } from '../testing/seeded.ts';
 /** Converts between a topology, whose nodes have names, and the edges of a cluster, whose nodes are numbers. */
+import { HashSeeded } from '../testing/seeded.ts';
 import { pushOf, type Topology, type TopologyChannel, type TopologyNode } from '../topology/topology.ts';
 import { nameOf } from './names.ts';
 import type { Settings } from './state.ts';

@@ -1,5 +1,5 @@
-import { listed } from '../../common/listed.ts';
 /** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
+import { listed } from '../../common/listed.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { capitalOf, meetPeers } from '../topology/newcomers.ts';
 import { openChannel } from '../topology/open.ts';

@@ -1,5 +1,5 @@
-import { ApiError } from '../../api/errors.ts';
 /** Opens a channel of a topology through the APIs of its two nodes. */
+import { ApiError } from '../../api/errors.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import type { SidePolicy } from './node-settings.ts';
 import type { TopologyChannel } from './topology.ts';

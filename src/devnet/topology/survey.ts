@@ -1,5 +1,5 @@
-import { configSchema } from '../../daemon/config/schema.ts';
 /** Asks the nodes of a mesh that runs for its topology. */
+import { configSchema } from '../../daemon/config/schema.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import type { SidePolicy } from './node-settings.ts';
 import { assertUp, isLasting, type Member, type Site } from './site.ts';

@@ -1,8 +1,8 @@
+/** Exports a channel for an audit. The answer holds the file's header; the entries come from `journal`. */
 import { z } from 'zod';
 import { CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';
 import { channelId, channelRef, count, hash32, hex } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
-/** Exports a channel for an audit. The answer holds the file's header; the entries come from `journal`. */
 import { journalstory } from './story/contract.ts';
 
 export const methods = {

@@ -1,3 +1,4 @@
+/** Checks the proof of what a stream channel has paid. */
 import { z } from 'zod';
 import { scriptHashOutput, streamScript } from '../../../machines/stream/script.ts';
 import { LEAST_RETURN_SAT, spendableMsat, type StreamTerms } from '../../../machines/stream/terms.ts';
@@ -6,7 +7,6 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
 import { parseJson } from '../../../protocols/json.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
-/** Checks the proof of what a stream channel has paid. */
 import { PROOF_FORMAT } from '../../lightning/streams/proof.ts';
 import { AuditError } from './errors.ts';
 

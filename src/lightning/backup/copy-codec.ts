@@ -1,9 +1,9 @@
+/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
 import { concat, fromString } from 'uint8arrays';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
 import { deflateText, inflateText } from '../../common/storage/deflate.ts';
 import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
 import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';

@@ -1,10 +1,10 @@
+/** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { NodeApi } from '../../api/contract.ts';
 import type { NodeOptions } from '../../api/core-parts.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError, WithheldError } from '../../bitcoin/chain/errors.ts';
 import { GateClosedError, type Gate } from '../../common/runtime/gate.ts';
-/** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { ConnectionTaker, TowerTransport } from '../../lightning/network/tower-transport.ts';
 import { gatedNetwork } from './gated-network.ts';

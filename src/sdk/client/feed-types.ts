@@ -1,5 +1,5 @@
-import type * as all from '../../api/contract/feed.ts';
 /** The types of the feed for programs. They have an event that comes only to those who name it, only where it is named. */
+import type * as all from '../../api/contract/feed.ts';
 import type { Input, Output } from '../../features/all/contract.ts';
 
 export type AnyFeedType = all.FeedType;

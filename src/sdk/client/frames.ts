@@ -1,5 +1,5 @@
-import { parseJson } from '../../../protocols/json.ts';
 /** Defines what both ends of a stream of calls agree on. A frame is a JSON list of calls, or of answers. */
+import { parseJson } from '../../../protocols/json.ts';
 import { MAX_FRAME_BYTES } from '../../api/request-limits.ts';
 
 /** An item is a call or an answer, of which only the id is checked. */

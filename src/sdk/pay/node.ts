@@ -1,6 +1,6 @@
+/** Calls a node's API from Node.js or a browser, without the schemas of the whole API. */
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import { ApiError, ConnectionError, kindOfStatus } from '../../api/api-error.ts';
-/** Calls a node's API from Node.js or a browser, without the schemas of the whole API. */
 import type { ReceivedAmounts } from '../../common/paid-amount.ts';
 import type { Standing } from '../../lightning/payments/http-records/allowance-terms.ts';
 import { requestOf, sendByFetch } from '../client/request.ts';

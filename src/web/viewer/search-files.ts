@@ -1,7 +1,7 @@
+/** Finds payments, transactions, channels and nodes in checked audit files. */
 import { isId, type Match } from '../../api/search/matches.ts';
 import type { Query } from '../../api/search/query.ts';
 import { OUTCOME_WORDS } from '../../api/sequence/words.ts';
-/** Finds payments, transactions, channels and nodes in checked audit files. */
 import { formatMsat } from '../../common/amounts.ts';
 import type { CheckedFile } from './check-files.ts';
 

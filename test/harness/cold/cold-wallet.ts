@@ -1,3 +1,4 @@
+/** An outside wallet for simulated nodes: it has a descriptor, makes PSBTs and signs them. */
 import { payments as scripts, Psbt, type Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
@@ -5,7 +6,6 @@ import { parseDescriptor } from '../../../src/bitcoin/cold/descriptor.ts';
 import type { Payment } from '../../../src/bitcoin/wallet/coin-selection.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-/** An outside wallet for simulated nodes: it has a descriptor, makes PSBTs and signs them. */
 import {
   account,
   finished,

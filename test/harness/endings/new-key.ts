@@ -1,5 +1,5 @@
-import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 /** Plays a peer that takes a new funding key for a splice, as eclair and LDK do. A node of a mesh never does. */
+import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { onSplice } from '../../../machines/channel/splice/fundings.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';

@@ -1,8 +1,8 @@
-import type { Implementation } from '../../../src/devnet/cluster/choices.ts';
 /**
  * These are the Lightning nodes of other implementations that this machine may have: none of them is installed by
  * Runnel.
  */
+import type { Implementation } from '../../../src/devnet/cluster/choices.ts';
 import { findProgram, programs } from '../../../src/devnet/cluster/foreign/mixed.ts';
 import { CoreLightning } from './core-lightning.ts';
 import { Eclair } from './eclair.ts';

@@ -1,13 +1,13 @@
+/**
+ * A cluster that is not there: its server answers for hundreds of made-up nodes, and tells their HTLCs, to see the
+ * dashboard under load.
+ */
 import { createLogger } from '../../../src/adapters/process/pino-logger.ts';
 import { addDashboard } from '../../../src/daemon/http/dashboard-files.ts';
 import { createHttpServer } from '../../../src/daemon/http/http-server.ts';
 import { SocketClients } from '../../../src/daemon/http/socket-clients.ts';
 import type { Mesh } from '../../../src/devnet/cluster/control/contract.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
-/**
- * A cluster that is not there: its server answers for hundreds of made-up nodes, and tells their HTLCs, to see the
- * dashboard under load.
- */
 import { contract } from '../../../src/features/all/contract.ts';
 import { TOKEN } from '../api/fake-node.ts';
 

@@ -1,5 +1,5 @@
-import { parseJson } from '../../../../protocols/json.ts';
 /** The client of a cluster's control server. */
+import { parseJson } from '../../../../protocols/json.ts';
 import { ApiError, ConnectionError, errorOfAnswer } from '../../../api/errors.ts';
 import { send } from '../../../sdk/client/transport.ts';
 import { meshSchema, type Mesh } from './contract.ts';

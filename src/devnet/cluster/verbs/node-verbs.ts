@@ -1,6 +1,6 @@
+/** The verbs that show a running cluster, and end or start its nodes. */
 import { Argument } from 'commander';
 import { table } from '../../../common/text.ts';
-/** The verbs that show a running cluster, and end or start its nodes. */
 import { labelOf } from '../choices.ts';
 import { MAX_PER_SECOND } from '../choices.ts';
 import { numberIn, type ClusterVerb } from './verb.ts';

@@ -1,5 +1,5 @@
-import type { SegmentedJournals } from '../../../api/sequence/trace-journal.ts';
 /** Tells the stories of channels from journals that need no check. Nodes and audit files share this. */
+import type { SegmentedJournals } from '../../../api/sequence/trace-journal.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import { letOthersWork } from '../../../common/runtime/other-work.ts';
 import { ChannelReplay } from '../../../lightning/channels/replay.ts';

@@ -1,5 +1,5 @@
-import { preflight } from '../admission/answer.ts';
 /** Paid routes of Hono 4, of which nothing is imported. */
+import { preflight } from '../admission/answer.ts';
 import { tariffFinder, type PriceOf } from '../prices.ts';
 import { markAdmitted } from './admitted.ts';
 import { responseOf, serveFetch } from './fetch.ts';

@@ -1,5 +1,5 @@
-import { msatOf } from '../../../common/short-amounts.ts';
 /** Says that a cluster's node runs another implementation, and so lacks what only Runnel can show. */
+import { msatOf } from '../../../common/short-amounts.ts';
 import { implementationTitles } from '../../../devnet/cluster/choices.ts';
 import { formatRoute } from '../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../actions/channel-actions.tsx';

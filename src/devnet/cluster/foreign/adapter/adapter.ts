@@ -1,5 +1,5 @@
-import type { NodeEvent } from '../../../../api/events.ts';
 /** Holds what the adapter's methods share. */
+import type { NodeEvent } from '../../../../api/events.ts';
 import type { Api, Input, MethodName } from '../../../../features/all/contract.ts';
 import type { Driver } from '../driver.ts';
 import type { Names } from './names.ts';

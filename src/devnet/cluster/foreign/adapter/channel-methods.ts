@@ -1,6 +1,6 @@
+/** Answers the methods about peers and channels. */
 import { ApiError } from '../../../../api/errors.ts';
 import { isMultiaddr } from '../../../../common/input/peer-address.ts';
-/** Answers the methods about peers and channels. */
 import type { Input, Output } from '../../../../features/all/contract.ts';
 import { waitUntil } from '../../wait.ts';
 import type { Channel } from '../driver.ts';

@@ -1,5 +1,5 @@
-import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 /** Finds the nodes and channels that a person means by an alias or by first digits. */
+import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 import { ApiError } from '../../../../api/errors.ts';
 import { parseChannelRef } from '../../../../api/fields.ts';
 import type { Channel, Driver } from '../driver.ts';

@@ -1,7 +1,7 @@
+/** Tells of a fee spike: what it does to a commitment, to a payment, and to a channel that has to close. */
 import { toMsat } from '../../../../../protocols/units.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { memberOf } from '../../../topology/site.ts';
-/** Tells of a fee spike: what it does to a commitment, to a payment, and to a channel that has to close. */
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';
 import { check, clientOf, refusal, type Classroom, type End, type Lesson, type Script } from '../classroom.ts';

@@ -1,10 +1,10 @@
+/** Gives the commands by which owners open, splice and close channels, raise fees, and pay over stream channels. */
 import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../../machines/channel/context.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, toMsat, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { draftOf, finished, signed } from '../../simulated/outside-wallet.ts';
-/** Gives the commands by which owners open, splice and close channels, raise fees, and pay over stream channels. */
 import { inputsOf } from '../blocks.ts';
 import type { CommandDeed } from './deeds.ts';
 import type { Owner } from './owner.ts';

@@ -1,10 +1,10 @@
-import { useSignal } from '@preact/signals';
-import { useMemo, useRef } from 'preact/hooks';
-import { formatWholeSat } from '../../../../common/short-amounts.ts';
 /**
  * Shows the nodes and channels of the mesh as lists, with a search and arrow keys. The selection is the same as in the
  * picture.
  */
+import { useSignal } from '@preact/signals';
+import { useMemo, useRef } from 'preact/hooks';
+import { formatWholeSat } from '../../../../common/short-amounts.ts';
 import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { BalanceBar } from '../../ui/amount.tsx';
 import { words } from '../../ui/badge.tsx';

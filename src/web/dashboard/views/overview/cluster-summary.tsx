@@ -1,8 +1,8 @@
+/** Shows all nodes of a cluster, and their common totals. */
 import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
-/** Shows all nodes of a cluster, and their common totals. */
 import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { MineBlocks, NodeControls, TrafficControl } from '../../actions/cluster-actions.tsx';
