@@ -1,7 +1,7 @@
 import { fromString } from 'uint8arrays';
 import { beforeEach, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { Inbox, SHELF, type Arrived } from '../../../../src/features/mail/inbox.ts';
+import { Inbox, mailMigrations, SHELF, type Arrived } from '../../../../src/features/mail/inbox.ts';
 
 let inbox: Inbox;
 let made = 0;
@@ -20,7 +20,9 @@ const numbers = (topics?: string[], after?: number, limit = 10_000): number[] =>
   inbox.list({ topics, after }, limit).map(({ number }) => number);
 
 beforeEach(() => {
-  inbox = new Inbox(openDatabase({ path: ':memory:' }), (topic) => topic === 'chat' || topic === 'shop');
+  const database = openDatabase({ path: ':memory:' });
+  database.migrate('mail', mailMigrations);
+  inbox = new Inbox(database, (topic) => topic === 'chat' || topic === 'shop');
 });
 
 it('drops the oldest letters of a full shelf, and none of another', () => {
