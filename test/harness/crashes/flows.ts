@@ -24,7 +24,8 @@ const GOSSIP_MS = 10_000;
 const CLOSING_FEERATE_PER_KW = 1_500;
 
 const SAYS_ERROR = /sends error/;
-const CHEATED = /sends error|peer_cheated/;
+/** The victim's node raises one alarm, and the cheater's another. */
+const CHEATED = /sends error|peer_cheated|this node had revoked/;
 const CUT_OFF = /chain_away/;
 
 /** Payments to this node stand until it is told to answer. */
