@@ -15,10 +15,13 @@ const [resultsPath, historiesPath] = [join(folder, 'results.json'), join(folder,
 
 export const isFirstRunOver = folder !== '' && existsSync(resultsPath);
 
+/** The results have many megabytes, so a worker reads them once. */
+let results: JsonTestResults | undefined;
+
 /** Returns the names of the tests of a file that have passed or failed. A name that a skipped test shares is left out. */
 export function testsThatRan(path: string): Set<string> {
   if (!isFirstRunOver) return new Set();
-  const { testResults } = JSON.parse(readFileSync(resultsPath, 'utf8')) as JsonTestResults;
+  const { testResults } = (results ??= JSON.parse(readFileSync(resultsPath, 'utf8')) as JsonTestResults);
   const tests = testResults.find(({ name }) => name === path)?.assertionResults ?? [];
   const [ran, skipped] = [new Set<string>(), new Set<string>()];
   for (const { ancestorTitles, title, status } of tests) {

@@ -147,7 +147,7 @@ describe('a peer', () => {
     await expectWell(lone);
   });
 
-  it('that comes and goes a thousand times is forgotten each time', async () => {
+  it('that comes and goes a thousand times is forgotten each time', { tags: 'long' }, async () => {
     const lone = await started();
     for (let i = 0; i < 1_000; i++) {
       await lone.meet('mallory');

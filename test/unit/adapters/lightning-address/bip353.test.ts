@@ -222,7 +222,7 @@ describe('a look-up', () => {
     for (const each of waiting) expect(await each).toContain('the time is over');
   });
 
-  it('gives the signed offer or a typed error, whichever byte of an answer is damaged', async () => {
+  it('gives the signed offer or a typed error, whichever byte of an answer is damaged', { tags: 'long' }, async () => {
     let damage = { question: 0, place: 0, byte: 0 };
     const resolver = await resolverAt((question) => {
       const answer = answerTo(question, [...chain, ...bob]);

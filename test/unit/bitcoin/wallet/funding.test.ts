@@ -154,7 +154,7 @@ describe('a funded transaction', () => {
     expect(wallet.reservations()).toEqual(['channel 1']);
   });
 
-  it('stays within the limits of relay policy', () => {
+  it('stays within the limits of relay policy', { tags: 'long' }, () => {
     const { wallet } = funded(Array.from({ length: 1_500 }, () => 10_000n));
     expect(failure(() => fund(wallet, 14_800_000n, 'x', 253)).code).toBe('transaction_too_large');
     const { transaction } = fund(wallet, 500_000n, 'x', 253);

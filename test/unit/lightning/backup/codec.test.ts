@@ -63,7 +63,7 @@ describe('a channel backup', () => {
     expect(blobs.filter((blob) => blob.length === 64).every((blob) => txids.includes(blob))).toBe(true);
   });
 
-  it('is refused if any byte is changed', () => {
+  it('is refused if any byte is changed', { tags: 'long' }, () => {
     for (let at = 0; at < text.length - 1; at++) {
       const flipped = String.fromCharCode(text.charCodeAt(at) ^ 1);
       const changed = text.slice(0, at) + flipped + text.slice(at + 1);

@@ -197,7 +197,7 @@ describe('bytes that are no message', () => {
     expect(manager.isUp(alice)).toBe(true);
   });
 
-  it('lives through whatever a peer sends, before init and after it', () => {
+  it('lives through whatever a peer sends, before init and after it', { tags: 'long' }, () => {
     const known = fc.constantFrom(...Object.values(MESSAGE_TYPE_NUMBERS));
     const typed = fc
       .tuple(known, fc.uint8Array({ maxLength: 400 }))
@@ -228,7 +228,7 @@ describe('bytes that are no message', () => {
 });
 
 describe('strangers', () => {
-  it('leave nothing behind, however often they come', () => {
+  it('leave nothing behind, however often they come', { tags: 'long' }, () => {
     const { manager, clock, database, meet, link } = setUp();
     for (let i = 0; i < 5_000; i++) {
       const nodeId = `02${i.toString(16).padStart(64, '0')}`;

@@ -287,7 +287,7 @@ describe('for arbitrary text', () => {
     }
   };
 
-  it('reading it throws an InvoiceError or nothing', () => {
+  it('reading it throws an InvoiceError or nothing', { tags: 'long' }, () => {
     // The last is the Kelvin sign, whose lower case is a k.
     const character = fc.constantFrom(...TAG_LETTERS, '1', 'b', 'A', '\u212a');
     const mutated = fc

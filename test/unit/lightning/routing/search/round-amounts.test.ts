@@ -32,23 +32,27 @@ function graphOfRoundMaxima(seed: string, nodes: number, channels: number): Chan
   return graph;
 }
 
-it('a route is found at the round amount that most channels take at most, wherever there is one', () => {
-  const graph = graphOfRoundMaxima('round', 500, 2_500);
-  const adjacency = new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12)));
-  let [left, found] = [150, 0];
-  const missed: string[] = [];
-  for (const { payer, payee } of pairsOf(graph, 'round')) {
-    if (left-- === 0) break;
-    const least = leastToSend(graph, payer, payee, AMOUNT, MAX_FEE);
-    if (least === undefined) continue;
-    const request = { payee, amountMsat: AMOUNT, maxFeeMsat: MAX_FEE, blockHeight: 700, finalCltvDelta: 18 };
-    const result = findPath(
-      { adjacency, self: payer, localChannels: localChannelsOf(graph, payer), maxLabels: MAX_LABELS },
-      request,
-    );
-    if (result.found) found++;
-    else missed.push(result.reason);
-  }
-  expect(missed).toEqual([]);
-  expect(found).toBeGreaterThan(50);
-});
+it(
+  'a route is found at the round amount that most channels take at most, wherever there is one',
+  { tags: 'long' },
+  () => {
+    const graph = graphOfRoundMaxima('round', 500, 2_500);
+    const adjacency = new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12)));
+    let [left, found] = [150, 0];
+    const missed: string[] = [];
+    for (const { payer, payee } of pairsOf(graph, 'round')) {
+      if (left-- === 0) break;
+      const least = leastToSend(graph, payer, payee, AMOUNT, MAX_FEE);
+      if (least === undefined) continue;
+      const request = { payee, amountMsat: AMOUNT, maxFeeMsat: MAX_FEE, blockHeight: 700, finalCltvDelta: 18 };
+      const result = findPath(
+        { adjacency, self: payer, localChannels: localChannelsOf(graph, payer), maxLabels: MAX_LABELS },
+        request,
+      );
+      if (result.found) found++;
+      else missed.push(result.reason);
+    }
+    expect(missed).toEqual([]);
+    expect(found).toBeGreaterThan(50);
+  },
+);
