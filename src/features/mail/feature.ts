@@ -24,6 +24,6 @@ export const mail = feature({
       onLetter: ({ number, topic, body }) =>
         events.publish({ type: 'message', timeMs: clock.now(), number, topic, bytes: body.length }),
     });
-    return { mail, api: mailApi(node, mail) };
+    return { api: mailApi(node, mail) };
   },
 });

@@ -41,7 +41,6 @@ export const webhooks = feature({
       logger,
     });
     return {
-      webhooks,
       api: webhooksApi(node, webhooks),
       turn: webhooks,
       loaded: () => webhooks.start(),
