@@ -46,7 +46,7 @@ install_packages() {
 
 # Compiles if a source file has changed since the last build.
 build() {
-  if [ -f dist/.built ] && [ -z "$(find package.json tsconfig*.json vite*.config.ts protocols machines scripts src examples -newer dist/.built -print -quit)" ]; then return; fi
+  if [ -f dist/.built ] && [ -z "$(find package.json tsconfig*.json vite.config.ts vite.*.config.ts protocols machines scripts src examples -newer dist/.built -print -quit)" ]; then return; fi
   say 'Compiling …'
   compile
 }
