@@ -1,6 +1,6 @@
 /** Runs eclair, and pays through its HTTP API. */
 import { z } from 'zod';
-import { sumOf } from '../../../../protocols/units.ts';
+import { sent } from '../../../../src/devnet/cluster/foreign/eclair/answers.ts';
 import { EclairDriver } from '../../../../src/devnet/cluster/foreign/eclair/driver.ts';
 import { ECLAIR_PASSWORD, eclairHttp } from '../../../../src/devnet/cluster/foreign/eclair/http.ts';
 import { prepareEclair } from '../../../../src/devnet/cluster/foreign/eclair/launch.ts';
@@ -17,10 +17,7 @@ import { poster } from './post.ts';
 const JAVA_OPTS = '-Xmx512m';
 
 const invoiceSchema = z.object({ serialized: z.string() });
-const paymentSchema = z.object({
-  type: z.string(),
-  parts: z.array(z.object({ feesPaid: z.coerce.bigint() })).default([]),
-});
+const eventSchema = z.object({ type: z.string() });
 
 export async function startEclair(program: string, seat: Seat): Promise<Member> {
   const [apiPort = 0] = await freePorts(1);
@@ -40,8 +37,9 @@ function eclairTill(apiPort: number): Till {
     invoice: async ({ amountMsat }) =>
       invoiceSchema.parse(await post('/createinvoice', `amountMsat=${amountMsat}&description=payment`)).serialized,
     async pay(invoice) {
-      const { type, parts } = paymentSchema.parse(await post('/payinvoice', `invoice=${invoice}&blocking=true`));
-      return type === 'payment-sent' ? { feeMsat: sumOf(parts.map(({ feesPaid }) => feesPaid)) } : { failure: type };
+      const answer = await post('/payinvoice', `invoice=${invoice}&blocking=true`);
+      const { type } = eventSchema.parse(answer);
+      return type === 'payment-sent' ? { feeMsat: sent.parse(answer).feeMsat } : { failure: type };
     },
   };
 }

@@ -1,5 +1,6 @@
 /** Reads eclair's answers. */
 import { z } from 'zod';
+import { sumOf } from '../../../../../protocols/units.ts';
 import type { Channel, Graph, Invoice, Payment } from '../driver.ts';
 
 export const amount = z.int().transform(BigInt);
@@ -172,14 +173,20 @@ export const payment = z.array(part).transform((parts): Payment | undefined => {
   };
 });
 
-/** The audit has the payments that arrived, and no others. */
+/** From 0.14 on, a part of a payment that arrived has other names for its fee and its time. */
+const sentPart = z.union([
+  z.object({ feesPaid: amount, timestamp: time }),
+  z.object({ fees: amount, startedAt: time }).transform((told) => ({ feesPaid: told.fees, timestamp: told.startedAt })),
+]);
+
+/** The audit has the payments that arrived, and no others. A `payinvoice` that waits answers in the same form. */
 export const sent = z
   .object({
     paymentHash: z.string(),
     paymentPreimage: z.string(),
     recipientNodeId: z.string(),
     recipientAmount: amount,
-    parts: z.array(z.object({ feesPaid: amount, timestamp: time })),
+    parts: z.array(sentPart),
   })
   .transform((told): Payment => ({
     paymentHash: told.paymentHash,
@@ -191,3 +198,16 @@ export const sent = z
     preimage: told.paymentPreimage,
     routes: [],
   }));
+
+/** From 0.14 on, the audit has the HTLCs of a forward in place of their sums. */
+export const relayed = z.union([
+  z
+    .object({ amountIn: amount, amountOut: amount, settledAt: time })
+    .transform((told) => ({ feeMsat: told.amountIn - told.amountOut, timeMs: told.settledAt * 1_000 })),
+  z
+    .object({ incoming: z.array(z.object({ amount })), outgoing: z.array(z.object({ amount, settledAt: time })) })
+    .transform(({ incoming, outgoing }) => ({
+      feeMsat: sumOf(incoming.map((htlc) => htlc.amount)) - sumOf(outgoing.map((htlc) => htlc.amount)),
+      timeMs: Math.max(0, ...outgoing.map(({ settledAt }) => settledAt)) * 1_000,
+    })),
+]);

@@ -166,9 +166,7 @@ export class EclairDriver implements Driver {
   }
 
   async forwards() {
-    const relay = z.object({ amountIn: amount, amountOut: amount, settledAt: answers.time });
-    const { relayed } = await this.#ask('audit', {}, z.object({ relayed: z.array(relay) }));
-    return relayed.map((each) => ({ feeMsat: each.amountIn - each.amountOut, timeMs: each.settledAt * 1_000 }));
+    return (await this.#ask('audit', {}, z.object({ relayed: z.array(answers.relayed) }))).relayed;
   }
 
   /**

@@ -186,6 +186,24 @@ describe('a payment', () => {
   });
 });
 
+it.each([
+  {
+    version: '0.13',
+    part: { feesPaid: 3, timestamp: { unix: 7 } },
+    forward: { amountIn: 21, amountOut: 20, settledAt: { unix: 9 } },
+  },
+  {
+    version: '0.14',
+    part: { fees: 3, startedAt: { unix: 7 }, settledAt: { unix: 8 } },
+    forward: { incoming: [{ amount: 21 }], outgoing: [{ amount: 20, settledAt: { unix: 9 } }] },
+  },
+])('reads the payments and forwards in the audit of eclair $version', async ({ part, forward }) => {
+  const [sent] = recorded('eclair').audit.sent;
+  const driver = new EclairDriver(async () => ({ sent: [{ ...sent, parts: [part, part] }], relayed: [forward] }));
+  expect(await driver.payments()).toMatchObject([{ feeMsat: 6n, createdAt: 7 }]);
+  expect(await driver.forwards()).toEqual([{ feeMsat: 1n, timeMs: 9_000 }]);
+});
+
 describe('the watcher', () => {
   it('tells of blocks, peers and channels that have changed, and of nothing else', async () => {
     const { watcher, answers, events } = replay('cln');
