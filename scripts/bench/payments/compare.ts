@@ -1,8 +1,9 @@
 /** Measures the chosen rows for all contenders, one stage after the other. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../shared/figures.ts';
+import { assertDelayed } from './distant.ts';
 import { withLdk } from './ldk/ldk-process.ts';
-import { SMALL, type Load } from './load.ts';
+import { SMALL, type Load, type Until } from './load.ts';
 import { withLines, type LinePlan, type StartedLine } from './nodes/lines.ts';
 import type { Contender } from './nodes/member.ts';
 import { memoryText, reportBooks, reportRounds } from './report.ts';
@@ -17,7 +18,10 @@ export const LDK = 'LDK';
 const [COMPILED_WARM_UP, LDK_WARM_UP] = [200, 800];
 const WARM_UP_PARTS = 8;
 /** Nodes that are warm need few payments for another kind of load. */
-const changeOfLoad = ({ atOnce }: Load) => ({ payments: Math.max(30, 2 * atOnce) });
+const changeOfLoad = ({ atOnce }: Load, { roundSeconds }: Pace): Until => ({
+  payments: Math.max(30, 2 * atOnce),
+  seconds: roundSeconds / 2,
+});
 
 export interface Field {
   readonly own: Contender;
@@ -39,11 +43,18 @@ export async function compare(chosen: readonly Row[], field: Field, pace: Pace):
     const isRunnelOnly = own.every((row) => row.isRunnelOnly);
     const contenders = [field.own, ...field.others].filter(({ isRunnel }) => isRunnel || !isRunnelOnly);
     console.error(`starting the nodes for: ${own.map(({ title }) => title).join('; ')}`);
-    await withLines(plansOf(stage, field.own, contenders), stage, async (lines) => {
+    await withLines(plansOf(stage, field.own, contenders), stage, async (lines, _chain, delayLinks) => {
       for (const { title, members } of lines) results.versions.set(title, members[1]?.version ?? '');
       if (stage === rows.small.stage) await readIdleMemory(lines, pace, results);
-      const measure = (ldk: readonly Entrant[]): Promise<void> => measureRows(own, lines, ldk, pace, results);
-      if (!field.hasLdk || isRunnelOnly || stage.isRouter) await measure([]);
+      const isDistant = stage.roundTripMs !== undefined;
+      // The link sets the pace there, so shorter rounds vary little.
+      const ownPace = isDistant ? { ...pace, roundSeconds: pace.roundSeconds / 2 } : pace;
+      const measure = async (ldk: readonly Entrant[]): Promise<void> => {
+        await warmAllUp(own, lines, ldk, pace);
+        delayLinks();
+        await measureRows(own, lines, ldk, ownPace, results);
+      };
+      if (!field.hasLdk || isRunnelOnly || stage.isRouter || isDistant) await measure([]);
       else await withLdk(stage.hops, (run) => measure([{ title: LDK, run }]));
       for (const started of lines) await reportEnd(started, stage);
     });
@@ -67,14 +78,14 @@ async function readIdleMemory(lines: readonly StartedLine[], pace: Pace, { idleB
   }
 }
 
-async function measureRows(
+async function warmAllUp(
   chosen: readonly Row[],
   lines: readonly StartedLine[],
   ldk: readonly Entrant[],
   pace: Pace,
-  results: Results,
 ): Promise<void> {
-  const warming = chosen.find(({ load }) => load.atOnce > 1 && load.atOnce <= SMALL.atOnce)?.load ?? SMALL;
+  const warming =
+    chosen.find(({ load }) => load.atOnce > 1 && load.atOnce <= SMALL.atOnce && !load.isKeysend)?.load ?? SMALL;
   const warmUp = { ...warming, amountMsat: SMALL.amountMsat };
   const isJitCompiled = ({ contenders }: StartedLine): boolean => contenders.some((each) => each.isJitCompiled);
   for (const { line } of lines.filter((each) => !isJitCompiled(each)))
@@ -86,14 +97,25 @@ async function measureRows(
       await line.run(warmUp, { payments: pace.warmUpPayments / WARM_UP_PARTS });
   }
   for (const entrant of ldk) await entrant.run(warmUp, { payments: LDK_WARM_UP });
+}
+
+async function measureRows(
+  chosen: readonly Row[],
+  lines: readonly StartedLine[],
+  ldk: readonly Entrant[],
+  pace: Pace,
+  results: Results,
+): Promise<void> {
   for (const row of chosen) {
     console.error(`measuring ${row.title}`);
     const taking = lines
       .filter((each) => (isRunnel(each) || !row.isRunnelOnly) && (each.title !== DIRECT || row.load.atOnce === 1))
+      .filter(({ members }) => !row.load.isKeysend || members[0]?.till.keysend !== undefined)
       .map(({ title, line }) => ({ title, run: line.run.bind(line) }));
-    const entrants = [...taking, ...(row.isRunnelOnly ? [] : ldk)];
-    for (const entrant of entrants) await entrant.run(row.load, changeOfLoad(row.load));
+    const entrants = [...taking, ...(row.isRunnelOnly || row.load.isKeysend ? [] : ldk)];
+    for (const entrant of entrants) await entrant.run(row.load, changeOfLoad(row.load, pace));
     const rounds = await takeTurns(entrants, row.load, pace);
+    if (row.stage.roundTripMs !== undefined) assertDelayed(rounds);
     results.rounds.set(row, rounds);
     reportRounds(row.title, rounds);
   }

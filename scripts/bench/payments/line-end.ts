@@ -1,7 +1,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { keepPaying, type Load, type Outcome, type Until } from './load.ts';
-import { payInvoice, runnelTill, type Till } from './till.ts';
+import { asFailure, payInvoice, runnelTill, type Till } from './till.ts';
 
 export type ChannelsBalance = Readonly<Record<'localMsat' | 'offeredHtlcsMsat' | 'receivedHtlcsMsat', Msat>>;
 
@@ -42,7 +42,7 @@ export class LineEnd {
   pay(payee: LineEnd, load: Load, until: Required<Until>): Promise<Outcome> {
     return keepPaying(load, until, async () => {
       const paid = await (load.isKeysend
-        ? this.#till.keysend?.(payee.node.id, load)
+        ? this.#till.keysend?.(payee.node.id, load).catch(asFailure)
         : payInvoice(this.#till, payee.#till, load));
       if (paid === undefined) throw new Error(`${this.node.name} makes no payments without an invoice`);
       if (paid.failure !== undefined) return paid.failure;

@@ -1,5 +1,7 @@
 /** Describes the work that all implementations get, and what came of it. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Msat, Sat } from '../../../protocols/units.ts';
+import type { RawRecord } from '../../../protocols/wire/tlv.ts';
 import { sum } from '../shared/figures.ts';
 
 /** Each side of a channel starts with half of this. */
@@ -16,6 +18,10 @@ export interface Load {
   readonly isByHttp?: boolean;
   /** By default each payment has an invoice, whose making counts in the payment's time. */
   readonly isKeysend?: boolean;
+  /** Makes the records of one keysend. */
+  readonly records?: () => readonly RawRecord[];
+  /** So much time passes between the end of a payment and the start of the next one. */
+  readonly pauseMs?: number;
   /** By default one end of a line pays. With this, each end has half of the payments that are under way. */
   readonly isBothWays?: boolean;
 }
@@ -46,7 +52,7 @@ export const joinOutcomes = (outcomes: readonly Outcome[]): Outcome => ({
 
 /** Keeps as many payments under way as the load says. `pay` makes one, and resolves with the reason if that fails. */
 export async function keepPaying(
-  { atOnce }: Load,
+  { atOnce, pauseMs }: Load,
   { payments = Infinity, seconds = Infinity }: Until,
   pay: () => Promise<string | undefined>,
 ): Promise<Outcome> {
@@ -60,6 +66,7 @@ export async function keepPaying(
       const failure = await pay();
       if (failure === undefined) latenciesMs.push(performance.now() - startMs);
       else failures.push(failure);
+      if (pauseMs !== undefined) await sleep(pauseMs);
     }
   };
   await Promise.all(Array.from({ length: atOnce }, loop));

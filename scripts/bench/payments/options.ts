@@ -11,6 +11,7 @@ import { findOther } from './nodes/others.ts';
 import { runnelIn } from './nodes/runnel.ts';
 import { DEFAULT_ROWS, rows, type Row } from './rows.ts';
 import { canSlowSyncs } from './slow-sync.ts';
+import { STORED_ROWS } from './stored/stored.ts';
 import { FULL, QUICK, type Pace } from './turns.ts';
 
 /** This file runs from `dist`. */
@@ -19,6 +20,8 @@ const BESIDE = [...implementations, 'ldk', 'none'];
 
 export interface Options {
   readonly chosen: readonly Row[];
+  /** The names of the chosen rows about what is stored. */
+  readonly stored: readonly string[];
   readonly field: Field;
   readonly pace: Pace;
   readonly plotPath: string | undefined;
@@ -42,7 +45,8 @@ export async function readOptions(args: string[]): Promise<Options> {
     others: [...baseline, ...chooseOthers(beside)],
     hasLdk: beside?.includes('ldk') ?? false,
   };
-  return { chosen, field, pace: values.quick ? QUICK : FULL, plotPath: values.plot };
+  const stored = STORED_ROWS.filter((name) => positionals.includes(name));
+  return { chosen, stored, field, pace: values.quick ? QUICK : FULL, plotPath: values.plot };
 }
 
 function parse(args: string[]) {
@@ -57,7 +61,7 @@ function parse(args: string[]) {
 
 function chooseRows(names: readonly string[]): Row[] {
   const all: Row[] = Object.values(rows);
-  const known = new Set(all.map(({ name }) => name));
+  const known = new Set([...all.map(({ name }) => name), ...STORED_ROWS]);
   for (const name of names)
     if (!known.has(name)) refuseArgument(`history, soak, or some of the rows ${[...known].join(', ')}`, name);
   // A burst says little without the rate of 100 at once.

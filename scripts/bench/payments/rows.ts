@@ -1,4 +1,6 @@
 /** Lists what the benchmark can measure. */
+import { podcastRecord } from '../../../src/lightning/payments/tips/podcast-record.ts';
+import { DISTANT_ALONE, ROUND_TRIP_MS } from './distant.ts';
 import { SMALL, type Load } from './load.ts';
 import type { Conditions } from './nodes/lines.ts';
 
@@ -26,6 +28,24 @@ const ONE_HOP: Stage = { hops: 1 };
  */
 const ROUTER: Stage = { hops: 2, isRouter: true, width: 5, forwarderHtlcs: 10 };
 const ALONE: Load = { ...SMALL, atOnce: 1 };
+const DISTANT: Stage = { hops: 1, roundTripMs: ROUND_TRIP_MS };
+
+/** The record of this episode has about 300 bytes. */
+const EPISODE = {
+  podcast: 'The Slow Water Show',
+  url: 'https://feeds.podcasts.example/slow-water-show/feed.xml',
+  episode: 'Episode 214: What the beavers knew about flood control',
+  sender: 'listener@app.example',
+};
+/** An app pays for each minute of an episode. */
+let minutes = 0;
+const STREAMED: Load = {
+  ...SMALL,
+  isKeysend: true,
+  records: () => [
+    podcastRecord(EPISODE, { amountMsat: SMALL.amountMsat, totalMsat: 10_000n, ts: 60 * (minutes++ % 90) }),
+  ],
+};
 
 export const rows = {
   small: { name: 'small', title: '1 hop, 100 at once', stage: ONE_HOP, load: SMALL },
@@ -44,6 +64,7 @@ export const rows = {
     load: { ...SMALL, atOnce: 1_000 },
     isRunnelOnly: true,
   },
+  keysend: { name: 'keysend', title: '1 hop, 100 at once, keysend', stage: ONE_HOP, load: STREAMED },
   hops: { name: 'hops', title: '3 hops, 50 at once', stage: { hops: 3 }, load: { ...SMALL, atOnce: 50 } },
   slow: {
     name: 'slow',
@@ -52,6 +73,8 @@ export const rows = {
     load: SMALL,
     isRunnelOnly: true,
   },
+  busyDistant: { name: 'distant', title: 'a distant peer, 100 at once', stage: DISTANT, load: SMALL },
+  idleDistant: { name: 'distant', title: 'a distant peer, one alone', stage: DISTANT, load: DISTANT_ALONE },
   busyRouter: { name: 'router', title: 'a router, 100 at once', stage: ROUTER, load: { ...SMALL, isBothWays: true } },
   idleRouter: { name: 'router', title: 'a router, one alone', stage: ROUTER, load: ALONE },
 } as const satisfies Record<string, Row>;

@@ -1,9 +1,11 @@
 /** Puts the figures of a run into one table, with Runnel's as a ratio of each other contender's. */
 import { median, table } from '../shared/figures.ts';
 import { DIRECT, type Results } from './compare.ts';
+import { LEAST_MS, LIMITS_TEXT, MOST_PER_SECOND } from './distant.ts';
 import { perSecond } from './load.ts';
 import { costOf, figure, p50Ms } from './report.ts';
 import { rows, type Row } from './rows.ts';
+import type { Figures } from './stored/stored.ts';
 import type { Round } from './turns.ts';
 
 /** Returns a contender's figure, or NaN if that was not measured. */
@@ -19,13 +21,23 @@ const writtenKb = (round: Round): number => costOf(round, 'writtenBytes', 'payer
 const rssMb = ({ payer, payee }: Round): number => Math.max(payer?.rssBytes ?? Number.NaN, payee?.rssBytes ?? 0) / 1e6;
 const routedMs = medianOf(rows.idleRouter, p50Ms);
 
-/** Each entry has a title, the digits after the point, and the measure. */
-const measures: readonly (readonly [string, number, Measure])[] = [
-  ...[rows.small, rows.http, rows.large, rows.burst, rows.hops, rows.slow].map(
+/** Has a title, the digits after the point, and the measure. */
+type Entry = readonly [string, number, Measure];
+
+const measures: readonly Entry[] = [
+  ...[rows.small, rows.http, rows.large, rows.burst, rows.keysend, rows.hops, rows.slow, rows.busyDistant].map(
     (row) => [`${row.title}: payments a second`, 0, medianOf(row, perSecond)] as const,
   ),
+  [
+    `${rows.busyDistant.title}: share of the limit`,
+    2,
+    medianOf(rows.busyDistant, (round) => perSecond(round) / MOST_PER_SECOND),
+  ],
+  [`${rows.idleDistant.title}: p50 ms`, 1, medianOf(rows.idleDistant, p50Ms)],
+  [`${rows.idleDistant.title}: times the limit`, 2, medianOf(rows.idleDistant, (round) => p50Ms(round) / LEAST_MS)],
   ['one alone: p50 ms', 1, medianOf(rows.alone, p50Ms)],
   ['100 at once: CPU ms of both nodes for a payment', 2, medianOf(rows.small, cpuMs)],
+  ['100 at once: CPU ms of both nodes for a keysend', 2, medianOf(rows.keysend, cpuMs)],
   ['one alone: CPU ms of both nodes for a payment', 2, medianOf(rows.alone, cpuMs)],
   ['100 at once: kB that both nodes write for a payment', 1, medianOf(rows.small, writtenKb)],
   ['one alone: kB that both nodes write for a payment', 1, medianOf(rows.alone, writtenKb)],
@@ -37,8 +49,13 @@ const measures: readonly (readonly [string, number, Measure])[] = [
 ];
 
 /** The first title is Runnel's. */
-export function summary(results: Results, [own = '', ...others]: readonly string[]): string {
-  const lines = measures
+export function summary(results: Results, figures: Figures, [own = '', ...others]: readonly string[]): string {
+  const stored = [...figures].map(([title, { digits, values }]): Entry => [
+    title,
+    digits,
+    (_, each) => values.get(each) ?? Number.NaN,
+  ]);
+  const lines = [...measures, ...stored]
     .filter(([, , measure]) => Number.isFinite(measure(results, own)))
     .map(([title, digits, measure]) => {
       const ours = measure(results, own);
@@ -47,5 +64,6 @@ export function summary(results: Results, [own = '', ...others]: readonly string
     });
   const heads = ['', own, ...others.flatMap((other) => [other, 'ratio'])];
   const versions = [own, ...others].map((title) => `${title} ${results.versions.get(title) ?? ''}`.trim());
-  return `${table([heads, ...lines])}\n\nA ratio is ${own}'s figure divided by the one on its left. Versions: ${versions.join(', ')}.`;
+  const limits = results.rounds.has(rows.busyDistant) ? `\n${LIMITS_TEXT}` : '';
+  return `${table([heads, ...lines])}\n\nA ratio is ${own}'s figure divided by the one on its left. Versions: ${versions.join(', ')}.${limits}`;
 }

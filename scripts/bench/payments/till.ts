@@ -1,4 +1,5 @@
 /** Describes how a node of any implementation is asked for invoices and payments. */
+import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { ApiError, ConnectionError, type Client, type Output } from '../../../src/sdk/client/client.ts';
 import type { Load } from './load.ts';
@@ -15,7 +16,7 @@ export interface Till {
 }
 
 /** A call that a node refuses is a payment that failed. A node that does not answer ends the benchmark. */
-function asFailure(error: unknown): Paid {
+export function asFailure(error: unknown): Paid {
   if (!(error instanceof ApiError) || error instanceof ConnectionError) throw error;
   return { failure: error.code === 'foreign_refused' ? error.message : error.code };
 }
@@ -34,7 +35,12 @@ export async function runnelTill(node: { readonly client: Client }): Promise<Til
   return {
     invoice: async (load) => (await apiFor(load).invoice({ amountMsat: load.amountMsat })).invoice ?? '',
     pay: (invoice, load) => apiFor(load).pay({ invoice }).then(paid),
-    keysend: (nodeId, load) => apiFor(load).keysend({ nodeId, amountMsat: load.amountMsat }).then(paid, asFailure),
+    keysend(nodeId, load) {
+      const records = load.records?.().map(({ type, value }) => `${type}=${hexOf(value)}`);
+      return apiFor(load)
+        .keysend({ nodeId, amountMsat: load.amountMsat, ...(records && { records }) })
+        .then(paid);
+    },
     counts: async () => ({
       sent: (await node.client.payments({ status: 'succeeded', limit: 1 })).total,
       received: (await node.client.invoices({ status: 'paid', limit: 1 })).total,

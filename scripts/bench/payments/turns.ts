@@ -18,10 +18,31 @@ export interface Pace {
   readonly warmUpPayments: number;
   /** The memory of idle nodes is read after they have rested for so long. */
   readonly restSeconds: number;
+  /** The bytes that nodes keep are counted over so many payments. */
+  readonly keptPayments: number;
+  /** A node with a history has at least so many payments, and starts at most so many times. */
+  readonly historyPayments: number;
+  readonly starts: number;
 }
 
-export const FULL: Pace = { rounds: 3, roundSeconds: 4, warmUpPayments: 4_000, restSeconds: 10 };
-export const QUICK: Pace = { rounds: 1, roundSeconds: 2, warmUpPayments: 200, restSeconds: 0 };
+export const FULL: Pace = {
+  rounds: 3,
+  roundSeconds: 4,
+  warmUpPayments: 4_000,
+  restSeconds: 10,
+  keptPayments: 14_000,
+  historyPayments: 1_000_000,
+  starts: 5,
+};
+export const QUICK: Pace = {
+  rounds: 1,
+  roundSeconds: 2,
+  warmUpPayments: 200,
+  restSeconds: 0,
+  keptPayments: 700,
+  historyPayments: 20_000,
+  starts: 1,
+};
 
 /** Returns the rounds of each entrant by its title. Each round begins with another entrant. */
 export async function takeTurns(entrants: readonly Entrant[], load: Load, pace: Pace): Promise<Map<string, Round[]>> {

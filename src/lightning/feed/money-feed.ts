@@ -54,7 +54,7 @@ interface EntryRow {
  * An id is at least the time in these units. A counter would begin again after a restore from the seed or from an old
  * copy, and a client would take new events for those that it has seen. Such ids have 15 digits until the year 2286.
  */
-const IDS_PER_MS = 100;
+export const IDS_PER_MS = 100;
 /** A search for rare entries lets payments go first after so many rows. */
 const ROWS_AT_ONCE = 5_000;
 const MAX_COUNTED = 100_000;

@@ -29,20 +29,16 @@ export async function openLines(chain: ChainProcess, lines: readonly Members[], 
     return (await node.blockHeight()) >= height && (await node.onchain()).confirmedSat > 0n;
   });
   await Promise.all(pairs.map(connect));
-  const untilUsable = (each: number): Promise<void> =>
-    untilEach(all, 'can use its channels', async (node) => {
-      return (await node.usableChannels()).length === each * pairs.filter((pair) => pair.includes(node)).length;
-    });
   // lnd lets only one channel of a peer wait for its funding.
   for (const opened of range(1, width + 1)) {
     await openOneEach(chain, pairs);
-    await untilUsable(opened);
+    await untilUsable(all, pairs, opened);
   }
   for (const line of lines) await spreadGossip(line, width * (line.length - 1));
   const hurried = all.filter((node) => node.endHurry !== undefined);
   await Promise.all(hurried.map(async (node) => node.endHurry?.()));
   await Promise.all(pairs.filter((pair) => pair.some((node) => hurried.includes(node))).map(connect));
-  await untilUsable(width);
+  await untilUsable(all, pairs, width);
 }
 
 async function openOneEach(chain: ChainProcess, pairs: readonly Pair[]): Promise<void> {
@@ -53,6 +49,18 @@ async function openOneEach(chain: ChainProcess, pairs: readonly Pair[]): Promise
   );
   await chain.mine(DEPTH);
 }
+
+/** Connects the nodes of a line that have started again. Resolves once each can use its channels. */
+export async function reconnect(line: Members): Promise<void> {
+  const pairs = pairsOf(line);
+  await Promise.all(pairs.map(connect));
+  await untilUsable(line, pairs, 1);
+}
+
+const untilUsable = (nodes: Members, pairs: readonly Pair[], width: number): Promise<void> =>
+  untilEach(nodes, 'can use its channels', async (node) => {
+    return (await node.usableChannels()).length === width * pairs.filter((pair) => pair.includes(node)).length;
+  });
 
 const pairsOf = (line: Members): Pair[] =>
   line.flatMap((node, index) => line.slice(index + 1, index + 2).map((next) => [node, next] as const));

@@ -1,4 +1,4 @@
-/** Runs a node of another implementation. Unlike in a cluster, no adapter watches it and no proxy carries its links. */
+/** Runs a node of another implementation. Unlike in a cluster, no adapter watches it. */
 import { sumOf } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
 import type { Driver, Place } from '../../../../src/devnet/cluster/foreign/driver.ts';
@@ -51,7 +51,7 @@ export async function startForeign(seat: Seat, { command, hurry, driver, till }:
     id,
     version,
     dataDir: seat.dataDir,
-    port: seat.port,
+    port: (await seat.proxyFor?.(seat.port)) ?? seat.port,
     till,
     get process() {
       return { pid: childrenOf(guard.pid)[0] };

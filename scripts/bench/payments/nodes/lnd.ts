@@ -1,10 +1,10 @@
 /** Runs lnd, and pays through its REST API. */
 import { z } from 'zod';
-import { LndDriver } from '../../../../src/devnet/cluster/foreign/lnd/driver.ts';
+import { keysendOf, LndDriver } from '../../../../src/devnet/cluster/foreign/lnd/driver.ts';
 import { lndArguments } from '../../../../src/devnet/cluster/foreign/lnd/launch.ts';
 import { lndRest } from '../../../../src/devnet/cluster/foreign/lnd/rest.ts';
 import { freePorts } from '../../../../src/devnet/cluster/ports.ts';
-import type { Till } from '../till.ts';
+import type { Paid, Till } from '../till.ts';
 import { placeOf, startForeign } from './foreign.ts';
 import type { Member, Seat } from './member.ts';
 import { poster } from './post.ts';
@@ -28,6 +28,7 @@ export async function startLnd(program: string, seat: Seat): Promise<Member> {
     program,
     ...lndArguments(await placeOf(seat), rpcPort, restPort),
     '--noseedbackup',
+    '--accept-keysend',
     `--default-remote-max-htlcs=${seat.maxHtlcs}`,
     ...TUNING,
   ];
@@ -37,16 +38,22 @@ export async function startLnd(program: string, seat: Seat): Promise<Member> {
 
 export function lndTill(restPort: number): Till {
   const post = poster('lnd', restPort);
+  const send = async (payment: object): Promise<Paid> => {
+    // Without a limit lnd pays no fee at all. Without updates its stream has only the payment's end.
+    const asked = { ...payment, timeout_seconds: 60, fee_limit_sat: '100', no_inflight_updates: true };
+    const answer = paymentSchema.parse(await post('/v2/router/send', JSON.stringify(asked)));
+    if ('error' in answer) return { failure: answer.error.message };
+    const { status, fee_msat: feeMsat, failure_reason: failure } = answer.result;
+    return status === 'SUCCEEDED' ? { feeMsat } : { failure };
+  };
   return {
     invoice: async ({ amountMsat }) =>
       invoiceSchema.parse(await post('/v1/invoices', JSON.stringify({ value_msat: `${amountMsat}` }))).payment_request,
-    async pay(invoice) {
-      // Without a limit lnd pays no fee at all. Without updates its stream has only the payment's end.
-      const asked = { payment_request: invoice, timeout_seconds: 60, fee_limit_sat: '100', no_inflight_updates: true };
-      const answer = paymentSchema.parse(await post('/v2/router/send', JSON.stringify(asked)));
-      if ('error' in answer) return { failure: answer.error.message };
-      const { status, fee_msat: feeMsat, failure_reason: failure } = answer.result;
-      return status === 'SUCCEEDED' ? { feeMsat } : { failure };
+    pay: (invoice) => send({ payment_request: invoice }),
+    keysend(nodeId, { amountMsat, records }) {
+      const payment = keysendOf(nodeId, amountMsat);
+      const more = records?.().map(({ type, value }) => [type, Buffer.from(value).toString('base64')]) ?? [];
+      return send({ ...payment, dest_custom_records: { ...payment.dest_custom_records, ...Object.fromEntries(more) } });
     },
   };
 }

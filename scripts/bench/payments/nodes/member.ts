@@ -14,6 +14,8 @@ export interface Seat {
   readonly chain: ChainProcess;
   /** The node takes peers by BOLT 8 at this port of 127.0.0.1. */
   readonly port: number;
+  /** On a distant link, returns the port of the proxy by which peers must reach a port of the node. */
+  readonly proxyFor?: (port: number) => Promise<number>;
   /** Each peer may have so many HTLCs in a channel with the node. */
   readonly maxHtlcs: number;
   readonly environment: Readonly<Record<string, string>>;
@@ -22,6 +24,7 @@ export interface Seat {
 export interface Member extends LineNode, Pick<Driver, 'newAddress' | 'onchain' | 'connect' | 'open' | 'graph'> {
   readonly version: string;
   readonly dataDir: string;
+  /** Peers dial this port of 127.0.0.1. */
   readonly port: number;
   /** Only Runnel has an address in the mesh. Two nodes that have one connect by it. */
   readonly meshAddress?: string;
@@ -33,6 +36,8 @@ export interface Member extends LineNode, Pick<Driver, 'newAddress' | 'onchain' 
   sentInto?(channel: string): Promise<number>;
   /** Starts the node again without the settings that only hurry the opening of its channels. */
   endHurry?(): Promise<void>;
+  /** Stops a node of Runnel. The result starts it again. */
+  stop?(): Promise<() => Promise<Member>>;
 }
 
 export interface Contender {

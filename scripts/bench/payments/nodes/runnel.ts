@@ -27,20 +27,28 @@ export async function runnelIn(checkout: string, title: string): Promise<Contend
   const clientFile = resolve(checkout, files.exports['./client'].default);
   if (!existsSync(program) || !existsSync(clientFile)) return undefined;
   const library = (await import(pathToFileURL(clientFile).href)) as typeof ClientModule;
-  return { title, isRunnel: true, isJitCompiled: true, start: (seat) => start(program, library, seat) };
+  return {
+    title,
+    isRunnel: true,
+    isJitCompiled: true,
+    start: async (seat) => start(program, library, seat, (await freePorts(1))[0] ?? 0),
+  };
 }
 
-async function start(program: string, { createClient, findApi }: typeof ClientModule, seat: Seat): Promise<Member> {
-  const { name, dataDir, chain, port, maxHtlcs } = seat;
-  const [meshPort] = await freePorts(1);
-  const meshAddress = `/ip4/127.0.0.1/tcp/${meshPort}`;
+async function start(program: string, library: typeof ClientModule, seat: Seat, meshPort: number): Promise<Member> {
+  const { createClient, findApi } = library;
+  const { name, dataDir, chain, maxHtlcs, proxyFor } = seat;
+  const port = (await proxyFor?.(seat.port)) ?? seat.port;
+  const meshAddress = `/ip4/127.0.0.1/tcp/${(await proxyFor?.(meshPort)) ?? meshPort}`;
   // Every release knows these flags. All else is at its default, and so are the 483 HTLCs of all rows but one.
   const flags = {
     datadir: dataDir,
     network: 'regtest',
     'api-port': 0,
-    listen: meshAddress,
-    'lightning-listen': `127.0.0.1:${port}`,
+    listen: `/ip4/127.0.0.1/tcp/${meshPort}`,
+    'lightning-listen': `127.0.0.1:${seat.port}`,
+    // A peer thus learns no address but the proxy's. The other implementations announce none.
+    ...(proxyFor && { announce: meshAddress, 'lightning-announce': `127.0.0.1:${port}` }),
     'chain-rpc-url': chain.url,
     'chain-rpc-cookie-file': chain.cookieFile,
     'channel-max-accepted-htlcs': maxHtlcs,
@@ -76,5 +84,9 @@ async function start(program: string, { createClient, findApi }: typeof ClientMo
     usableChannels: async () =>
       (await client.channels()).channels.filter(isUsable).flatMap(({ shortChannelId }) => shortChannelId ?? []),
     sentInto: async (channel) => (await client.payments({ channel, status: 'succeeded', limit: 1 })).total,
+    async stop() {
+      await guard.stop();
+      return () => start(program, library, seat, meshPort);
+    },
   };
 }

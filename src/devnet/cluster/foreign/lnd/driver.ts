@@ -192,7 +192,7 @@ export class LndDriver implements Driver {
 }
 
 /** Returns the fields of a keysend with a new preimage. */
-function keysendOf(nodeId: string, amountMsat: Msat) {
+export function keysendOf(nodeId: string, amountMsat: Msat) {
   const preimage = randomBytes(32);
   return {
     dest: base64(nodeId),
