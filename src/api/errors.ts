@@ -186,6 +186,11 @@ const known: readonly {
     kind: 'invalid',
   },
   { code: /^payment_in_flight$/, hint: 'do not pay again yet; `runnel payment <payment hash>` shows how it ends' },
+  {
+    code: /^payment_archived$/,
+    kind: 'conflict',
+    hint: 'nothing was sent now; `zgrep <payment hash> archive/*.gz` in the data folder shows the preimage',
+  },
   { code: /^payee_is_self$/, kind: 'invalid', hint: '`runnel rebalance` moves money between your own channels' },
   { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
   { code: /^parts_required$/, kind: 'invalid' },

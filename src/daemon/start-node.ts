@@ -4,6 +4,7 @@ import { JsonError } from '../../protocols/json.ts';
 import { loadScriptVerifier } from '../adapters/bitcore/load-verifier.ts';
 import { LightningNetwork } from '../adapters/bolt8/lightning-network.ts';
 import { DnsSources } from '../adapters/dns-seeds/dns-sources.ts';
+import { archiveFilesIn } from '../adapters/files/archive-files.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
 import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
 import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
@@ -177,6 +178,7 @@ async function startWith(
         isUnlisted: lightning.unlisted,
       },
       backupFile: backupFileIn(config.dataDir),
+      archiveFiles: archiveFilesIn(config.dataDir),
       recovery: {
         ...(backup !== undefined && { backup }),
         ...(files.rescanFrom !== undefined && { scanFromHeight: files.rescanFrom }),

@@ -1,5 +1,6 @@
 import type { Hangup } from '../../common/hangup.ts';
 import { hasType, type FeedFilter, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
+import { IN_ARCHIVE } from '../../lightning/payments/archived.ts';
 import type { NodeApi } from '../contract.ts';
 import { DEFAULT_FEED_LIMIT, feedTypes, type FeedType } from '../contract/feed.ts';
 import type { ApiNode } from '../core-parts.ts';
@@ -34,6 +35,11 @@ export function feedApi(node: ApiNode): Pick<NodeApi, 'feed'> {
 /** Throws `ApiError` unless the feed has the event. Otherwise nobody can say what the caller has missed. */
 export function checkCursor(feed: MoneyFeed, filter: FeedFilter, after = 0): void {
   if (feed.isCursor(after, filter)) return;
+  if (after < feed.lastArchived(filter)) {
+    throw new ApiError('conflict', 'feed_cursor_unknown', `the events after the id ${after} begin ${IN_ARCHIVE}`, {
+      hint: 'read those there, and then begin again after 0',
+    });
+  }
   const problem =
     after > feed.lastId
       ? `the id ${after} is later than every event of this node`

@@ -56,11 +56,14 @@ export function overviewOf(node: ApiNode): Overview {
     numPeers: peers.list().filter(({ isConnected }) => isConnected).length,
     fees: { dayMsat: earned(1), weekMsat: earned(7), monthMsat: earned(30), totalMsat: earnedMsat, lostMsat },
     forwards: payments.countForwards(),
-    payments: countBy(
-      ['succeeded', 'failed', 'inFlight'],
-      (status) => payments.listPayments({ status, limit: 0 }).total,
-    ),
-    invoices: countBy(['paid', 'open'], (status) => payments.listInvoices({ status, limit: 0 }).total),
+    payments: countBy(['succeeded', 'failed', 'inFlight'], (status) => {
+      const { total } = payments.listPayments({ status, limit: 0 });
+      return status === 'inFlight' ? total : total + payments.archived.total(`payments ${status}`).total;
+    }),
+    invoices: countBy(['paid', 'open'], (status) => {
+      const { total } = payments.listInvoices({ status, limit: 0 });
+      return status === 'open' ? total : total + payments.archived.total('invoices paid').total;
+    }),
     pending: { ...waiting, limboSat: sumOf(summaries.map(({ limboSat = 0n }) => limboSat)) },
     streams: streamTotals(node.streams.all()),
     cover: coverOf(node),

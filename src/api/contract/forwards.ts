@@ -17,7 +17,7 @@ const end = {
   amountMsat: msat,
 };
 
-const forward = z
+export const forward = z
   .object({
     status: forwardStatus,
     state: z.string().meta({ description: 'State of the forward in its statechart' }),
@@ -74,8 +74,8 @@ export const forwardsMethods = {
       feeMsat: msat.meta({ description: 'Fees earned by all forwards so far' }),
       limitedFeeMsat: msat.optional().meta({
         description:
-          'Fees earned within the times and the `channel` asked for, if one of them is given. Absent after the first page, ' +
-          'and if `status` is another one than `settled`',
+          'Fees earned within the times and the `channel` asked for, if one of them is given, without archived forwards. ' +
+          'Absent after the first page, and if `status` is another one than `settled`',
       }),
       lostMsat: msat.meta({ description: 'Amount lost by all forwards so far: see the status `lost`' }),
       forwards: z.array(forward),

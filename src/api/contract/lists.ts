@@ -11,7 +11,7 @@ export const paging = {
 
 const cursor = z
   .string()
-  .regex(/^[0-9]{1,15}(\.[0-9]{1,15}){2}$/, { error: 'expected the `next` of an earlier answer' });
+  .regex(/^[0-9]{1,15}(\.[0-9]{1,15}){2,3}$/, { error: 'expected the `next` of an earlier answer' });
 
 /** Chooses entries of a list by time, and reads the list page by page while it grows. */
 export const history = {

@@ -28,7 +28,7 @@ export const bought = {
   ...usage,
 };
 
-const purchase = z
+export const purchase = z
   .object({
     paymentHash,
     tokenId,
@@ -100,7 +100,7 @@ export const sold = {
   amountMsat: msat.meta({ description: 'What they cost' }),
 };
 
-const sale = z
+export const sale = z
   .object({
     shop,
     route,

@@ -8,8 +8,10 @@ import { invalidRequest } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
 import { timeInZone } from '../../common/local-time.ts';
 import type { Input, Output } from '../all/contract.ts';
+import { QUARTER_HOUR_MS } from './archived-sums.ts';
 import { Books, type Cutoff, type Period } from './books.ts';
 import type { methods } from './contract.ts';
+import type { BookEntry } from './entry.ts';
 import { JournalReceipts } from './journal-receipts.ts';
 import { statementOf } from './statement.ts';
 import { Sums, sumsOf } from './sums.ts';
@@ -17,17 +19,34 @@ import { Sums, sumsOf } from './sums.ts';
 /** A payee behind blinded paths may have a new key for each invoice, so there is no end to their number. */
 const MOST_COUNTERPARTIES = 1_000;
 
+/** Reads the books of a node, by default as they stand now. */
+export function readBooks(
+  node: ApiNode,
+  cutoff: Cutoff = { timeMs: node.options.clock.now() + 1, height: node.height },
+  journalReceipts: JournalReceipts = new JournalReceipts(node.channelStore),
+): Promise<Books> {
+  const { nodeId, channelStore, streamStore, wallet, options } = node;
+  const sources = { nodeId, channelStore, streamStore, wallet, journalReceipts, database: options.database };
+  return Books.read({ ...sources, readBlockTimes: (heights) => readBlockTimes(node, true, heights) }, cutoff);
+}
+
+/** Returns entries as the API shows them. */
+export function entryViews(node: NodeNames, entries: readonly BookEntry[]): Output<'bookentries'>['entries'] {
+  const parties = new Set(entries.map(({ counterparty }) => counterparty));
+  const aliases = new Map([...parties].map((counterparty) => [counterparty, nameOf(node, counterparty)]));
+  return entries.map(({ exchangeRate, ...entry }) => ({
+    alias: aliases.get(entry.counterparty),
+    exchangeRate: exchangeRate && rateView(exchangeRate),
+    ...entry,
+  }));
+}
+
 /** The API's methods for the books. */
 export function booksApi(node: ApiNode): Answers<typeof methods> {
   const journalReceipts = new JournalReceipts(node.channelStore);
   /** The pages of a report share the books that were read for it. */
   let last: Books | undefined;
-  const read = async (cutoff: Cutoff = { timeMs: node.options.clock.now() + 1, height: node.height }) => {
-    const { nodeId, channelStore, streamStore, wallet, options } = node;
-    const sources = { nodeId, channelStore, streamStore, wallet, journalReceipts, database: options.database };
-    last = await Books.read({ ...sources, readBlockTimes: (heights) => readBlockTimes(node, true, heights) }, cutoff);
-    return last;
-  };
+  const read = async (cutoff?: Cutoff): Promise<Books> => (last = await readBooks(node, cutoff, journalReceipts));
   return {
     books: async (input) => {
       const period = periodOf(input);
@@ -40,20 +59,11 @@ export function booksApi(node: ApiNode): Answers<typeof methods> {
     },
     bookentries: async ({ cursor, ...input }) => {
       const period = periodOf(input);
-      const [timeMs, height = 0, fromMs = 0] = cursor?.split('.').map(Number) ?? [];
-      const known = last?.cutoff.timeMs === timeMs && last?.cutoff.height === height ? last : undefined;
-      const books = known ?? (await read(timeMs === undefined ? undefined : { timeMs, height }));
+      const [timeMs, height = 0, fromMs = 0, archivedMs = 0] = cursor?.split('.').map(Number) ?? [];
+      const known = last !== undefined && cursorOf(last, fromMs) === cursor ? last : undefined;
+      const books = known ?? (await read(timeMs === undefined ? undefined : { timeMs, height, archivedMs }));
       const { entries, nextMs } = await books.page({ ...period, fromMs: Math.max(fromMs, period.fromMs) });
-      const parties = new Set(entries.map(({ counterparty }) => counterparty));
-      const aliases = new Map([...parties].map((counterparty) => [counterparty, nameOf(node, counterparty)]));
-      return {
-        entries: entries.map(({ exchangeRate, ...entry }) => ({
-          alias: aliases.get(entry.counterparty),
-          exchangeRate: exchangeRate && rateView(exchangeRate),
-          ...entry,
-        })),
-        ...(nextMs !== undefined && { next: cursorOf(books, nextMs) }),
-      };
+      return { entries: entryViews(node, entries), ...(nextMs !== undefined && { next: cursorOf(books, nextMs) }) };
     },
   };
 }
@@ -72,7 +82,8 @@ function zoneOf(timeZone: string | undefined): string {
   }
 }
 
-const cursorOf = ({ cutoff }: Books, fromMs: number): string => `${cutoff.timeMs}.${cutoff.height}.${fromMs}`;
+const cursorOf = ({ cutoff, archivedMs }: Books, fromMs: number): string =>
+  `${cutoff.timeMs}.${cutoff.height}.${fromMs}${archivedMs === 0 ? '' : `.${archivedMs}`}`;
 
 /** The counterparty of a stream channel may be a shop or a server, which has no alias. */
 const nameOf = (node: NodeNames, counterparty: string | undefined): string | undefined =>
@@ -91,6 +102,7 @@ async function summaryOf(node: ApiNode, books: Books, period: Period): Promise<O
     alias: aliasOf(node, node.nodeId),
     madeAtMs: books.cutoff.timeMs - 1,
     blockHeight: books.cutoff.height,
+    ...(period.fromMs < books.archivedMs && { archivedBeforeMs: books.archivedMs }),
     isBalanced: accounts.every(({ remainderMsat }) => remainderMsat === 0n),
     openingMsat: total('openingMsat'),
     sums: together(accounts).list(),
@@ -112,14 +124,12 @@ function together(parts: readonly { readonly sums: Sums }[]): Sums {
   return all;
 }
 
-/** Every zone's day begins at a quarter of an hour of UTC. Asking for the date of each entry would be slow. */
-const QUARTER_HOUR_MS = 900_000;
-
 /** Adds up the entries of a period by the days of a time zone, oldest first. */
 async function sumsByDay(books: Books, period: Period, zone: string | undefined): Promise<Map<string, Sums>> {
   const byDay = new Map<string, Sums>();
   let last = { quarter: -1, day: '' };
   await books.forEach(period, (entry) => {
+    // Asking for the date of each entry would be slow.
     const quarter = Math.floor(entry.timeMs / QUARTER_HOUR_MS);
     if (quarter !== last.quarter) last = { quarter, day: timeInZone(entry.timeMs, zone).slice(0, 'YYYY-MM-DD'.length) };
     sumsOf(byDay, last.day).add(entry);

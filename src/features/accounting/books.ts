@@ -1,5 +1,6 @@
-/** Reads a node's books as they stand at one time and one block. Nothing is stored for them. */
+/** Reads a node's books as they stand at one time and one block. */
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import {
   minOf,
@@ -17,6 +18,7 @@ import type { Database } from '../../common/storage/database.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { StreamStore } from '../../lightning/streams/stream-store.ts';
 import type { Stream } from '../../lightning/streams/stream.ts';
+import { ArchivedSums } from './archived-sums.ts';
 import { bookedChannel, fundingEntries, splicedByMsat, type BookedChannel } from './booked-channel.ts';
 import { Ending } from './ending.ts';
 import { isBy, WALLET, type BookEntry, type ChainEntry } from './entry.ts';
@@ -42,6 +44,8 @@ export interface BooksSources {
 export interface Cutoff {
   readonly timeMs: number;
   readonly height: number;
+  /** History before this time was archived when the report began. */
+  readonly archivedMs?: number | undefined;
 }
 
 /** A period begins at `fromMs`, and ends just before `endMs`. */
@@ -58,6 +62,8 @@ type Dated = BookEntry & ChainEntry;
 export class Books {
   readonly sources: BooksSources;
   readonly cutoff: Cutoff;
+  /** Before this time, payments, receipts and forwards have only sums. */
+  readonly archivedMs: number;
   readonly channels = new Map<number, BookedChannel>();
   readonly endings = new Map<number, Ending>();
   /** These fundings count before their blocks, by the accounts of their channels. */
@@ -67,6 +73,7 @@ export class Books {
   readonly #paidToCold: ReadonlyMap<DisplayTxid, Sat>;
   readonly #bookings: HtlcBookings;
   readonly #lightning: LightningEntries;
+  readonly #archived: ArchivedSums;
   /** The on-chain entries are in the order of their blocks. One without an amount only marks its block for `heightBefore`. */
   #onChain: readonly Dated[] = [];
   #lostFundings: ReadonlyMap<number, BookEntry> = new Map();
@@ -77,6 +84,8 @@ export class Books {
     this.transactions = transactions;
     this.streams = [...sources.streamStore.ended(Number.MAX_SAFE_INTEGER).reverse(), ...sources.streamStore.live()];
     this.#paidToCold = sources.wallet.history.paidToCold();
+    this.#archived = new ArchivedSums(sources.database);
+    this.archivedMs = cutoff.archivedMs ?? this.#archived.cutMs;
     this.#bookings = new HtlcBookings(sources.database);
     this.#lightning = new LightningEntries({ channels: this.channels, ...sources });
   }
@@ -99,17 +108,20 @@ export class Books {
   /** Returns the first entries of a period, oldest first, and the time at which the next page begins. */
   async page({ fromMs, endMs }: Period): Promise<{ entries: BookEntry[]; nextMs: number | undefined }> {
     const first = this.#firstOnChain(fromMs);
-    const lastMs = Math.min(endMs, this.cutoff.timeMs);
-    const lightningEndMs = this.#lightning.windowEnd(fromMs, lastMs, PAGE_ROWS);
+    const isArchived = this.#isArchived(fromMs);
+    const lastMs = Math.min(endMs, isArchived ? this.archivedMs : this.cutoff.timeMs);
+    const lightningEndMs = (isArchived ? this.#archived : this.#lightning).windowEnd(fromMs, lastMs, PAGE_ROWS);
     const pageEndMs = Math.min(
-      lightningEndMs < lastMs ? lightningEndMs : endMs,
+      isArchived || lightningEndMs < lastMs ? lightningEndMs : endMs,
       (this.#onChain[first + PAGE_ROWS]?.timeMs ?? Infinity) + 1,
     );
     const isInPage = ({ timeMs }: BookEntry): boolean => fromMs <= timeMs && timeMs < pageEndMs;
     const entries = [
       ...this.#onChain.slice(first, this.#firstOnChain(pageEndMs)),
       ...[...this.earlyFundings.values()].filter(isInPage).flatMap(withWalletSide),
-      ...(await this.#lightning.within(fromMs, Math.min(pageEndMs, lastMs))),
+      ...(isArchived
+        ? this.#archived.within(fromMs, pageEndMs, this.channels)
+        : await this.#lightning.within(fromMs, Math.min(pageEndMs, lastMs))),
       ...[...this.#lostFundings.values()].filter(isInPage),
     ];
     return {
@@ -135,7 +147,8 @@ export class Books {
   /** The journal of a channel whose funding was lost still has our share, which is worth nothing from then on. */
   async sharesAt(timeMs: number): Promise<Map<number, Share>> {
     const atMs = Math.min(timeMs, this.cutoff.timeMs);
-    const shares = await sharesAt(this.sources.channelStore, this.#bookings, this.channels, atMs);
+    const { channelStore } = this.sources;
+    const shares = await sharesAt(channelStore, this.#bookings, this.channels, atMs, this.#isArchived(atMs));
     for (const [index, lost] of this.#lostFundings) {
       const share = shares.get(index);
       if (share !== undefined && lost.timeMs < atMs)
@@ -157,6 +170,14 @@ export class Books {
   earlyMsat({ account, funded }: BookedChannel, timeMs: number, height: number): Msat {
     const early = this.earlyFundings.get(account);
     return early === undefined || early.timeMs >= timeMs || isBy(height, funded?.blockHeight) ? 0n : early.amountMsat;
+  }
+
+  /** Throws if the answer has changed since the report began, which would then count some entries twice or never. */
+  #isArchived(timeMs: number): boolean {
+    const { cutMs } = this.#archived;
+    if (timeMs < cutMs && cutMs !== this.archivedMs)
+      throw new RunnelError('history_archived', 'history was archived while the accounts were read: ask again');
+    return timeMs < cutMs;
   }
 
   async #addEarlyFundings(): Promise<void> {

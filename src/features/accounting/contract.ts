@@ -33,7 +33,9 @@ const period = {
   until: until.optional().meta({ description: 'Last moment of the period (default: now)' }),
 };
 
-const cursor = z.string().regex(/^[0-9]{1,16}(\.[0-9]{1,16}){2}$/, { error: 'expected a cursor of an earlier answer' });
+const cursor = z
+  .string()
+  .regex(/^[0-9]{1,16}(\.[0-9]{1,16}){2,3}$/, { error: 'expected a cursor of an earlier answer' });
 
 const account = z.string().meta({
   description: '`wallet`, a channel id, a stream channel as `<outpoint>/<payer or payee>`, or `unassigned`',
@@ -60,6 +62,26 @@ const balances = {
   closingMsat: amount('Balance at the end, from journals and coins'),
 };
 
+export const bookEntry = z.object({
+  ...withIso({ timeMs: unixMs }),
+  account,
+  kind,
+  amountMsat: amount('Positive if it came into the account, negative if it left'),
+  ...party,
+  reference: hash32.meta({
+    description:
+      'Txid if the entry has a `blockHeight` or is `channelOpen` or `fundingLost`, otherwise the payment hash',
+  }),
+  blockHeight: blockHeight.optional(),
+  description: z.string().optional(),
+  label: z.string().optional(),
+  price: fiatPrice.optional().meta({ description: 'Price of the invoice; of several parts only the first has it' }),
+  exchangeRate: exchangeRate.optional().meta({ description: 'Rate at which that price was converted' }),
+  numArchived: count
+    .optional()
+    .meta({ description: 'Present if this is the sum of so many archived entries. Its `reference` is all zeros' }),
+});
+
 const exampleBalances = {
   openingMsat: '500000000',
   sums: [{ kind: 'receipt' as const, count: 1, inMsat: '250000', outMsat: '0' }],
@@ -82,6 +104,12 @@ export const methods = {
       alias: party.alias,
       ...withIso({ madeAtMs: unixMs }),
       blockHeight: blockHeight.meta({ description: 'Last block that the node had seen' }),
+      ...withIso({
+        archivedBeforeMs: unixMs.optional().meta({
+          description:
+            'Present if the period has archived history. Before this time, payments, receipts and forwards are sums of a quarter of an hour, with the counterparty `archived`',
+        }),
+      }),
       isBalanced: z.boolean().meta({ description: 'Whether no account has a remainder' }),
       ...balances,
       accounts: z.array(
@@ -153,26 +181,7 @@ export const methods = {
       cursor: cursor.optional().meta({ description: 'The `cursor` of `books`, or the `next` of an earlier page' }),
     }),
     output: z.object({
-      entries: z.array(
-        z.object({
-          ...withIso({ timeMs: unixMs }),
-          account,
-          kind,
-          amountMsat: amount('Positive if it came into the account, negative if it left'),
-          ...party,
-          reference: hash32.meta({
-            description:
-              'Txid if the entry has a `blockHeight` or is `channelOpen` or `fundingLost`, otherwise the payment hash',
-          }),
-          blockHeight: blockHeight.optional(),
-          description: z.string().optional(),
-          label: z.string().optional(),
-          price: fiatPrice
-            .optional()
-            .meta({ description: 'Price of the invoice; of several parts only the first has it' }),
-          exchangeRate: exchangeRate.optional().meta({ description: 'Rate at which that price was converted' }),
-        }),
-      ),
+      entries: z.array(bookEntry),
       next: cursor.optional().meta({ description: '`cursor` of the next page; absent on the last page' }),
     }),
     example: {

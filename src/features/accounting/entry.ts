@@ -57,6 +57,8 @@ export interface BookEntry {
   /** Of the parts of one payment only the first has the price, so that prices can be added up. All have the rate. */
   readonly price?: FiatPrice | undefined;
   readonly exchangeRate?: ExchangeRate | undefined;
+  /** Given if this is the sum of so many archived entries. */
+  readonly numArchived?: number;
 }
 
 /** An entry that a transaction causes. Its time is that of its block, which is asked for later. */

@@ -1,4 +1,6 @@
 /** Finds the payment, receipt or forward to which an HTLC belongs, and when that was booked. */
+import { equals } from 'uint8arrays';
+import { MAX_HTLC_CLTV } from '../../../machines/forwarding/rules.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../protocols/units.ts';
@@ -17,7 +19,7 @@ export const signedMsat = ({ direction, amountMsat }: Pick<Leg, 'direction' | 'a
   direction === 'offered' ? -amountMsat : amountMsat;
 
 /** A turn reads the clock for each thing that it writes. The books assume that these times differ by at most this much. */
-const TURN_MS = 1_000;
+export const TURN_MS = 1_000;
 
 export class HtlcBookings {
   readonly #database: Database;
@@ -52,14 +54,19 @@ export class HtlcBookings {
     return row && legsOfCircuit(row);
   }
 
-  /** No index has the ids of outgoing HTLCs. So the search goes back from the last forward that began by `atMs`. */
-  #ofOutgoing(channelIndex: number, { id, paymentHash }: HtlcDetails, atMs: number): Leg[] {
+  /**
+   * No index has the ids of outgoing HTLCs. So the search goes back from the last forward that began by `atMs`. It ends
+   * at a forward that had expired before this HTLC can have been offered, since the HTLC may belong to none.
+   */
+  #ofOutgoing(channelIndex: number, { id, paymentHash, cltvExpiry }: HtlcDetails, atMs: number): Leg[] {
     const sql = `SELECT ${CIRCUIT_COLUMNS} FROM circuits INDEXED BY circuits_outgoing
-      WHERE outgoing_channel = ? AND outgoing_htlc_u64 = ? AND payment_hash = ?
+      WHERE outgoing_channel = ? AND outgoing_htlc_u64 IS NOT NULL
+        AND (outgoing_htlc_u64 = ? AND payment_hash = ? OR incoming_expiry < ?)
         AND rowid <= (SELECT rowid FROM circuits WHERE created_ms <= ? ORDER BY created_ms DESC, rowid DESC LIMIT 1)
       ORDER BY rowid DESC LIMIT 1`;
-    const row = this.#database.get<CircuitRow>(sql, channelIndex, u64(id), paymentHash, atMs + TURN_MS);
-    return row === undefined ? [] : legsOfCircuit(row);
+    const earliest = cltvExpiry - MAX_HTLC_CLTV;
+    const row = this.#database.get<CircuitRow>(sql, channelIndex, u64(id), paymentHash, earliest, atMs + TURN_MS);
+    return row?.outgoing_htlc_u64 === id && equals(row.payment_hash, paymentHash) ? legsOfCircuit(row) : [];
   }
 
   #ofPayment(channelIndex: number, { id, paymentHash }: HtlcDetails): Leg[] | undefined {

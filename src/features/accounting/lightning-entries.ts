@@ -110,11 +110,9 @@ export class LightningEntries {
 
   /** Returns the entries from `fromMs` to before `endMs`, in no order. */
   async within(fromMs: number, endMs: number): Promise<BookEntry[]> {
-    return [
-      ...this.#payments(fromMs, endMs),
-      ...(await this.#receipts(fromMs, endMs)),
-      ...this.#forwards(fromMs, endMs),
-    ];
+    // All rows are read before other work goes on, which may archive them.
+    const [payments, forwards] = [this.#payments(fromMs, endMs), this.#forwards(fromMs, endMs)];
+    return [...payments, ...(await this.#receipts(fromMs, endMs)), ...forwards];
   }
 
   #payments(fromMs: number, endMs: number): BookEntry[] {

@@ -27,12 +27,16 @@ interface State {
   readonly htlcs: readonly HtlcRow[];
 }
 
-/** Returns the shares just before a time, by channel index. A channel is absent if its journal no longer goes back so far. */
+/**
+ * Returns the shares just before a time, by channel index. A channel is absent if its journal no longer goes back so far,
+ * or if it was open at a time that `isArchived`: its HTLCs cannot be looked up then.
+ */
 export async function sharesAt(
   store: ChannelStore,
   bookings: HtlcBookings,
   channels: ReadonlyMap<number, BookedChannel>,
   timeMs: number,
+  isArchived = false,
 ): Promise<Map<number, Share>> {
   const shares = new Map<number, Share>();
   const states = new Map<number, State>();
@@ -43,7 +47,7 @@ export async function sharesAt(
     await letOthersWork();
     const state = channel.data.isRecovered ? 'unopened' : await stateAt(store, index, timeMs);
     if (state === 'unopened') shares.set(index, { shareMsat: channel.firstMsat, inFlightMsat: 0n });
-    if (typeof state === 'string') continue;
+    if (typeof state === 'string' || isArchived) continue;
     states.set(index, state);
     const isClosed = state.data.fundingSpend !== undefined;
     for (const htlc of state.htlcs) bookings.legsWith(index, htlc, timeMs, isClosed).forEach(note);
@@ -71,6 +75,15 @@ function shareOf({ data, htlcs }: State, legs: ReadonlyMap<string, Leg>, timeMs:
       ),
     ),
   };
+}
+
+/** Returns the HTLCs that a channel has now, and those that it had at a time, or else where its journal begins. */
+export async function htlcsSince(store: ChannelStore, index: number, timeMs: number): Promise<HtlcRow[]> {
+  await letOthersWork();
+  const state = await stateAt(store, index, timeMs);
+  const first = state === 'dropped' ? await replayTo(store, index, store.journalStart(index) ?? 0) : undefined;
+  const earlier = typeof state === 'string' ? (first?.channel.htlcs.rows() ?? []) : state.htlcs;
+  return [...earlier, ...(store.load(index)?.htlcs ?? [])];
 }
 
 /** Returns a channel as its last entry before a time left it. */

@@ -8,6 +8,7 @@ import type { Stream } from '../../lightning/streams/stream.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import type { Books, Period } from './books.ts';
 import { isBy, UNASSIGNED, WALLET, type BookEntry } from './entry.ts';
+import { firstNote } from './noted-shares.ts';
 import type { Share } from './shares.ts';
 import { streamAccount, streamBalanceMsat, streamCounterparty } from './stream-entries.ts';
 import { Sums, sumsOf } from './sums.ts';
@@ -121,7 +122,7 @@ async function channelBalances(
 ): Promise<Balances[]> {
   const openings = await knownShares(books, period.fromMs, heights[0]);
   const closings = await knownShares(books, period.endMs, heights[1]);
-  const countedBack = closings.size < books.channels.size ? await sharesFromToday(books, period.endMs) : closings;
+  const countedBack = closings.size < books.channels.size ? await sharesCountedBack(books, period.endMs) : closings;
   return [...books.channels].map(([index, channel]) => {
     const { account, peer, data } = channel;
     const [opening, closing] = [openings.get(index), closings.get(index)];
@@ -139,7 +140,7 @@ async function channelBalances(
       closingMsat:
         books.balanceMsat(channel, closingMsat, heights[1]) + books.earlyMsat(channel, period.endMs, heights[1]),
       isChecked: opening !== undefined && closing !== undefined && !data.isRecovered,
-      notes: channelNotes(books, channel, heights, [opening, closing]),
+      notes: channelNotes(books, channel, period, heights, [opening, closing]),
     };
   });
 }
@@ -154,21 +155,36 @@ async function knownShares(books: Books, timeMs: number, height: number): Promis
   return shares;
 }
 
-/** Computes the shares at a time from those of today, by taking back all payments since. */
-async function sharesFromToday(books: Books, timeMs: number): Promise<Map<number, Share>> {
-  const shares = await books.sharesAt(books.cutoff.timeMs);
+/** Computes the shares at a time from the next ones that are known, by taking back the payments in between. */
+async function sharesCountedBack(books: Books, timeMs: number): Promise<Map<number, Share>> {
+  const [endMs, shares] = await laterShares(books, timeMs);
   const paid = new Map<string, Msat>();
-  await books.forEach({ fromMs: timeMs, endMs: books.cutoff.timeMs }, (entry) => addIfOffChain(paid, entry));
+  await books.forEach({ fromMs: timeMs, endMs }, (entry) => addIfOffChain(paid, entry));
   for (const [index, { account }] of books.channels) {
-    const today = shares.get(index);
-    if (today) shares.set(index, { shareMsat: today.shareMsat - (paid.get(account) ?? 0n), inFlightMsat: 0n });
+    const later = shares.get(index);
+    if (later) shares.set(index, { shareMsat: later.shareMsat - (paid.get(account) ?? 0n), inFlightMsat: 0n });
   }
   return shares;
 }
 
+/** Returns the shares at the end of the archived history, or else those of the next note, or else those of today. */
+async function laterShares(books: Books, timeMs: number): Promise<[timeMs: number, Map<number, Share>]> {
+  const { archivedMs, cutoff, channels, sources } = books;
+  const atCut = timeMs < archivedMs ? await books.sharesAt(archivedMs) : undefined;
+  if (atCut?.size === channels.size) return [archivedMs, atCut];
+  const note = firstNote(sources.database, Math.max(timeMs, archivedMs), cutoff.timeMs);
+  if (note === undefined) return [cutoff.timeMs, await books.sharesAt(cutoff.timeMs)];
+  const shares = await books.sharesAt(note.timeMs);
+  for (const [index, { firstMsat }] of channels) {
+    if (!shares.has(index)) shares.set(index, { shareMsat: note.sharesMsat.get(index) ?? firstMsat, inFlightMsat: 0n });
+  }
+  return [note.timeMs, shares];
+}
+
 function channelNotes(
-  { endings, earlyFundings }: Books,
+  { endings, earlyFundings, archivedMs }: Books,
   { account, data, funded, firstMsat, isPushKnown }: BookedChannel,
+  { fromMs, endMs }: Period,
   [opening, closing]: Heights,
   shares: readonly [Share | undefined, Share | undefined],
 ): string[] {
@@ -181,8 +197,11 @@ function channelNotes(
     ];
   const notes = (['opening', 'closing'] as const).flatMap((edge, position) => {
     const share = shares[position];
-    if (share === undefined)
-      return `The journal no longer has the ${edge} balance. It is counted back from a later one, and not checked.`;
+    const isArchived = (edge === 'opening' ? fromMs : endMs) < archivedMs;
+    const why = isArchived
+      ? `The ${edge} balance is in archived history`
+      : `The journal no longer has the ${edge} balance`;
+    if (share === undefined) return `${why}. It is counted back from a later one, and not checked.`;
     return share.inFlightMsat === 0n
       ? []
       : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} sat that were on their way out.`;

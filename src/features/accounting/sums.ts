@@ -12,9 +12,9 @@ export interface KindSum {
 export class Sums {
   readonly #byKind = new Map<EntryKind, KindSum>();
 
-  add({ kind, amountMsat }: Pick<BookEntry, 'kind' | 'amountMsat'>): void {
+  add({ kind, amountMsat, numArchived = 1 }: Pick<BookEntry, 'kind' | 'amountMsat' | 'numArchived'>): void {
     const sum = this.#of(kind);
-    sum.count += 1;
+    sum.count += numArchived;
     if (amountMsat > 0n) sum.inMsat += amountMsat;
     else sum.outMsat -= amountMsat;
   }

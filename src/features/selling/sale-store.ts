@@ -4,6 +4,7 @@ import type { SaleData } from '../../../machines/liquidity/sale.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
 import type { Database, Migration, SqlParameter } from '../../common/storage/database.ts';
+import { Archived } from '../../lightning/payments/archived.ts';
 
 export type SaleState = OrderState | JitSaleState;
 
@@ -130,7 +131,7 @@ export class SaleStore {
       channelIndex,
       kind === 'jit' && paidAtMs !== undefined ? paymentHash : undefined,
     );
-    return earned?.fee_msat ?? 0n;
+    return (earned?.fee_msat ?? 0n) + new Archived(this.#database).total('forwards settled', channelIndex).amountMsat;
   }
 
   save(sale: Sale): void {

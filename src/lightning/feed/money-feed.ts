@@ -84,7 +84,7 @@ function parametersOf({ types, payerTokenId }: FeedFilter): SqlParameter[] {
 }
 
 /**
- * Keeps the events about money for good, as the node keeps their invoices and payments. It is the last participant of
+ * Keeps the events about money as long as the node keeps their invoices and payments. It is the last participant of
  * a turn, so an event is written with its cause or not at all.
  */
 export class MoneyFeed {
@@ -99,7 +99,10 @@ export class MoneyFeed {
     this.#options = options;
     options.database.migrate('feed', feedMigrations);
     const lastOf = (table: string): number => this.#idOf(`SELECT id FROM ${table} ORDER BY id DESC LIMIT 1`) ?? 0;
-    this.#last = { feed_events: lastOf('feed_events'), feed_expiries: lastOf('feed_expiries') };
+    this.#last = {
+      feed_events: lastOf('feed_events') || lastOf('feed_archived'),
+      feed_expiries: lastOf('feed_expiries'),
+    };
     this.#written = { ...this.#last };
   }
 
@@ -113,9 +116,30 @@ export class MoneyFeed {
     return hasType(filter, ORDER_EXPIRED) ? this.lastId : this.#last.feed_events;
   }
 
-  /** Tells whether a reader may have got this id from the feed. */
+  /** Returns the id of the last event that was archived, of a reader's types or of all. It is 0 if there is none. */
+  lastArchived(filter?: FeedFilter): number {
+    const rows = this.#options.database.all<Pick<EntryRow, 'type' | 'id'>>('SELECT type, id FROM feed_archived');
+    return Math.max(0, ...rows.filter(({ type }) => filter === undefined || hasType(filter, type)).map(({ id }) => id));
+  }
+
+  /** Returns the oldest entries, without those of expired orders. */
+  oldest(limit: number): FeedEntry[] {
+    return this.#options.database.all<EntryRow>('SELECT * FROM feed_events ORDER BY id LIMIT ?', limit).map(entryOf);
+  }
+
+  /** Deletes the first of the entries of `oldest`, once they are archived. The caller has opened the transaction. */
+  removeOldest(entries: readonly FeedEntry[]): void {
+    const { database } = this.#options;
+    for (const [type, id] of new Map(entries.map((entry) => [entry.type, entry.id])))
+      database.run('INSERT OR REPLACE INTO feed_archived VALUES (?, ?)', type, id);
+    database.run('DELETE FROM feed_events WHERE id <= ?', entries.at(-1)?.id ?? 0);
+  }
+
+  /** Tells whether a reader may have got this id from the feed, and the feed has all that it wants after it. */
   isCursor(id: number, filter: FeedFilter): boolean {
-    if (id === 0 || this.get(id) !== undefined) return true;
+    if (id === 0) return true;
+    if (id < this.lastArchived(filter)) return false;
+    if (this.get(id) !== undefined || id <= this.lastArchived()) return true;
     if (!hasType(filter, ORDER_EXPIRED)) return false;
     const sql = 'SELECT number, id FROM feed_expiries ORDER BY number LIMIT 1';
     const oldest = this.#options.database.get<{ number: number; id: number }>(sql);

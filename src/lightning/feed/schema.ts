@@ -63,4 +63,8 @@ export const feedMigrations: readonly Migration[] = [
       END;
     `,
   },
+  {
+    name: 'the last archived event of each type',
+    sql: 'CREATE TABLE feed_archived (type TEXT PRIMARY KEY, id INTEGER NOT NULL) STRICT, WITHOUT ROWID;',
+  },
 ];

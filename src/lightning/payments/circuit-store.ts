@@ -3,6 +3,7 @@ import type { CircuitState } from '../../../machines/forwarding/forwarding.machi
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
+import { Archived } from './archived.ts';
 import { all, paidWithin, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
 import type { ForwardRecord, ForwardStatus, Page } from './records.ts';
 import { HOUR_MS } from './totals-schema.ts';
@@ -66,9 +67,17 @@ const WHERE: Readonly<Record<ForwardStatus, string>> = {
 
 export class CircuitStore {
   readonly #database: Database;
+  readonly #archived: Archived;
 
   constructor(database: Database) {
     this.#database = database;
+    this.#archived = new Archived(database);
+  }
+
+  get(incomingChannel: number, incomingId: bigint): StoredCircuit | undefined {
+    const sql = 'SELECT * FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
+    const row = this.#database.get<CircuitRow>(sql, incomingChannel, u64(incomingId));
+    return row && fromRow(row);
   }
 
   live(): StoredCircuit[] {
@@ -141,7 +150,7 @@ export class CircuitStore {
       ["state = 'settled'"],
       ...over(limits),
       ...within(limits),
-      ...paidWithin('circuits', limits),
+      ...paidWithin(this.#database, 'circuits', limits).conditions,
     ];
     const earned = this.#database.get<{ fee_msat: Msat | null }>(
       `SELECT SUM(incoming_msat - outgoing_msat) AS fee_msat FROM circuits WHERE ${all(conditions)}`,
@@ -154,10 +163,11 @@ export class CircuitStore {
     const lost = this.#database.get<{ lost_msat: Msat | null }>(
       "SELECT SUM(outgoing_msat) AS lost_msat FROM circuits WHERE state = 'lost'",
     );
-    return { earnedMsat: this.earnedSince(0), lostMsat: lost?.lost_msat ?? 0n };
+    const archivedMsat = this.#archived.total('forwards settled').amountMsat;
+    return { earnedMsat: this.earnedSince(0) + archivedMsat, lostMsat: lost?.lost_msat ?? 0n };
   }
 
-  /** Returns the fees of the forwards that were settled since `sinceMs`, or of all forwards if that is 0. */
+  /** Returns the fees of the forwards that were settled since `sinceMs`, without the archived ones. */
   earnedSince(sinceMs: number): Msat {
     const wholeHour = Math.ceil(sinceMs / HOUR_MS);
     const earned = this.#database.get<{ fee_msat: Msat | null }>(
@@ -172,10 +182,12 @@ export class CircuitStore {
     return earned?.fee_msat ?? 0n;
   }
 
-  /** Counts the forwards of each status. */
+  /** Counts the forwards of each status, also the archived ones. */
   counts(): Readonly<Record<ForwardStatus, number>> {
     const count = (status: ForwardStatus): number => this.#page(status, { limit: 0 }).total;
-    return { inFlight: count('inFlight'), settled: count('settled'), failed: count('failed'), lost: count('lost') };
+    const ever = (status: 'settled' | 'failed'): number =>
+      count(status) + this.#archived.total(`forwards ${status}`).total;
+    return { inFlight: count('inFlight'), settled: ever('settled'), failed: ever('failed'), lost: count('lost') };
   }
 
   #page(status: ForwardStatus | undefined, page: Page): PageOfRows<CircuitRow> {
@@ -185,8 +197,12 @@ export class CircuitStore {
   }
 }
 
-const over = ({ channelIndex }: Pick<Page, 'channelIndex'>): Condition[] =>
-  channelIndex === undefined ? [] : [['(incoming_channel = ? OR outgoing_channel = ?)', channelIndex, channelIndex]];
+/** With the plus, SQLite reads the forwards of a period, and not all that the channel ever had. */
+function over({ channelIndex, paidSinceMs, paidUntilMs }: Page): Condition[] {
+  if (channelIndex === undefined) return [];
+  const plus = (paidSinceMs ?? paidUntilMs) === undefined ? '' : '+';
+  return [[`(${plus}incoming_channel = ? OR ${plus}outgoing_channel = ?)`, channelIndex, channelIndex]];
+}
 
 /** Returns the circuit as the API and the events show it. */
 export function forwardRecord({ state, data, createdAtMs, finishedAtMs }: StoredCircuit): ForwardRecord {

@@ -13,6 +13,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
  * - `circle_invalid`: money cannot go round between these channels
  * - `payment_in_flight`: a payment of the same hash is in flight, and the payee would be paid twice
+ * - `payment_archived`: a payment of the same hash has succeeded, and its record is in the archive
  * - `budget_exceeded`: the payment may cost more than its token may spend now
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
  * - `payment_hash_taken`: another invoice has the payment hash
@@ -45,6 +46,7 @@ export type PaymentErrorCode =
   | 'probe_blinded'
   | 'circle_invalid'
   | 'payment_in_flight'
+  | 'payment_archived'
   | 'budget_exceeded'
   | 'payment_unknown'
   | 'probe_unknown'
@@ -82,3 +84,13 @@ export const stillInFlight = (paymentHash: string): PaymentError =>
   new PaymentError('payment_in_flight', `a payment with the payment hash ${paymentHash} is still in flight`, {
     paymentHash,
   });
+
+/** Makes the error for a payment hash, in hex, that an invoice has or had. */
+export const hashTaken = (paymentHash: string): PaymentError =>
+  new PaymentError(
+    'payment_hash_taken',
+    'another invoice has this payment hash: each invoice needs a hash of its own',
+    {
+      paymentHash,
+    },
+  );

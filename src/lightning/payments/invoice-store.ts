@@ -6,6 +6,7 @@ import { decode, encode } from '../../../protocols/wire/codec.ts';
 import { rawTlvStream, type RawRecord } from '../../../protocols/wire/tlv.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import type { Conversion } from '../rates/rate.ts';
+import { Archived } from './archived.ts';
 import { htlcKey } from './htlc-key.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { readPage, type Condition } from './list-page.ts';
@@ -117,10 +118,12 @@ const takenParts = (parts: readonly InvoicePart[]): string =>
   JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
 
 export class InvoiceStore {
+  readonly archived: Archived;
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
+    this.archived = new Archived(database);
   }
 
   get(paymentHash: Uint8Array): StoredInvoice | undefined {

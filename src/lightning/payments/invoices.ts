@@ -9,7 +9,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { isBolt12, type PaymentsListener } from './desk.ts';
 import type { ChannelDirectory } from './directory.ts';
-import { PaymentError } from './errors.ts';
+import { hashTaken, PaymentError } from './errors.ts';
 import { htlcKey } from './htlc-key.ts';
 import { InvoiceExpiry } from './invoice-expiry.ts';
 import {
@@ -99,10 +99,9 @@ export class Invoices {
   create(request: InvoiceRequest): InvoiceRecord {
     const nowMs = this.#options.clock.now();
     const made = makeInvoice(this.#options, request, nowMs);
-    if (made.preimage === undefined && this.#find(made.paymentHash) !== undefined) {
-      const message = 'another invoice has this payment hash: each invoice needs a hash of its own';
-      throw new PaymentError('payment_hash_taken', message, { paymentHash: hashKey(made.paymentHash) });
-    }
+    const { paymentHash: hash, preimage } = made;
+    if (preimage === undefined && (this.#find(hash) ?? this.#options.store.archived.invoice(hash)))
+      throw hashTaken(hashKey(hash));
     const invoice = this.#add(requestedInvoice(request, made, nowMs));
     this.#touch(invoice);
     return invoiceRecord(storedInvoice(invoice));
@@ -175,19 +174,18 @@ export class Invoices {
 
   /** Takes an HTLC whose payment ends here. It pays an invoice, is a spontaneous payment, or is failed. */
   arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
-    const { upstream, directory, clock, jit } = this.#options;
+    const { upstream, directory, clock, jit, store } = this.#options;
     const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
     const { id, amountMsat, cltvExpiry, extraFeeMsat } = htlc;
     const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
     const blockHeight = directory.blockHeight();
     const named = this.#find(htlc.paymentHash);
-    const standIn = named && standInHash(named, payload);
+    const standIn = named ? standInHash(named, payload) : store.archived.invoice(htlc.paymentHash)?.standInHash;
     const known = standIn === undefined ? named : this.#find(standIn);
     const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), standIn);
-    if (made === undefined) {
-      upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
-      return;
-    }
+    // The preimage of an archived invoice is public, so anybody could send it again as a spontaneous payment.
+    if (made === undefined || (known === undefined && store.archived.invoice(standIn ?? htlc.paymentHash)))
+      return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
     const invoice = known ?? this.#add(made);
     invoice.partSecrets.set(htlcKey(part), sharedSecret);
     const allowed = (): Msat =>

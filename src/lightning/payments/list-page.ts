@@ -43,11 +43,14 @@ export function readPage<Row extends object>(
   { limit = DEFAULT_PAGE_LIMIT, offset = 0, cursor, ...times }: Page,
   totals?: Totals,
 ): PageOfRows<Row> {
-  const filters = [...conditions, ...within(times), ...paidWithin(table, times)];
+  const [createdMs, position, knownTotal, firstMs] = cursor?.split('.').map(Number) ?? [];
+  const made = createdMs === undefined || firstMs === undefined ? undefined : ([firstMs, createdMs] as const);
+  const paid = paidWithin(database, table, times, made);
+  const filters = [...conditions, ...within(times), ...paid.conditions];
   const column = positions[table];
   const isWhole = totals !== undefined && filters.length === conditions.length;
   const countAll = (): number => (isWhole ? totalOf(database, totals, filters) : count(database, table, filters));
-  const [createdMs, position, total = countAll()] = cursor?.split('.').map(Number) ?? [];
+  const total = knownTotal ?? countAll();
   if (limit === 0) return { total, rows: [], next: undefined };
   if (createdMs !== undefined) filters.push([`(created_ms, ${column}) < (?, ?)`, createdMs, position]);
   const rows = database.all<Row & Position>(
@@ -58,7 +61,8 @@ export function readPage<Row extends object>(
     offset,
   );
   const last = rows.length > limit ? rows[limit - 1] : undefined;
-  return { total, rows: rows.slice(0, limit), next: last && `${last.created_ms}.${last.position}.${total}` };
+  const next = last && [last.created_ms, last.position, total, ...(paid.firstMs === undefined ? [] : [paid.firstMs])];
+  return { total, rows: rows.slice(0, limit), next: next?.join('.') };
 }
 
 /** Returns the conditions for the time at which a row was made. */
@@ -69,22 +73,40 @@ export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>):
   return conditions;
 }
 
-/** The condition under which a row has moved money, and the column with the time at which the books count it. */
-const PAID: Partial<Record<keyof typeof positions, readonly [condition: string, column: string]>> = {
-  payments: ["state = 'succeeded'", 'finished_ms'],
-  invoices: ['paid_ms IS NOT NULL', 'paid_ms'],
-  circuits: ["state IN ('settled', 'lost')", 'finished_ms'],
+/** The column with the time at which the books count a row, and each index and condition of rows that moved money. */
+const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Readonly<Record<string, string>>]>> = {
+  payments: ['finished_ms', { payments_succeeded: "state = 'succeeded'" }],
+  invoices: ['paid_ms', { invoices_received: 'paid_ms IS NOT NULL' }],
+  circuits: ['finished_ms', { circuits_earned: "state = 'settled'", circuits_lost: "state = 'lost'" }],
 };
 
-/** Returns the conditions for the time at which a row was paid. */
+/**
+ * Returns the conditions for the time at which a row was paid. A list is ordered by the time at which its rows were
+ * made. So these conditions also say between which times that was, and SQLite reads no others. `made` has these times if
+ * they are known.
+ */
 export function paidWithin(
+  database: Database,
   table: keyof typeof positions,
   { paidSinceMs, paidUntilMs }: Pick<Page, 'paidSinceMs' | 'paidUntilMs'>,
-): Condition[] {
+  made?: readonly [firstMs: number, lastMs: number],
+): { readonly conditions: readonly Condition[]; readonly firstMs?: number } {
   const paid = PAID[table];
-  if (paid === undefined || (paidSinceMs ?? paidUntilMs) === undefined) return [];
-  const [condition, column] = paid;
-  return [[`${condition} AND ${column} BETWEEN ? AND ?`, paidSinceMs ?? 0, paidUntilMs ?? Number.MAX_SAFE_INTEGER]];
+  if (paid === undefined || (paidSinceMs ?? paidUntilMs) === undefined) return { conditions: [] };
+  const [column, indexes] = paid;
+  const times = [paidSinceMs ?? 0, paidUntilMs ?? Number.MAX_SAFE_INTEGER];
+  const edges =
+    made ??
+    Object.entries(indexes).flatMap(([index, condition]) => {
+      const sql = `SELECT MIN(created_ms) AS first, MAX(created_ms) AS last FROM ${table} INDEXED BY ${index}
+        WHERE ${condition} AND ${column} BETWEEN ? AND ?`;
+      const row = database.get<{ first: number | null; last: number }>(sql, ...times);
+      return row === undefined || row.first === null ? [] : [row.first, row.last];
+    });
+  const [firstMs, lastMs] = edges.length === 0 ? [0, -1] : [Math.min(...edges), Math.max(...edges)];
+  const isPaid = Object.values(indexes).map((condition) => `+${condition}`);
+  const sql = `(${isPaid.join(' OR ')}) AND +${column} BETWEEN ? AND ? AND created_ms BETWEEN ? AND ?`;
+  return { conditions: [[sql, ...times, firstMs, lastMs]], firstMs };
 }
 
 function totalOf(database: Database, totals: Totals, filters: readonly Condition[]): number {

@@ -98,8 +98,11 @@ export function spontaneousInvoice(
  */
 export function standInHash({ isHidden, actor: { data } }: LiveInvoice, payload: FinalPayload): Uint8Array | undefined {
   if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;
-  return data.paymentSecret && sha256(data.paymentSecret);
+  return standInHashOf(data);
 }
+
+export const standInHashOf = ({ paymentSecret }: StoredInvoice['data']): Uint8Array | undefined =>
+  paymentSecret && sha256(paymentSecret);
 
 /** Restores an invoice from its row. */
 export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoice {

@@ -36,7 +36,7 @@ const OWNER = 0;
 
 /**
  * Keeps which payment an idempotency key has led to. An offer gives a new invoice each time, so the payment hash cannot
- * show that a call is repeated. The key is written in the turn that begins its payment, and stays as long as that does.
+ * show that a call is repeated. The key is written in the turn that begins its payment, and stays when that is archived.
  */
 export class PaymentKeys {
   readonly #database: Database;

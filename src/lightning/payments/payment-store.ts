@@ -9,6 +9,7 @@ import { u64, type Database, type SqlParameter } from '../../common/storage/data
 import type { PayeeDetails } from '../routing/hop-payloads.ts';
 import type { Finding } from '../routing/liquidity/findings.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
+import { Archived } from './archived.ts';
 import { chargeOf, costOf } from './budgets.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { paymentRecord, probeRecord } from './payment-record.ts';
@@ -91,8 +92,11 @@ const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
   failed: "state = 'failed'",
 };
 
-/** A payment that succeeded belongs to the channels that carried it, and not to those where an attempt failed. */
-const USES_CHANNEL = `EXISTS (
+/**
+ * A payment that succeeded belongs to the channels that carried it, and not to those where an attempt failed. Without the
+ * plus SQLite makes this a join, and then keeps to only one end of a period.
+ */
+const USES_CHANNEL = `+EXISTS (
   SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
     AND p.channel_index = ? AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
 
@@ -101,11 +105,13 @@ const PROBES_KEPT = 1_000;
 
 export class PaymentStore {
   readonly charges: TokenCharges;
+  readonly archived: Archived;
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
     this.charges = new TokenCharges(database);
+    this.archived = new Archived(database);
   }
 
   /** Throws `storage_damaged` for a payment that cannot be read, so that nobody takes it for one that was never made. */
@@ -126,8 +132,9 @@ export class PaymentStore {
     return row && this.#fromRow(row);
   }
 
+  /** Unlike `get`, this also knows the archived payments that have succeeded. */
   stateOf(paymentHash: Uint8Array): PaymentState | undefined {
-    return this.#rowOf(paymentHash)?.state;
+    return this.#rowOf(paymentHash)?.state ?? (this.archived.hasPayment(paymentHash) ? 'succeeded' : undefined);
   }
 
   /** Leaves out the payments that cannot be read. */
@@ -140,7 +147,7 @@ export class PaymentStore {
     return this.#rowsInFlight().flatMap((row) => (this.#fromRow(row) === undefined ? [row.payment_hash] : []));
   }
 
-  /** Deletes a failed payment that is tried again, or an old probe. */
+  /** Deletes a failed payment that is tried again, an old probe, or a payment that is archived. */
   delete(paymentHash: Uint8Array): void {
     this.#database.run(
       `DELETE FROM payment_parts
@@ -367,6 +374,9 @@ export class TokenCharges {
       afterMs,
       untilMs,
     );
-    return sums?.charged_msat ?? 0n;
+    // Only a budget in total reaches back to archived payments.
+    const isTotal = afterMs === 0 && untilMs > 0;
+    const archivedMsat = isTotal ? new Archived(this.#database).total('charges', tokenId).amountMsat : 0n;
+    return (sums?.charged_msat ?? 0n) + archivedMsat;
   }
 }

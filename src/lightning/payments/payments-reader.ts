@@ -2,6 +2,7 @@ import type { Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { HopPayload } from '../routing/hop-payloads.ts';
 import { SuccessActions } from './addresses/success-actions.ts';
+import { Archived, IN_ARCHIVE, paymentArchived } from './archived.ts';
 import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
 import { PaymentError } from './errors.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
@@ -38,6 +39,7 @@ export interface PaymentStores {
 /** Reads payments, probes, invoices and forwards from disk, with their labels. It changes nothing. */
 export class PaymentsReader {
   readonly successActions: SuccessActions;
+  readonly archived: Archived;
   protected readonly stores: PaymentStores;
   protected readonly labels: Labels;
   readonly #database: Database;
@@ -50,6 +52,7 @@ export class PaymentsReader {
       invoices: new InvoiceStore(database),
       circuits: new CircuitStore(database),
     };
+    this.archived = new Archived(database);
     this.labels = new Labels(database);
     this.successActions = new SuccessActions(database);
   }
@@ -59,9 +62,10 @@ export class PaymentsReader {
     return this.stores.payments.damagedInFlight();
   }
 
-  /** Throws `PaymentError` `payment_unknown`. */
+  /** Throws `PaymentError` `payment_unknown`, or `payment_archived` for one that has succeeded. */
   getPayment(paymentHash: Uint8Array): PaymentRecord {
     const payment = this.findPayment(paymentHash);
+    if (payment === undefined && this.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
     if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
     return this.#completePayment(paymentRecord(payment));
   }
@@ -94,8 +98,11 @@ export class PaymentsReader {
   /** Throws `PaymentError` `invoice_unknown`. */
   getInvoice(paymentHash: Uint8Array): InvoiceRecord {
     const invoice = this.stores.invoices.get(paymentHash);
-    if (invoice === undefined) throw unknown('invoice_unknown', 'invoice', paymentHash);
-    return this.completeInvoice(invoiceRecord(invoice));
+    if (invoice !== undefined) return this.completeInvoice(invoiceRecord(invoice));
+    if (this.archived.invoice(paymentHash) === undefined) throw unknown('invoice_unknown', 'invoice', paymentHash);
+    const key = hashKey(paymentHash);
+    const message = `the invoice ${key} was paid, and its record is ${IN_ARCHIVE}`;
+    throw new PaymentError('invoice_unknown', message, { paymentHash: key, archived: true });
   }
 
   /** Returns the invoice with this label, if there is one. */

@@ -8,6 +8,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../routing/liquidity/interpret-outcome.ts';
+import { paymentArchived } from './archived.ts';
 import { Budgets } from './budgets.ts';
 import { BusyHops } from './busy-hops.ts';
 import { isBolt12 } from './desk.ts';
@@ -83,7 +84,7 @@ export class Payments {
 
   /**
    * Begins a payment. A payment that succeeded before is not made again, and costs no budget. One that failed before is
-   * replaced. Throws `PaymentError` `payment_in_flight` or `budget_exceeded`, and `TokenError`.
+   * replaced. Throws `PaymentError` `payment_in_flight`, `payment_archived` or `budget_exceeded`, and `TokenError`.
    */
   pay(plan: PaymentPlan): void {
     const { paymentHash, purchase } = plan;
@@ -91,6 +92,7 @@ export class Payments {
     if (this.#live.has(key)) throw stillInFlight(key);
     const earlier = this.#options.store.get(paymentHash);
     if (earlier?.state === 'succeeded') return;
+    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
     const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);
     this.budgets.check(payment);
     if (purchase !== undefined) {

@@ -1,11 +1,12 @@
 import type { Migration } from '../../common/storage/database.ts';
+import { archivedMigration } from './archived.ts';
 import { totalsMigration } from './totals-schema.ts';
 
 /** Replaces the NULs in the text of an invoice, at which SQLite would cut it off. Anyone may have written that text. */
 export const storedText = (text: string | undefined): string | undefined => text?.replaceAll('\0', '\ufffd');
 
 /**
- * The tables of payments, invoices and forwarding circuits. Finished rows stay, since they are the node's accounts.
+ * The tables of payments, invoices and forwarding circuits. Finished rows stay until they are archived.
  *
  * Probes are among the payments, since they go through the same steps. Of the finished probes only the newest stay.
  */
@@ -277,4 +278,5 @@ export const paymentsMigrations: readonly Migration[] = [
       ) STRICT;
     `,
   },
+  archivedMigration,
 ];

@@ -10,7 +10,7 @@ export type Summary = Output<'books'>;
 export type Entry = Output<'bookentries'>['entries'][number];
 
 /** Lets time pass in small steps, since the books give way to other work many times. */
-async function answered<T>(mesh: Mesh, asked: Promise<T>): Promise<T> {
+export async function answered<T>(mesh: Mesh, asked: Promise<T>): Promise<T> {
   const pending = Symbol('pending');
   while ((await Promise.race([asked, pending])) === pending) await mesh.runFor(1);
   return asked;

@@ -47,7 +47,7 @@ export function forwardsApi(node: ApiNode): Pick<NodeApi, 'forwards' | 'keephtlc
 }
 
 /** Finds channels by their indexes, and reads each only once. */
-function channelReader(node: OwnChannels): ChannelReader {
+export function channelReader(node: OwnChannels): ChannelReader {
   const known = new Map<number, ChannelData | undefined>();
   return (channelIndex) => {
     if (channelIndex === undefined) return undefined;
@@ -76,7 +76,7 @@ function outgoingNames(data: ChannelData | undefined, named: bigint): Omit<Forwa
   };
 }
 
-function forwardView(forward: ForwardRecord, channelAt: ChannelReader): ForwardView {
+export function forwardView(forward: ForwardRecord, channelAt: ChannelReader): ForwardView {
   const { status, state, paymentHash, incomingMsat, outgoingMsat, outgoingHtlcId, feeMsat, failureCode } = forward;
   return {
     status,

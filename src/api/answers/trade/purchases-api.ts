@@ -69,7 +69,7 @@ export function purchasesApi(node: ApiNode): Pick<NodeApi, 'purchases' | 'update
   };
 }
 
-function purchaseView(purchase: PurchaseRecord): PurchaseView {
+export function purchaseView(purchase: PurchaseRecord): PurchaseView {
   const { paymentHash, tokenId, isClosed, createdAtMs, finishedAtMs, ...rest } = purchase;
   return {
     ...rest,

@@ -34,7 +34,12 @@ export const stepsOfLife = ({ moves }: LifePlan): Step[] =>
     pauseMs: move.pauseMs + ((moves[index + 1] ?? move).block - move.block) * BLOCK_MS,
   }));
 
-export async function playLife(plan: LifePlan, options: PlayOptions): Promise<Outcome> {
+/** `afterwards` may go on with the world once it is judged, and returns further faults. */
+export async function playLife(
+  plan: LifePlan,
+  options: PlayOptions,
+  afterwards?: (world: World) => Promise<string[]>,
+): Promise<Outcome> {
   const opening = await openingOf(plan.layout);
   const isVictimLight = (options.chainBackend ?? Mesh.usualChainBackend) === 'p2p';
   const members = (plan.members ?? ALONE).map((each) =>
@@ -50,7 +55,9 @@ export async function playLife(plan: LifePlan, options: PlayOptions): Promise<Ou
     hasBlockNotices: true,
   });
   try {
-    return await new Life(plan, opening, new World(plan, members, opening, mesh)).play(options);
+    const world = new World(plan, members, opening, mesh);
+    const outcome = await new Life(plan, opening, world).play(options);
+    return { ...outcome, faults: [...outcome.faults, ...((await afterwards?.(world)) ?? [])] };
   } finally {
     mesh.end();
   }

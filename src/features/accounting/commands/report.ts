@@ -104,7 +104,7 @@ async function* pagesOf(
     const input: Input<'bookentries'> = { since, until, cursor };
     const { entries, next } = await showing(progress, `${done} of ${total} entries …`, () => client.bookentries(input));
     yield entries;
-    done += entries.length;
+    for (const { numArchived = 1 } of entries) done += numArchived;
     cursor = next;
   }
 }

@@ -134,7 +134,7 @@ export const tablesOf = (summary: Summary, party = SHORT_PARTY): Record<Grouping
 
 /** Returns the facts at the head of a report, by their names. */
 export function headOf(summary: Summary, { since, until, zone }: ZonedPeriod): Record<string, string> {
-  const { nodeId, alias, madeAtMs, blockHeight } = summary;
+  const { nodeId, alias, madeAtMs, blockHeight, archivedBeforeMs } = summary;
   const isOpen = until !== undefined && until > madeAtMs;
   return {
     Node: alias === undefined ? nodeId : `${alias} (${nodeId})`,
@@ -142,6 +142,9 @@ export function headOf(summary: Summary, { since, until, zone }: ZonedPeriod): R
     To: `${timeInZone(until ?? madeAtMs, zone)}${isOpen ? ' (not over yet)' : ''}`,
     Zone: zone,
     Made: `${timeInZone(madeAtMs, zone)}, at block ${blockHeight}`,
+    ...(archivedBeforeMs !== undefined && {
+      Archived: `payments before ${timeInZone(archivedBeforeMs, zone)}, which count as sums`,
+    }),
   };
 }
 

@@ -188,6 +188,15 @@ export class Purchases {
     );
   }
 
+  /** Deletes a purchase that is archived. It still counts in `total`. The caller has opened the transaction. */
+  remove(paymentHash: Uint8Array): void {
+    const { purchases, requests, chargedMsat } = this.total();
+    for (const table of ['purchases', 'purchase_challenges'])
+      this.#database.run(`DELETE FROM ${table} WHERE payment_hash = ?`, paymentHash);
+    const sql = 'UPDATE purchase_totals SET purchases = ?, requests = ?, charged_msat = ?';
+    this.#database.run(sql, purchases, requests, chargedMsat);
+  }
+
   /** Forgets what is not on disk. */
   reset(): void {
     this.#begun.clear();

@@ -1,6 +1,6 @@
 import type { Migration } from '../../../common/storage/database.ts';
 
-/** The tables of what was bought and sold by HTTP. Rows stay, since they are part of the node's accounts. */
+/** The tables of what was bought and sold by HTTP. Rows stay until they are archived. */
 export const tradeMigrations: readonly Migration[] = [
   {
     name: 'purchases and sales',

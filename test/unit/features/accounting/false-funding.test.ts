@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { Books } from '../../../../src/features/accounting/books.ts';
 import { JournalReceipts } from '../../../../src/features/accounting/journal-receipts.ts';
+import { accountingMigrations } from '../../../../src/features/accounting/schema.ts';
 import { statementOf } from '../../../../src/features/accounting/statement.ts';
 import { buyingMigrations } from '../../../../src/features/buying/schema.ts';
 import { saleMigrations } from '../../../../src/features/selling/sale-store.ts';
@@ -13,6 +14,7 @@ import { foreignTransaction } from '../../../harness/wallet/fixtures.ts';
 
 /** Returns the type, the sum of the entries and the closing balance of each account. */
 async function accountsOf({ nodeId, database, store, wallet, clock, blockHeight }: Bench) {
+  database.migrate('accounting', accountingMigrations);
   database.migrate('buying', buyingMigrations);
   database.migrate('liquidity sales', saleMigrations);
   const books = await Books.read(
