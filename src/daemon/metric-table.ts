@@ -16,13 +16,12 @@ export function factsOf(node: ApiNode) {
   const htlcs = live.flatMap(({ htlcs: table }) => [...table.rows()]);
   const count = (direction: 'offered' | 'received'): number =>
     htlcs.filter(({ details }) => details.direction === direction).length;
-  const all = [...node.channelStore.indexes('live'), ...node.channelStore.indexes('ended')];
   return {
     overview: overviewOf(node),
     numHtlcs: { offered: count('offered'), received: count('received') },
     spliceStates: live.flatMap((channel) => spliceProgress(channel)?.state ?? []),
     numFormerFundings: live.reduce((sum, { data }) => sum + (data.formerFundings?.length ?? 0), 0),
-    journalEntries: all.reduce((sum, index) => sum + (node.channelStore.journalHead(index)?.length ?? 0), 0),
+    journalEntries: node.channelStore.journalEntries(),
     graph: { nodes: node.graph.nodeCount, channels: node.graph.channelCount },
     reachability: node.options.network.reachability?.(),
     gossip: node.gossip.tally,

@@ -3,6 +3,7 @@ import { defaultPolicy } from '../../machines/channel/policy.ts';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { bytesOf } from '../../protocols/hex.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
+import { checkInBackground } from '../adapters/sqlite/background-check.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { TcpTowerTransport } from '../adapters/tcp/tower-transport.ts';
@@ -21,6 +22,9 @@ import { ConfigError, type Config } from './config/config.ts';
 import { TOWER_DATABASE_FILE } from './data-files.ts';
 import { towerOnion } from './tor.ts';
 import { towerApi } from './tower-api.ts';
+
+const DAMAGE_ADVICE =
+  'check the disk; this tower may miss a breach, and may not start again, so let its nodes add another tower first';
 
 export interface TowerSurroundings {
   readonly chain: Chain;
@@ -67,6 +71,9 @@ export function openTower(config: Config, surroundings: TowerSurroundings): Daem
       schedule: (run) => void setImmediate(run),
       onFatal,
     });
+    const stopCheck = checkInBackground(database, (message) =>
+      alarms.raise('storage_damaged', 'tower', { message, advice: DAMAGE_ADVICE }),
+    );
     return {
       tower,
       api: towerApi({ tower, alarms, announce: config.tower.announce, onion: onion?.address }),
@@ -75,7 +82,10 @@ export function openTower(config: Config, surroundings: TowerSurroundings): Daem
         onion?.offer(tower.address);
         log.info({ port: tower.address.port }, 'the tower watches the chain; `runnel tower invite` makes an address');
       },
-      close: () => database.close(),
+      close() {
+        stopCheck();
+        database.close();
+      },
     };
   } catch (error) {
     database.close();

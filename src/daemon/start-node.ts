@@ -14,6 +14,7 @@ import { openRelaySocket } from '../adapters/nostr/relay-socket.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
 import { sourcesOf } from '../adapters/rates/sources.ts';
+import { checkInBackground } from '../adapters/sqlite/background-check.ts';
 import { AddressWatch } from '../adapters/tcp/address-watch.ts';
 import { dialable } from '../adapters/tcp/dialable.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
@@ -192,6 +193,11 @@ async function startWith(
     }));
     tor?.start(started.alarms);
     await started.load();
+    // A working copy is checked by its folder, also while this machine does not lead.
+    if (lent === undefined)
+      release.push(
+        checkInBackground(database, (message) => started.alarms.raise('storage_damaged', 'node', { message })),
+      );
     const beside = config.tower.enabled
       ? (await import('./open-tower.ts')).openTower(config, {
           chain: connection.chain,

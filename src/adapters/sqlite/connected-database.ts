@@ -23,12 +23,15 @@ export class ConnectedDatabase implements RewindableDatabase {
   readonly path: string;
   readonly #native: Connection;
   readonly #readonly: boolean;
+  readonly #onDamage: ((path: string) => void) | undefined;
   readonly #statements = new Map<string, CachedStatement>();
   #state: 'idle' | 'reading' | 'transaction' | 'failed' | 'closed' = 'idle';
   #sharesReads = false;
   #bounds = UNMARKED;
 
-  constructor(native: Connection, path: string, readonly: boolean) {
+  /** `onDamage` is called whenever SQLite finds the file damaged. */
+  constructor(native: Connection, path: string, readonly: boolean, onDamage?: (path: string) => void) {
+    this.#onDamage = onDamage;
     this.#native = native;
     this.#readonly = readonly;
     this.path = path;
@@ -159,6 +162,7 @@ export class ConnectedDatabase implements RewindableDatabase {
     } catch (error) {
       const storageError = toStorageError(error, this.path, doing);
       if (this.#state === 'transaction' && storageError.endsTransaction) this.#state = 'failed';
+      if (storageError.code === 'storage_damaged') this.#onDamage?.(this.path);
       throw storageError;
     }
   }

@@ -2,9 +2,11 @@ import { accessSync, closeSync, constants, existsSync, openSync, renameSync, rmS
 import { dirname } from 'node:path';
 import { damagedError, StorageError, toStorageError } from '../../common/storage/errors.ts';
 import { syncFolder } from '../files/files.ts';
+import { ConnectedDatabase } from './connected-database.ts';
 import type { Connection } from './connection.ts';
 import { connectNative } from './native-connection.ts';
 import { redoPathOf } from './redo-log.ts';
+import { forgetDamage, needsWholeCheck } from './start-check.ts';
 
 /** The number spells "Runl" and marks the file as ours (https://sqlite.org/pragma.html#pragma_application_id). */
 export const APPLICATION_ID = 0x52756e6c;
@@ -31,6 +33,7 @@ const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
  */
 export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
   inspectFile(path, readonly, (native) => {
+    if (!readonly && !needsWholeCheck(new ConnectedDatabase(native, path, true), 'quick_check')) return;
     const found = pragma(native, 'quick_check(1)');
     if (found !== 'ok') throw damagedError(path, String(found));
   });
@@ -46,6 +49,7 @@ export function openCheckedFile(path: string, readonly: boolean, pageBytes: numb
   const native = connect(path, readonly);
   try {
     configure(native, readonly);
+    if (!readonly) forgetDamage(path);
   } catch (error) {
     native.close();
     throw toStorageError(error, path, 'opening');

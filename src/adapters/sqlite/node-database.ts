@@ -12,6 +12,20 @@ import { CountedDatabase } from './counted-database.ts';
 import { inspectFile, openCheckedFile } from './database-file.ts';
 import { recover, redoPathOf, saltOf } from './redo-log.ts';
 import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.ts';
+import { needsWholeCheck, noteDamage } from './start-check.ts';
+
+/**
+ * A start finds the live rows of these large tables by an index, and would overlook a row that the index has lost.
+ * Triggers count the same rows in other tables.
+ */
+const LIVE_ROWS = [
+  ['payments WHERE finished_ms IS NULL', "payment_totals WHERE state NOT IN ('succeeded', 'probed', 'failed')"],
+  ['circuits WHERE finished_ms IS NULL', 'circuit_totals WHERE hour = 0'],
+  [
+    "invoices WHERE state IN ('collecting', 'held', 'settling')",
+    "invoice_totals WHERE state IN ('collecting', 'held', 'settling')",
+  ],
+] as const;
 
 export interface OpenedDatabase {
   readonly database: Database;
@@ -29,14 +43,17 @@ export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabas
   const { doubt, damage } =
     inspectFile(path, false, (connection) => {
       const file = new ConnectedDatabase(connection, path, true);
-      const found = { doubt: doubtOf(file, hasLog), damage: damageOf(file) };
+      const found = {
+        doubt: doubtOf(file, hasLog),
+        damage: needsWholeCheck(file, 'integrity_check', () => isLiveSound(file)) ? damageOf(file) : undefined,
+      };
       if (found.damage === undefined) return found;
       if (saltOf(file) !== 0) throw damagedError(path, found.damage.finding);
       copySoundParts(file, found.damage);
       return found;
     }) ?? {};
   const repaired = damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;
-  const database = new ConnectedDatabase(openCheckedFile(path, false, pageBytes), path, false);
+  const database = new ConnectedDatabase(openCheckedFile(path, false, pageBytes), path, false, noteDamage);
   try {
     recover(database);
     if (doubt !== undefined) new DoubtStore(database).doubtAll(doubt);
@@ -55,6 +72,11 @@ export function takeDatabase(database: Database, nodeId: string, onFailure: (err
   if (owner !== nodeId && ['channels', 'wallet_transactions'].some(hasRows)) throw ofAnotherNode(database.path, owner);
   return new CountedDatabase(database, nodeId, onFailure);
 }
+
+const isLiveSound = (file: Database): boolean =>
+  LIVE_ROWS.every(([rows, totals]) =>
+    file.get(`SELECT 1 WHERE (SELECT count(*) FROM ${rows}) = (SELECT total(total) FROM ${totals})`),
+  );
 
 /** `hasLog` tells whether a write-ahead log came with the file. */
 function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {

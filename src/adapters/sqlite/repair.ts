@@ -12,8 +12,6 @@ import { openScratch } from './database-file.ts';
 
 /** The node learns all that is in these tables again: the graph, what payments have shown of it, and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
-/** A larger file gets the quick check, which does not compare indexes with their tables, so that a start stays short. */
-const FULL_CHECK_BYTES = 64 * 1_024 * 1_024;
 const MOST_FINDINGS = 1_000_000;
 
 export interface Damage {
@@ -25,9 +23,8 @@ export interface Damage {
 
 /** Returns undefined for a sound database. Throws `StorageError` if the damage cannot be repaired. */
 export function damageOf(database: Database): Damage | undefined {
-  const check = statSync(database.path).size > FULL_CHECK_BYTES ? 'quick_check' : 'integrity_check';
   // The first row has all findings about pages. The later ones may be impossible to read.
-  const findings = firstAnswer(database, `PRAGMA ${check}(${MOST_FINDINGS})`)
+  const findings = firstAnswer(database, `PRAGMA integrity_check(${MOST_FINDINGS})`)
     .split('\n')
     .filter((line) => !line.startsWith('***'));
   const [finding = 'ok'] = findings;

@@ -3,6 +3,7 @@ import type { Database, RewindableDatabase } from '../../common/storage/database
 import { ConnectedDatabase } from './connected-database.ts';
 import { openFile, openMemory } from './database-file.ts';
 import { recover } from './redo-log.ts';
+import { noteDamage } from './start-check.ts';
 
 export interface OpenOptions {
   /** A file in an existing folder, which is created if it is missing; or ':memory:'. */
@@ -23,7 +24,8 @@ export function openDatabase(options: OpenOptions): Database {
   if (options.path === ':memory:') return openRewindable();
   const readonly = options.readonly === true;
   const path = resolve(options.path);
-  const database = new ConnectedDatabase(openFile(path, readonly, options.pageBytes), path, readonly);
+  const connection = openFile(path, readonly, options.pageBytes);
+  const database = new ConnectedDatabase(connection, path, readonly, readonly ? undefined : noteDamage);
   try {
     if (!readonly) recover(database);
     return database;

@@ -47,6 +47,9 @@ export const alarmAdvice = {
   /** The record of a payment in flight cannot be read. */
   payment_damaged:
     'ask the payee whether the payment arrived before you pay another invoice for it; check the disk, and move the whole data folder of the stopped node to a sound one',
+  /** The check in the background has found damage in a database. */
+  storage_damaged:
+    'check the disk; a restart repairs an index, the table journal and the tables of gossip; with damage in another table the node does not start again, so close its channels first; with failover, see "Damaged tables" in docs/operating/failover.md',
   /** The database was damaged, and has been repaired at the start. */
   storage_repaired:
     'check the disk, and move the whole data folder of the stopped node to a sound one; a file runnel.db.damaged may be deleted, and must never be put back',

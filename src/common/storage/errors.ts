@@ -107,6 +107,11 @@ function errnoCode(error: unknown): StorageErrorCode | undefined {
   return ERRNO_CODES[String(error.code)] ?? 'storage_io';
 }
 
+/** The native driver gives only SQLite's message for an error that it meets while it reads all rows of a statement. */
+const RESULT_CODES: Readonly<Record<string, number>> = { 'disk I/O error': 10, 'database disk image is malformed': 11 };
+
 /** Returns SQLite's result code of an error. */
-const resultCode = (error: unknown): number | undefined =>
-  typeof error === 'object' && error !== null && 'errcode' in error ? Number(error.errcode) : undefined;
+function resultCode(error: unknown): number | undefined {
+  if (typeof error === 'object' && error !== null && 'errcode' in error) return Number(error.errcode);
+  return error instanceof Error ? RESULT_CODES[error.message] : undefined;
+}

@@ -193,6 +193,13 @@ export class ChannelStore implements Journals {
     );
   }
 
+  /** Returns how many entries all journals have had. It reads no channel's row beyond its key. */
+  journalEntries(): number {
+    const sql = `SELECT total((SELECT max(sequence) + 1 FROM journal WHERE channel_index = c.channel_index)) AS entries
+      FROM channels c`;
+    return this.#database.get<{ entries: number }>(sql)?.entries ?? 0;
+  }
+
   /** Returns the sequence of the first entry that was not dropped. */
   journalStart(channelIndex: number): number | undefined {
     const sql = 'SELECT sequence - entries + 1 AS start FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';

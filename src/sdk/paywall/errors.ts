@@ -8,7 +8,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `paywall_charge`: a handler charged more than the price's maximum, or a wrong amount
  * - `paywall_in_use`: the process that keeps the folder has another shop or version, or does not answer
  * - `paywall_closed`: the paywall was closed
- * - `paywall_disk`: the disk refuses, so nothing can be sold
+ * - `paywall_disk`: the disk refuses, so nothing can be sold; or the folder's database is damaged
  * - `paywall_store`: PostgreSQL does not answer, or is unfit to keep money
  * - `paywall_moved`: the folder was imported into PostgreSQL
  * - `paywall_node`: the node does not answer, or refuses what the paywall asks

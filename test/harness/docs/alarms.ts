@@ -161,6 +161,11 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
       'The record of a payment in flight cannot be read. Its channel still settles or takes back the HTLC, but the lists and the accounting lack the payment.',
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
+  storage_damaged: {
+    topic: 'Backups',
+    meaning: 'The check in the background has found damage. The next start checks the whole file.',
+    see: '[after an accident](../operating/backup.md#after-an-accident)',
+  },
   storage_repaired: {
     topic: 'Backups',
     meaning:

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { syncFolder } from '../../../adapters/files/files.ts';
 import { lockDataFolder, lockHolder, type DataFolderLock } from '../../../adapters/files/lock.ts';
+import { checkInBackground } from '../../../adapters/sqlite/background-check.ts';
 import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import { StorageError, type Database } from '../../../common/storage/database.ts';
@@ -25,7 +26,12 @@ export interface PaywallFolder {
  * Opens the folder at this path, or makes it. Returns undefined if another paywall has it open. Throws `StorageError`,
  * or `PaywallError` for a folder that was imported into PostgreSQL, unless this is for an import.
  */
-export function openPaywallFolder(path: string, randomBytes: RandomBytes, isImport = false): PaywallFolder | undefined {
+export function openPaywallFolder(
+  path: string,
+  randomBytes: RandomBytes,
+  isImport = false,
+  onProblem: (error: PaywallError) => void = () => {},
+): PaywallFolder | undefined {
   const lock = tryLock(path);
   if (lock === undefined) return undefined;
   let database: Database | undefined;
@@ -34,7 +40,7 @@ export function openPaywallFolder(path: string, randomBytes: RandomBytes, isImpo
     if (movedTo(database) === undefined) database.migrate('paywall', paywallMigrations);
     else if (!isImport) throw movedError(path);
     const keys = loadKeys(database, randomBytes);
-    return { database, ...keys, ...syncing(database, lock) };
+    return { database, ...keys, ...syncing(database, lock, onProblem) };
   } catch (error) {
     database?.close();
     lock.release();
@@ -70,11 +76,20 @@ const movedError = (path: string): PaywallError =>
  * (https://sqlite.org/pragma.html#pragma_synchronous). Commits are in the write-ahead log, so they last once that is
  * synced. No lock is on that file, so its handle can be closed without harm.
  */
-function syncing(database: Database, lock: DataFolderLock): Pick<PaywallFolder, 'sync' | 'close'> {
+function syncing(
+  database: Database,
+  lock: DataFolderLock,
+  onProblem: (error: PaywallError) => void,
+): Pick<PaywallFolder, 'sync' | 'close'> {
   database.run('PRAGMA synchronous = NORMAL');
   const log = openSync(`${database.path}-wal`, 'r+');
   syncFolder(lock.path);
   let isDoubtful = false;
+  const stopCheck = checkInBackground(database, (message) =>
+    onProblem(
+      new PaywallError('paywall_disk', `${message}. Check the disk: the paywall may not start on this folder again`),
+    ),
+  );
   return {
     async sync() {
       // After a failed sync the system may forget what it could not write, and a second sync would succeed.
@@ -88,6 +103,7 @@ function syncing(database: Database, lock: DataFolderLock): Pick<PaywallFolder, 
       });
     },
     close() {
+      stopCheck();
       database.close();
       closeSync(log);
       lock.release();

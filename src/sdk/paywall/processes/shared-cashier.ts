@@ -132,7 +132,7 @@ export interface Leader {
 
 /** Makes this process the leader. Returns undefined if another one is. Throws `StorageError`. */
 function tryToLead(options: CheckedOptions): Leader | undefined {
-  const folder = openPaywallFolder(options.folder, randomBytes);
+  const folder = openPaywallFolder(options.folder, randomBytes, false, options.onProblem);
   if (folder === undefined) return undefined;
   const ledger = openLedger(options, (checker) => folderStore(folder, systemClock, () => checker.nextVerdict));
   const { cashier } = ledger;

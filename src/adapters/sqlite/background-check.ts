@@ -1,0 +1,146 @@
+/**
+ * Reads every row of a large database, and looks it up in the indexes of its table. SQLite's own checks would hold one
+ * read transaction for minutes, in which the write-ahead log grows, and would begin anew after each restart.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { deserialize, serialize } from 'node:v8';
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
+import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
+import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
+
+/** The check waits so long after a start, and before it looks again whether it is due. */
+const WAIT_MS = 60_000;
+const REST_MS = 24 * 60 * 60_000;
+const SLICE_MS = 2;
+/** Each pause is this many times as long as the slice before it. */
+const PAUSE_FACTOR = 50;
+const ROWS_AT_ONCE = 32;
+const SAVE_INTERVAL_MS = 10_000;
+
+/** Names the last row that was checked by its table and its key, or the time at which all rows had been. */
+interface Progress {
+  readonly table?: string;
+  readonly after?: readonly SqlValue[];
+  readonly endedAtMs?: number;
+}
+
+/** Calls `onDamage` with all that it has found so far. Returns the function that ends the check. */
+export function checkInBackground(
+  database: Database,
+  onDamage: (message: string) => void,
+  clock: Clock = systemClock,
+): () => void {
+  const { path } = database;
+  const tasks = new Tasks(clock);
+  const findings = new Set<string>();
+  let progress = readProgress(path);
+  const found = (finding: string): void => {
+    noteDamage(path);
+    onDamage(`${path} has damage in ${[...findings.add(finding)].join(', and in ')}`);
+  };
+  async function check(): Promise<void> {
+    if (Math.abs(clock.now() - (progress.endedAtMs ?? -Infinity)) < REST_MS || isSmall(database)) return;
+    let [sliceAtMs, savedAtMs] = [performance.now(), clock.now()];
+    for (progress of checkTables(database, progress, found)) {
+      const tookMs = performance.now() - sliceAtMs;
+      if (tookMs < SLICE_MS) continue;
+      if (Math.abs(clock.now() - savedAtMs) >= SAVE_INTERVAL_MS) {
+        saveProgress(path, progress);
+        savedAtMs = clock.now();
+      }
+      await tasks.sleep(Math.min(tookMs * PAUSE_FACTOR, WAIT_MS));
+      if (tasks.isStopped) return;
+      sliceAtMs = performance.now();
+    }
+    saveProgress(path, (progress = { endedAtMs: clock.now() }));
+  }
+  // A migration may have changed the table meanwhile. The next try reads it from its first row.
+  tasks.repeat(WAIT_MS, () => check().catch(() => void (progress = { ...progress, after: [] })));
+  return () => {
+    if (!tasks.isStopped && progress.table !== undefined) saveProgress(path, progress);
+    tasks.stop();
+  };
+}
+
+/** Yields after each few rows. No transaction is open then. */
+export function* checkTables(database: Database, from: Progress, found: (what: string) => void): Generator<Progress> {
+  const tables = namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY rowid");
+  for (const table of tables.slice(Math.max(0, tables.indexOf(from.table ?? '')))) {
+    let after = (table === from.table && from.after) || [];
+    let read = readerOf(database, table, true);
+    for (let last = read(after); last?.length !== 0; last = read(after)) {
+      if (last === undefined) {
+        read = readerOf(database, table, false);
+        last = read(after);
+        found(last === undefined ? `the table ${table}` : `an index of ${table}`);
+        if (last === undefined || last.length === 0) break;
+      }
+      yield { table, after: (after = last) };
+    }
+  }
+}
+
+const namesOf = (database: Database, sql: string, ...parameters: string[]): string[] =>
+  database.all<{ name: string }>(sql, ...parameters).map(({ name }) => name);
+
+/** Checks the rows after a key, and returns the last one's key. That is empty at the end, and undefined at damage. */
+type Reader = (after: readonly SqlValue[]) => SqlValue[] | undefined;
+
+function readerOf(database: Database, table: string, withIndexes: boolean): Reader {
+  const columns = (rest: string): string[] =>
+    namesOf(database, `SELECT '"' || name || '"' AS name FROM pragma_table_info(?) ${rest}`, table);
+  const hasRowid = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
+  const key = hasRowid ? ['_rowid_'] : columns('WHERE pk > 0 ORDER BY pk');
+  const conditions = [
+    // Comparing a value with itself reads all of its pages.
+    ...columns('').map((column) => `${column} IS ${column}`),
+    ...(withIndexes ? indexConditions(database, table, key) : []),
+  ];
+  return (after) => {
+    const follows = after.length === 0 ? '1' : `(${key.join()}) > (${key.map(() => '?').join()})`;
+    // Under such a name every integer is read as a signed bigint. A damaged tree may give rows in any order.
+    const sql = `SELECT ${key.map((column, index) => `${column} AS c${index}_sat`).join()},
+        ${[follows, ...conditions].join(' AND ')} AS is_sound
+      FROM "${table}" a WHERE ${follows} ORDER BY ${key.join()} LIMIT ${ROWS_AT_ONCE}`;
+    try {
+      const rows = database.all<Record<string, SqlValue>>(sql, ...after, ...after);
+      return rows.every((row) => row.is_sound === 1) ? Object.values(rows.at(-1) ?? {}).slice(0, -1) : undefined;
+    } catch (error) {
+      if (error instanceof StorageError && ['storage_damaged', 'storage_io'].includes(error.code)) return undefined;
+      throw error;
+    }
+  };
+}
+
+/** Returns for each index the condition that it has the row `a`, if it should. Indexes on expressions are left out. */
+function indexConditions(database: Database, table: string, key: readonly string[]): string[] {
+  const indexes = database.all<{ name: string; sql: string | null }>(
+    `SELECT name, sql FROM sqlite_schema s WHERE type = 'index' AND tbl_name = ?
+       AND NOT EXISTS (SELECT 1 FROM pragma_index_info(s.name) i WHERE i.name IS NULL)`,
+    table,
+  );
+  return indexes.map(({ name, sql }) => {
+    const columns = namesOf(database, `SELECT '"' || name || '"' AS name FROM pragma_index_info(?)`, name);
+    const belongs = /\)\s*WHERE\s([^]*)$/i.exec(sql ?? '')?.[1] ?? '1';
+    const isSame = [...columns.map((each) => `b.${each} IS a.${each}`), ...key.map((each) => `b.${each} = a.${each}`)];
+    const entry = `SELECT 1 FROM "${table}" b INDEXED BY "${name}" WHERE (${belongs}) AND ${isSame.join(' AND ')}`;
+    return `iif(${belongs}, EXISTS (${entry}), 1)`;
+  });
+}
+
+function readProgress(path: string): Progress {
+  try {
+    return { ...(deserialize(readFileSync(progressPathOf(path))) as Progress) };
+  } catch {
+    return {};
+  }
+}
+
+function saveProgress(path: string, progress: Progress): void {
+  try {
+    writeFileSync(progressPathOf(path), serialize(progress), { mode: 0o600 });
+  } catch {
+    // The check then repeats some rows after a restart.
+  }
+}

@@ -1,0 +1,53 @@
+/** Keeps a start short: of a large file it checks only the small tables, and leaves the rest to `checkInBackground`. */
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+
+/** Checking a file of this size takes some 30 ms. */
+const SMALL_FILE_BYTES = 4 * 1_024 * 1_024;
+const SMALL_TABLE_BYTES = 256 * 1_024;
+
+export type Check = 'quick_check' | 'integrity_check';
+
+const notePathOf = (path: string): string => `${path}.needs-check`;
+export const progressPathOf = (path: string): string => `${path}.checked`;
+
+/** Makes the next start check the whole file. */
+export function noteDamage(path: string): void {
+  try {
+    writeFileSync(notePathOf(path), '', { mode: 0o600 });
+  } catch {
+    // The disk is full or failing. The damage is then found again.
+  }
+}
+
+/** Must be called once a file has passed the checks of a start, or has been made anew. */
+export function forgetDamage(path: string): void {
+  if (!existsSync(notePathOf(path))) return;
+  for (const each of [progressPathOf(path), notePathOf(path)]) rmSync(each, { force: true });
+}
+
+const pragmaOf = (database: Database, pragma: string): unknown =>
+  Object.values(database.get(`PRAGMA ${pragma}`) ?? {})[0];
+
+export const isSmall = (database: Database): boolean =>
+  Number(pragmaOf(database, 'page_count')) * Number(pragmaOf(database, 'page_size')) <= SMALL_FILE_BYTES;
+
+/**
+ * Tells whether a start must check the whole file: because it is small, or because there is a sign of damage.
+ * `isLiveSound` may look for further signs.
+ */
+export function needsWholeCheck(database: Database, check: Check, isLiveSound = (): boolean => true): boolean {
+  // Checking `sqlite_schema` also checks the list of free pages, whose damage would spread with the next write.
+  const isSound = ({ name }: { name: string }): boolean => pragmaOf(database, `${check}("${name}")`) === 'ok';
+  const sql = `SELECT 'sqlite_schema' AS name UNION ALL SELECT name FROM sqlite_schema t
+    WHERE type = 'table' AND (SELECT 1 FROM dbstat WHERE name = t.name LIMIT 1 OFFSET ?) IS NULL`;
+  try {
+    if (existsSync(notePathOf(database.path)) || isSmall(database)) return true;
+    const pages = SMALL_TABLE_BYTES / Number(pragmaOf(database, 'page_size'));
+    return !database.reading(() => database.all<{ name: string }>(sql, pages).every(isSound) && isLiveSound());
+  } catch (error) {
+    // The whole check says what is wrong.
+    if (error instanceof StorageError) return true;
+    throw error;
+  }
+}
