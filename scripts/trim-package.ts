@@ -16,6 +16,7 @@ interface Manifest {
 const TRIMMED = ['dist/machines', 'dist/protocols', 'dist/src'];
 /** Threads and processes load these modules by their paths. */
 const LOADED_BY_PATH = [
+  'dist/src/adapters/sqlite/tables-worker.js',
   'dist/src/adapters/threads/signature-worker.js',
   'dist/src/devnet/cluster/end-with-parent.js',
   'dist/src/devnet/cluster/shifted-clock.js',

@@ -2,29 +2,38 @@ import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSyn
 import { dirname } from 'node:path';
 import type { Database } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
-import type { CopyFolder, Scratch } from '../../features/failover/host.ts';
+import type { CopyFolder, Scratch, Threads } from '../../features/failover/host.ts';
 import { syncFolder } from '../files/files.ts';
+import { checkInBackground } from './background-check.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openFrozen, openScratch } from './database-file.ts';
 import { openDatabase } from './sqlite-database.ts';
+import { forgetDamage } from './start-check.ts';
 
 export interface CopyFileOptions {
   /** Called before the file is replaced. */
   readonly onReplace?: () => void;
   /** Commits do not wait for the disk. A loss of power may take the last ones, which the log then brings back. */
   readonly skipsSync?: boolean;
+  readonly threads?: Threads | undefined;
+  /** Hears what the check in the background has found. */
+  readonly onDamage?: (message: string) => void;
 }
 
 /** Holds the working copy of a log in a file, and replaces that file when a snapshot has been restored. */
 export class CopyFile implements CopyFolder {
+  readonly threads: Threads | undefined;
+  damage: string | undefined;
   readonly #path: string;
   readonly #pageBytes: number;
   readonly #options: CopyFileOptions;
   #database: Database | undefined;
+  #stopCheck: (() => void) | undefined;
 
   /** `path` is absolute. The caller holds the lock of its folder. */
   constructor(path: string, pageBytes: number, options: CopyFileOptions = {}) {
     this.#options = options;
+    this.threads = options.threads;
     this.#path = path;
     this.#pageBytes = pageBytes;
     if (existsSync(path)) this.open();
@@ -39,6 +48,10 @@ export class CopyFile implements CopyFolder {
     if (this.#database !== undefined) return this.#database;
     this.#database = openDatabase({ path: this.#path, pageBytes: this.#pageBytes });
     if (this.#options.skipsSync === true) this.#database.run('PRAGMA synchronous = NORMAL');
+    this.#stopCheck = checkInBackground(this.#database, (message) => {
+      this.damage = message;
+      this.#options.onDamage?.(message);
+    });
     return this.#database;
   }
 
@@ -66,6 +79,7 @@ export class CopyFile implements CopyFolder {
   }
 
   close(): void {
+    this.#stopCheck?.();
     this.#database?.close();
     this.#database = undefined;
   }
@@ -88,6 +102,8 @@ export class CopyFile implements CopyFolder {
       syncFolder(dirname(path));
       renameSync(scratch, path);
       syncFolder(dirname(path));
+      forgetDamage(path);
+      this.damage = undefined;
     } catch (error) {
       throw toStorageError(error, path, 'replacing');
     }

@@ -1,6 +1,10 @@
-import { DatabaseSync } from '@photostructure/sqlite';
+import { backup, DatabaseSync, type DatabaseSyncInstance } from '@photostructure/sqlite';
 import type { Connection } from './connection.ts';
 
 /** Connects to a file, which is made if it is missing and may be written, or to ':memory:'. */
 export const connectNative = (name: string, readOnly = false): Connection =>
   new DatabaseSync(name, { readOnly, readBigInts: true, returnArrays: true });
+
+/** Copies the pages that a connection sees into a new file, in another thread. The connection must stay open meanwhile. */
+export const copyNative = (connection: Connection, path: string): Promise<unknown> =>
+  backup(connection as DatabaseSyncInstance, path);

@@ -77,6 +77,7 @@ export class Front {
     this.#setAlarm('log_unusable', isStandby ? undefined : problem, 'the log can be used again');
     this.#setAlarm('chain_away', isStandby ? problem : undefined, 'this machine no longer waits for its chain');
     this.#setAlarm('storage_repaired', failover.repaired);
+    this.#setAlarm('storage_damaged', host.folder.damage, 'the database was made again from the log');
     if (this.#wasLeader === (role === 'leader')) return;
     this.#wasLeader = role === 'leader';
     for (const end of this.#calls) end(new GateClosedError());

@@ -6,6 +6,7 @@ import { BACKUP_FILE, backupFileIn } from '../../adapters/files/backup-file.ts';
 import { PostgresLog } from '../../adapters/postgres/postgres-log.ts';
 import { pooledRandomBytes } from '../../adapters/process/random.ts';
 import { CopyFile } from '../../adapters/sqlite/copy-file.ts';
+import { TableThreads } from '../../adapters/sqlite/table-threads.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import type { Host } from '../../features/failover/host.ts';
@@ -22,7 +23,7 @@ export const openLog = ({ postgres }: Config, node: string): PostgresLog =>
   new PostgresLog({ ...postgres, url: postgres.url ?? '', leaseMs: postgres.leaseSeconds * 1_000, node });
 
 /** Opens the working copy of a data folder that is locked, and prepares the connection to its log. */
-export function openHost(config: Config, signer: Signer, logger: Host['logger'], { skipsSync = false } = {}): OpenHost {
+export function openHost(config: Config, signer: Signer, logger: Host['logger'], { isDaemon = false } = {}): OpenHost {
   const { name = hostname(), leaseSeconds } = config.postgres;
   // The name does not tell PostgreSQL which node this is. Test networks share their keys, but not their logs.
   const store = openLog(config, `${config.network}-${hexOf(signer.log.fingerprint)}`);
@@ -30,7 +31,13 @@ export function openHost(config: Config, signer: Signer, logger: Host['logger'],
     // The backup may name a channel that the log never got, and a node does not start beside such a one.
     if (existsSync(join(config.dataDir, BACKUP_FILE))) backupFileIn(config.dataDir).setAside();
   };
-  const folder = new CopyFile(resolve(config.dataDir, DATABASE_FILE), PAGE_BYTES, { onReplace, skipsSync });
+  const path = resolve(config.dataDir, DATABASE_FILE);
+  const folder = new CopyFile(path, PAGE_BYTES, {
+    onReplace,
+    skipsSync: isDaemon,
+    threads: isDaemon ? new TableThreads({ path, pageBytes: PAGE_BYTES }) : undefined,
+    onDamage: (message) => logger.error({ alarm: 'storage_damaged' }, message),
+  });
   return {
     name,
     store,

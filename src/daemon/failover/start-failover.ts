@@ -60,7 +60,7 @@ export async function startFailover(
       if (files.seedWords === undefined) await requireNoLogs(config);
       await bitcoind?.checkBeforeSeed();
     });
-    opened = openHost(config, loaded.signer, logger.child({ component: 'failover' }), { skipsSync: true });
+    opened = openHost(config, loaded.signer, logger.child({ component: 'failover' }), { isDaemon: true });
     await beginIfNew(opened, loaded);
     signal?.throwIfAborted();
   } catch (error) {

@@ -94,7 +94,10 @@ async function configOf(
 
 async function showing<T>({ terminal }: Surroundings, work: (onProgress: Progress) => Promise<T>): Promise<T> {
   try {
-    return await work((step, bytes) => terminal?.write(`\r\u001b[K${step} the snapshot: ${megabytes(bytes)}`));
+    return await work((step, bytes, totalBytes) => {
+      const total = totalBytes === undefined ? '' : ` of ${megabytes(totalBytes)}`;
+      terminal?.write(`\r\u001b[K${step} the snapshot: ${megabytes(bytes)}${total}`);
+    });
   } finally {
     terminal?.write('\r\u001b[K');
   }

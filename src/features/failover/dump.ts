@@ -6,7 +6,7 @@ import type { Database, SqlValue } from '../../common/storage/database.ts';
 import { encodeStatements, type Statement } from '../../common/storage/statements.ts';
 import { OWN_TABLES } from './working-copy.ts';
 
-/** A chunk ends at either limit. The node waits while one is read or applied, which takes some milliseconds. */
+/** A chunk ends at either limit. Reading or applying one takes some milliseconds. */
 const CHUNK_ROWS = 1_000;
 const CHUNK_BYTES = 512 * 1_024;
 const PAGE_ROWS = 100;

@@ -15,6 +15,7 @@ const LOOK_INTERVAL_MS = 100;
 /** A machine that cannot use the log looks this often. */
 const RETRY_INTERVAL_MS = 500;
 const REPORT_INTERVAL_MS = 1_000;
+const PROGRESS_INTERVAL_MS = 10_000;
 /** A standby with such an id reports only while it could run the node. Those of earlier versions report regardless. */
 const FIT = 'fit-';
 
@@ -57,16 +58,14 @@ export class Failover {
   /** Undefined while the leader has no report of this machine. */
   #reportedAtMs: number | undefined;
   #notedAtMs = -Infinity;
+  #toldAtMs = -Infinity;
   #onChange = (): void => {};
 
   constructor(host: Host, runNode: RunNode, fitness: Fitness) {
     this.#host = host;
     this.#runNode = runNode;
     this.#fitness = fitness;
-    this.#follower = new Follower(host, (_, bytes) => {
-      const done = `this machine restores the log's snapshot: ${Math.round(bytes / 1e6)} MB are done`;
-      if (this.role !== 'standby') this.#problem = done;
-    });
+    this.#follower = new Follower(host, (_, bytes, totalBytes) => this.#tellRestored(bytes, totalBytes));
     this.#chart = createActor(roleMachine, { input: { leaseMs: host.leaseMs } }).start();
     this.#id = FIT + hexOf(host.randomBytes(8));
     this.#levelAtMs = host.clock.now();
@@ -241,6 +240,17 @@ export class Failover {
     }
     if (this.#reportedAtMs !== undefined) await unlessAborted(this.#report(undefined), signal);
     return this.#wait('distrusted', refusal);
+  }
+
+  #tellRestored(bytes: number, totalBytes = bytes): void {
+    const { clock, logger } = this.#host;
+    const [done, total] = [bytes, totalBytes].map((each) => Math.round(each / 1e6));
+    const progress = `this machine restores the log's snapshot: ${done} of ${total} MB are done`;
+    if (this.role !== 'standby') this.#problem = progress;
+    if (Math.abs(clock.now() - this.#toldAtMs) < PROGRESS_INTERVAL_MS) return;
+    this.#toldAtMs = clock.now();
+    logger.info(progress);
+    this.#onChange();
   }
 
   #wait(type: 'unusable' | 'distrusted', problem: string): number {

@@ -1,5 +1,4 @@
 import { DISPUTED, notReplayed, rebuilt, rolledBack } from './advice.ts';
-import { digestOf } from './dump.ts';
 import { messageOf, unlessAborted, type Host } from './host.ts';
 import {
   isLogDamaged,
@@ -12,6 +11,7 @@ import {
 } from './log-store.ts';
 import { openRecord, recordAt, replay } from './record.ts';
 import { restoreSnapshot, type Progress } from './snapshots.ts';
+import { frozenTables } from './tables.ts';
 import { notedAt, WorkingCopy } from './working-copy.ts';
 
 /** `level`: the working copy holds the whole log, and at most records of its own beyond that. */
@@ -154,8 +154,8 @@ export class Follower {
   #takeDigest(mark: Mark): void {
     this.stop();
     const { signal } = (this.#digesting = new AbortController());
-    const frozen = this.#host.folder.freeze();
-    digestOf(frozen, signal)
+    const frozen = frozenTables(this.#host.folder);
+    unlessAborted(frozen.digest(), signal)
       .finally(() => frozen.close())
       .then(
         (digest) => (this.#digest = { ...mark, digest }),

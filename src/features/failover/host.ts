@@ -12,6 +12,23 @@ export interface Scratch {
   discard(): void;
 }
 
+/** A database from which a snapshot is made, or in which one is tried. Each call but `close` waits for the one before. */
+export interface Tables {
+  /** Returns the next chunk of the dump, or undefined at its end. */
+  nextChunk(): Promise<Uint8Array | undefined>;
+  /** This and `replay` take encoded statements, and throw `TablesDifferError` if one ends otherwise than it did before. */
+  restore(chunk: Uint8Array): Promise<void>;
+  replay(records: readonly Uint8Array[]): Promise<void>;
+  digest(): Promise<string>;
+  close(): void;
+}
+
+/** Gives what `freeze` and `scratch` of a folder give, with the work in other threads. */
+export interface Threads {
+  frozen(): Tables;
+  empty(): Tables;
+}
+
 /** The databases of a data folder. */
 export interface CopyFolder {
   /** Undefined while the folder has none. */
@@ -19,6 +36,9 @@ export interface CopyFolder {
   /** Returns the database as it is now, which later writes do not change. The caller closes it. */
   freeze(): Database;
   scratch(): Scratch;
+  readonly threads?: Threads | undefined;
+  /** Says what damage has been found in the database's file. */
+  readonly damage?: string | undefined;
 }
 
 /** A machine needs these things to take part in a node's log. */

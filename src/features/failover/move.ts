@@ -9,6 +9,7 @@ import type { Host } from './host.ts';
 import { LogError, type LogView } from './log-store.ts';
 import { HASH_BYTES } from './record.ts';
 import { makeSnapshot, type Progress } from './snapshots.ts';
+import { tablesOf } from './tables.ts';
 import { notedAt, WorkingCopy } from './working-copy.ts';
 
 const never = new AbortController().signal;
@@ -59,7 +60,7 @@ export async function moveToLog(
   const known = [copy?.tip.position, head?.tip.position, head?.rollback?.position, notedAt(database, 'left')];
   const position = Math.max(...known.map((each) => each ?? 0)) + 1;
   const mark = { position, hash: hexOf(randomBytes(HASH_BYTES)) };
-  const snapshot = await makeSnapshot(host, database, mark, never, onProgress);
+  const snapshot = await makeSnapshot(host, tablesOf(database), mark, never, onProgress);
   const writer = hexOf(randomBytes(16));
   // Another machine may have had more records than this one.
   if (!(await store.begin({ snapshot, writer, leader: name, isDoubted: isInUse || copy !== undefined }, head)))

@@ -45,9 +45,12 @@ export const recordAt = (position: number, bytes: Uint8Array): SealedRecord => (
 export const sealRecord = (secrets: Secrets, statements: readonly Statement[], previous: Mark): SealedRecord =>
   recordAt(previous.position + 1, seal(secrets, encodeStatements(statements), placeAfter(previous)));
 
-/** Returns undefined if the record is damaged, or does not follow `previous`. */
+/** Returns the encoded statements, or undefined if the record is damaged or does not follow `previous`. */
+export const unsealRecord = (secrets: Secrets, bytes: Uint8Array, previous: Mark): Uint8Array | undefined =>
+  unseal(secrets, bytes, placeAfter(previous));
+
 export function openRecord(secrets: Secrets, bytes: Uint8Array, previous: Mark): Statement[] | undefined {
-  const plain = unseal(secrets, bytes, placeAfter(previous));
+  const plain = unsealRecord(secrets, bytes, previous);
   return plain && decodeStatements(plain);
 }
 

@@ -8,6 +8,7 @@ import { messageOf, unlessAborted, type Host } from './host.ts';
 import { isLogDamaged, TablesDifferError, type Head, type LogView, type Snapshot } from './log-store.ts';
 import { LoggedDatabase } from './logged-database.ts';
 import { digestByLog, makeSnapshot } from './snapshots.ts';
+import { frozenTables } from './tables.ts';
 import type { WorkingCopy } from './working-copy.ts';
 
 const SNAPSHOT_AFTER_BYTES = 64 * 1_024 * 1_024;
@@ -102,8 +103,7 @@ export class Term {
     const { signal } = this.#over;
     try {
       const mark = this.#database.markSnapshot();
-      const frozen = folder.freeze();
-      const snapshot = await makeSnapshot(this.#host, frozen, mark, signal).finally(() => frozen.close());
+      const snapshot = await makeSnapshot(this.#host, frozenTables(folder), mark, signal);
       await unlessAborted(this.#appender.gate.passed(), signal);
       const digest = await digestByLog(this.#host, former, mark, signal).catch((error: unknown) => {
         if (!isLogDamaged(error) || error instanceof TablesDifferError) throw error;

@@ -5,11 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CopyFile } from '../../../../src/adapters/sqlite/copy-file.ts';
 import { imageOf } from '../../../../src/adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { TableThreads } from '../../../../src/adapters/sqlite/table-threads.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import { lastRowId, rehearse, type Database } from '../../../../src/common/storage/database.ts';
 import { decodeStatements, encodeStatements } from '../../../../src/common/storage/statements.ts';
@@ -17,10 +19,12 @@ import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { digestOf } from '../../../../src/features/failover/dump.ts';
 import type { Host } from '../../../../src/features/failover/host.ts';
+import { TablesDifferError } from '../../../../src/features/failover/log-store.ts';
 import { LoggedDatabase } from '../../../../src/features/failover/logged-database.ts';
 import { moveFromLog, moveToLog } from '../../../../src/features/failover/move.ts';
 import { openRecord, replay, sealRecord, type SealedRecord } from '../../../../src/features/failover/record.ts';
 import { makeSnapshot, restoreSnapshot } from '../../../../src/features/failover/snapshots.ts';
+import { emptyTables, frozenTables, tablesOf } from '../../../../src/features/failover/tables.ts';
 import { WorkingCopy } from '../../../../src/features/failover/working-copy.ts';
 import { MemoryLog } from '../../../harness/failover/memory-log.ts';
 
@@ -133,7 +137,7 @@ describe('a snapshot of a file', () => {
     fill(folder.open());
     const before = imageOf(folder.open());
     const frozen = folder.freeze();
-    const making = makeSnapshot(host, frozen, START, signal);
+    const making = makeSnapshot(host, tablesOf(frozen), START, signal);
     folder.open().run('DELETE FROM b');
     const snapshot = await making;
     frozen.close();
@@ -154,6 +158,26 @@ describe('a snapshot of a file', () => {
     expect(reader.get("SELECT name FROM plain WHERE name = 'after'")).toBeDefined();
   });
 
+  it('is the same when threads make it, which leave no file behind', async () => {
+    const { path, folder, host } = hostInFolder();
+    fill(folder.open());
+    const digest = await digestOf(folder.open());
+    const source = new URL('../../../../src/adapters/sqlite/tables-worker.ts', import.meta.url);
+    const execArgv = ['--import', new URL('../../../harness/loader/register.mjs', import.meta.url).href];
+    const start = (workerData: unknown): Worker => new Worker(source, { workerData, execArgv });
+    Object.assign(folder, { threads: new TableThreads({ path: folder.open().path, pageBytes: 1_024 }, start) });
+    const making = makeSnapshot(host, frozenTables(folder), START, signal);
+    folder.open().run('DELETE FROM b');
+    expect(await making).toMatchObject({ digest });
+
+    const empty = emptyTables(folder);
+    const record = encodeStatements([{ sql: 'DELETE FROM b', parameters: [], outcome: 1 }]);
+    await expect(empty.replay([record])).rejects.toThrow(TablesDifferError);
+    empty.close();
+    await expect.poll(() => readdirSync(path).filter((name) => name.includes('snapshot'))).toEqual([]);
+    await expect(empty.digest()).rejects.toThrow('the thread has ended');
+  });
+
   it("takes a released version's database to a log and back, whole", async () => {
     const { path, folder, host } = hostInFolder();
     const archive = join(import.meta.dirname, '../../../released/ecc8e56.tar.gz');
@@ -172,7 +196,7 @@ describe('a snapshot of a file', () => {
   it('is refused if chunks are missing or swapped, and leaves no file behind', async () => {
     const { path, folder, host } = hostInFolder();
     fill(folder.open());
-    const snapshot = await makeSnapshot(host, folder.open(), START, signal);
+    const snapshot = await makeSnapshot(host, tablesOf(folder.open()), START, signal);
     const damaged = { code: 'log_damaged' };
     await expect(restoreSnapshot(host, { ...snapshot, chunks: 2 }, signal)).rejects.toMatchObject(damaged);
     await host.store.putChunk(snapshot.id, 1, (await host.store.chunk(snapshot.id, 2))!);
