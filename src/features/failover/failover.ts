@@ -247,10 +247,9 @@ export class Failover {
     const [done, total] = [bytes, totalBytes].map((each) => Math.round(each / 1e6));
     const progress = `this machine restores the log's snapshot: ${done} of ${total} MB are done`;
     if (this.role !== 'standby') this.#problem = progress;
-    if (Math.abs(clock.now() - this.#toldAtMs) < PROGRESS_INTERVAL_MS) return;
+    if (done === total || Math.abs(clock.now() - this.#toldAtMs) < PROGRESS_INTERVAL_MS) return;
     this.#toldAtMs = clock.now();
     logger.info(progress);
-    this.#onChange();
   }
 
   #wait(type: 'unusable' | 'distrusted', problem: string): number {
