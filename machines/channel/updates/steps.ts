@@ -1,5 +1,5 @@
-import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { failureCode as codeOf } from '../../../protocols/onion/failures.ts';
+import { digestOf } from '../../../protocols/onion/stand-in.ts';
 import { MAX_MSAT } from '../../../protocols/units.ts';
 import { attributionData } from '../../../protocols/wire/bolt2.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';
@@ -104,7 +104,7 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
 function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
   if (pathKey === undefined) return removal;
   if (removal.kind === 'fulfilled') return { kind: 'fulfilled', paymentPreimage: removal.paymentPreimage };
-  const sha256OfOnion = sha256(onionRoutingPacket);
+  const sha256OfOnion = digestOf(onionRoutingPacket);
   return { kind: 'malformed', sha256OfOnion, failureCode: codeOf({ type: 'invalid_onion_blinding', sha256OfOnion }) };
 }
 

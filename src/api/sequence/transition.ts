@@ -4,6 +4,7 @@ import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import { digestOf } from '../../../protocols/onion/stand-in.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
 import type { JournalEntry } from '../../lightning/channels/journal.ts';
@@ -41,6 +42,6 @@ export const offererOf = ({ direction }: Pick<HtlcDetails, 'direction'>): Side =
 export const roleOf = (data: ChannelData, side: Side): string =>
   (side === 'local') === data.isOpener ? 'opener' : 'accepter';
 
-/** Names an HTLC. The id of a dropped HTLC is used again, so the beginning of the onion's key is part of the name. */
+/** Names an HTLC. The id of a dropped HTLC is used again, so the beginning of the onion's digest is part of the name. */
 export const keyOf = (data: ChannelData, { details }: HtlcRow): string =>
-  `${roleOf(data, offererOf(details))}:${details.id}:${hexOf(details.onionRoutingPacket.subarray(1, 9))}`;
+  `${roleOf(data, offererOf(details))}:${details.id}:${hexOf(digestOf(details.onionRoutingPacket).subarray(0, 8))}`;

@@ -1,4 +1,4 @@
-/** Packs text as raw deflate (RFC 1951): natively in Node.js, and by fflate elsewhere. Each reads what the other wrote. */
+/** Packs bytes or text as raw deflate (RFC 1951): natively in Node.js, and by fflate elsewhere. Each reads what the other wrote. */
 import { deflateSync, inflateSync } from 'fflate/browser';
 import { nodeZlib } from '../../../protocols/platform.ts';
 
@@ -11,10 +11,15 @@ export interface DeflateOptions {
   readonly chunkSize?: number;
 }
 
-export const deflateText = (text: string, options: DeflateOptions = {}): Uint8Array =>
-  nodeZlib?.deflateRawSync(text, options) ?? deflateSync(new TextEncoder().encode(text), options);
+export const deflateBytes = (bytes: Uint8Array, options: DeflateOptions = {}): Uint8Array =>
+  nodeZlib?.deflateRawSync(bytes, options) ?? deflateSync(bytes, options);
 
 /** Throws if the bytes are damaged. The window is always the largest, since fflate writes with that one. */
-export const inflateText = (bytes: Uint8Array, { dictionary, chunkSize }: DeflateOptions = {}): string =>
-  nodeZlib?.inflateRawSync(bytes, { dictionary, chunkSize }).toString() ??
-  new TextDecoder().decode(inflateSync(bytes, { dictionary }));
+export const inflateBytes = (bytes: Uint8Array, { dictionary, chunkSize }: DeflateOptions = {}): Uint8Array =>
+  nodeZlib?.inflateRawSync(bytes, { dictionary, chunkSize }) ?? inflateSync(bytes, { dictionary });
+
+export const deflateText = (text: string, options?: DeflateOptions): Uint8Array =>
+  deflateBytes(new TextEncoder().encode(text), options);
+
+export const inflateText = (bytes: Uint8Array, options?: DeflateOptions): string =>
+  new TextDecoder().decode(inflateBytes(bytes, options));

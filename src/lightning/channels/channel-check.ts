@@ -1,13 +1,15 @@
-/** Checks the stored channels before a node loads them, and repairs a damaged one from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+/** Checks the stored channels before a node loads them, and repairs a damaged one from its journal. */
+import { digestOf } from '../../../protocols/onion/stand-in.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
 import { checksumOf, mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
+import { snapshotWith } from './journal-digests.ts';
 import { hashState, rowText } from './journal.ts';
 import { replayChannel } from './replay.ts';
 
@@ -65,7 +67,11 @@ function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
     yield* store.journal(index, store.journalHead(index)?.checkpoint ?? 0, Infinity);
   })();
   const replayed = replayChannel(entries);
-  if (replayed.ok && replayed.snapshot.data.channelIndex === index) return replayed.snapshot;
+  if (replayed.ok && replayed.snapshot.data.channelIndex === index) {
+    // The journal has only the digests of onions, and the tables of HTLCs have the onions.
+    const packets = new Map(store.htlcs.packets().map((packet) => [hexOf(digestOf(packet)), packet]));
+    return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(digestOf(packet))) ?? packet);
+  }
   throw damagedError(store.path, `neither the row nor the journal of the channel with the index ${index} is sound`);
 }
 

@@ -6,16 +6,8 @@ import type { Msat } from '../../../protocols/units.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
 import { HtlcStore } from './htlc-store.ts';
-import { packEntries, SEVERAL, unpackEntries, type PackedEntries } from './journal-packing.ts';
-import {
-  entryText,
-  hashState,
-  rowText,
-  type ChainedEntry,
-  type JournalHead,
-  type Journals,
-  type NewEntry,
-} from './journal.ts';
+import { packEntries, placesWith, unpackEntries, type PackedEntries } from './journal-packing.ts';
+import { hashState, rowText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
 import { channelMigrations } from './schema.ts';
 
 interface ChannelRow {
@@ -220,18 +212,13 @@ export class ChannelStore implements Journals {
     return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
   }
 
-  /**
-   * Returns the entries that have these bytes in them, of the turns that end from entry `from` on and before `end`.
-   * Rows hold bytes as they are, so only those that match are unpacked, and those in the formats of earlier versions.
-   */
+  /** Returns the entries that have these bytes in them, of the turns that end from entry `from` on and before `end`. */
   mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
     const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
-      AND (substr(entry, 1, 1) != ? OR instr(entry, ?) > 0) ORDER BY sequence`;
-    const hex = hexOf(bytes);
+      ORDER BY sequence`;
     return this.#database
-      .all<JournalRecord>(sql, channelIndex, from, end, Uint8Array.of(SEVERAL), bytes)
-      .flatMap(unpackEntries)
-      .flatMap(({ entry }) => (entryText(entry).includes(hex) ? [entry.sequence] : []));
+      .all<JournalRecord>(sql, channelIndex, from, end)
+      .flatMap((row) => placesWith(row, hexOf(bytes)).map((back) => row.sequence - back));
   }
 
   /**

@@ -5,8 +5,10 @@ import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { failureFromMalformed } from '../../../protocols/onion/failures.ts';
+import { digestOf, isStandIn } from '../../../protocols/onion/stand-in.ts';
 import { bolt1Messages } from '../../../protocols/wire/bolt1.ts';
-import { bolt2Messages } from '../../../protocols/wire/bolt2.ts';
+import { attributionData, bolt2Messages } from '../../../protocols/wire/bolt2.ts';
+import { encode } from '../../../protocols/wire/codec.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { namedFeatures } from '../../../protocols/wire/features.ts';
 import { decodeMessage, type Message } from '../../../protocols/wire/messages.ts';
@@ -61,8 +63,15 @@ export function decodedMessage({ type, ...fields }: Message): Decoded {
 
 const fieldsOf = (values: object, message?: string): DecodedField[] =>
   Object.entries(values).flatMap(([name, value]) =>
-    value === undefined ? [] : [field(name, value as unknown, message)],
+    value === undefined ? [] : [digestField(name, value) ?? field(name, value as unknown, message)],
   );
+
+/** Shows a stand-in as the digest that it holds. */
+function digestField(name: string, value: unknown): DecodedField | undefined {
+  const bytes = name === 'attributionData' ? encode(attributionData, value as never) : value;
+  if (!(bytes instanceof Uint8Array) || !isStandIn(bytes)) return undefined;
+  return { name: `${name}Sha256`, type: 'hex', value: hexOf(digestOf(bytes)) };
+}
 
 function field(name: string, value: unknown, message?: string): DecodedField {
   if (value instanceof Uint8Array) return bytesField(name, value, message);

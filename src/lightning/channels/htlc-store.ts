@@ -90,6 +90,13 @@ export class HtlcStore {
     }
   }
 
+  /** Returns the onions, attribution data and error packets of all HTLCs, whatever else of their rows is damaged. */
+  packets(): Uint8Array[] {
+    const sql = `SELECT onion AS packet FROM htlc_onions UNION ALL SELECT attribution FROM htlc_attributions
+      UNION ALL SELECT unhex(removal ->> '$.reason."$x"') FROM htlcs WHERE json_valid(removal)`;
+    return this.#database.all<{ packet: Uint8Array | null }>(sql).flatMap(({ packet }) => packet ?? []);
+  }
+
   /** Writes a channel's HTLCs anew. Any commitment of the peer counts as one that may have had them. */
   replace(channel: ChannelData, rows: readonly HtlcRow[]): void {
     for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])

@@ -4,26 +4,35 @@ import { decodeJson } from '../../../protocols/json.ts';
 import { NodeBuffer } from '../../../protocols/platform.ts';
 import { Reader } from '../../../protocols/wire/reader.ts';
 import { StorageError } from '../../common/storage/database.ts';
-import { deflateText, inflateText } from '../../common/storage/deflate.ts';
-import type { NewEntry, ChainedEntry, JournalEntry } from './journal.ts';
+import { deflateBytes, inflateBytes, inflateText } from '../../common/storage/deflate.ts';
+import { hashEntry, type ChainedEntry, type JournalEntry, type NewEntry } from './journal.ts';
 
-/** The first byte of a row names its format. Earlier versions packed a single entry, without its wire bytes. */
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
+/** The first byte of a row names its format. The first one has a single entry, without its wire bytes. */
 const SINGLE = 1;
 /**
- * A row of several entries has the format, the length of the deflated text in four bytes, that text, and raw bytes. The
- * text has a line for each entry, and the number of bytes wherever the entry has hex. The raw bytes are those of each
- * entry in their order, and then its hash. Onions and signatures are random, so deflating them would only take time.
+ * The second format has the length of the deflated text in four bytes, that text, and raw bytes. The text has a line for
+ * each entry, and the number of bytes wherever the entry has hex. The raw bytes are those of each entry in their order,
+ * and then its hash.
  */
-export const SEVERAL = 2;
+const SEVERAL = 2;
+/**
+ * Today's format has the length of the deflated bytes in four bytes, those bytes, and the hash of the first entry unless
+ * that is the only one. The other hashes follow from it. The deflated bytes are a line for each entry, a zero, and the
+ * long runs of hex as bytes. In the lines, each such run and each long run of zeros is its length between two marks.
+ */
+const CHAINED = 3;
 const HASH_BYTES = 32;
-/** `encodeJson` writes this before hex and nowhere else, since the quotes in strings are escaped. */
-const BEFORE_HEX = '{"$x":"';
+/** JSON has no control characters. */
+const [HEX_MARK, ZEROS_MARK] = ['\u0001', '\u0002'];
+const MARKED_RUN = new RegExp(`([${HEX_MARK}${ZEROS_MARK}])(\\d{1,8})\\1`, 'g');
 
 /**
  * The parts that entries are made of, the most frequent last, since near matches cost least (RFC 1951). The dictionary
  * must never change: entries on disk could not be read with another one.
  */
-const DICTIONARY = new TextEncoder().encode(
+const DICTIONARY = encoder.encode(
   [
     'checkpoint,"previous":{"$x":"","revokedSecrets":[{"index":281474976710655,"secret":{"$x":"","snapshot":{"data":{',
     '{"event":{"feeratePerKw":,"type":"setFeerate"},"htlcs":{},',
@@ -60,21 +69,22 @@ export interface PackedEntries {
   readonly wire: Uint8Array | null;
 }
 
-/** Returns entries as they are stored, in less than half the space of their text. */
+/** Returns entries as they are stored. The row has the hash of the last one in a column of its own. */
 export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[]): Uint8Array {
-  const raw: (string | Uint8Array)[] = [];
-  const lines = entries.map(({ text, hash }) => {
-    const line = replaceHex(text, (hex) => {
-      raw.push(hex);
-      return String(hex.length / 2);
+  const raw: string[] = [];
+  const lines = entries
+    .map(({ text }) => text)
+    .join('\n')
+    .replace(/0{64,}/g, ({ length }) => `${ZEROS_MARK}${length}${ZEROS_MARK}`)
+    .replace(/[0-9a-f]{32,}/g, (hex) => {
+      const length = hex.length >> 1;
+      raw.push(hex.slice(0, 2 * length));
+      return `${HEX_MARK}${length}${HEX_MARK}${hex.slice(2 * length)}`;
     });
-    raw.push(hash);
-    return line;
-  });
-  const deflated = deflateText(lines.join('\n'), OPTIONS);
+  const deflated = deflateBytes(joined([encoder.encode(`${lines}\0`), raw.join('')]), OPTIONS);
   const { length } = deflated;
-  const header = Uint8Array.of(SEVERAL, length >>> 24, length >>> 16, length >>> 8, length);
-  return joined([header, deflated, ...raw]);
+  const header = Uint8Array.of(CHAINED, length >>> 24, length >>> 16, length >>> 8, length);
+  return joined([header, deflated, ...entries.slice(0, entries.length > 1 ? 1 : 0).map(({ hash }) => hash)]);
 }
 
 /** Joins bytes, of which some are given as hex. */
@@ -94,47 +104,68 @@ function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
 }
 
 /** Returns the entries of a row that any version wrote. Throws `StorageError` if the row is damaged. */
-export function unpackEntries({ hash, entry, wire }: PackedEntries): ChainedEntry[] {
+export function unpackEntries(row: PackedEntries): ChainedEntry[] {
+  let previous = row.hash;
+  return reading(() =>
+    textsOf(row).map(({ text, hash = hashEntry(previous, text) }) => {
+      previous = hash;
+      const entry = decodeJson(text) as JournalEntry;
+      return { entry: Object.assign(entry, { wire: row.wire ?? entry.wire }), hash };
+    }),
+  );
+}
+
+/** Returns the places in a row of the entries that have this hex in them, counted back from the last one. */
+export const placesWith = (row: PackedEntries, hex: string): number[] =>
+  reading(() => textsOf(row)).flatMap(({ text }, place, all) =>
+    text.includes(hex) || (row.wire !== null && hexOf(row.wire).includes(hex)) ? [all.length - 1 - place] : [],
+  );
+
+function reading<T>(read: () => T): T {
   try {
-    if (typeof entry === 'string') return [{ hash, entry: readEntry(entry, wire) }];
-    if (entry[0] === SINGLE) return [{ hash, entry: readEntry(inflate(entry.subarray(1)), wire) }];
-    if (entry[0] === SEVERAL) return unpackSeveral(entry);
+    return read();
   } catch (error) {
     throw new StorageError('storage_damaged', `expected packed journal entries: ${(error as Error).message}`);
   }
-  throw new StorageError('storage_damaged', `expected journal entries in format 1 or 2, got ${entry[0]}`);
 }
 
-function unpackSeveral(packed: Uint8Array): ChainedEntry[] {
-  const reader = new Reader(packed, 1);
-  const lines = inflate(reader.bytes(reader.uint(4))).split('\n');
-  const entries = lines.map((line) => ({
-    entry: readEntry(
-      replaceHex(line, (length) => hexOf(reader.bytes(Number(length)))),
-      null,
-    ),
-    hash: reader.bytes(HASH_BYTES),
-  }));
+/** An entry without a hash has the one that follows from the entry before it. */
+interface EntryText {
+  readonly text: string;
+  readonly hash?: Uint8Array | undefined;
+}
+
+function textsOf({ hash, entry }: PackedEntries): EntryText[] {
+  if (typeof entry === 'string') return [{ text: entry, hash }];
+  if (entry[0] === SINGLE) return [{ text: inflateText(entry.subarray(1), OPTIONS), hash }];
+  if (entry[0] !== SEVERAL && entry[0] !== CHAINED) throw new RangeError(`there is no format ${entry[0]}`);
+  const reader = new Reader(entry, 1);
+  const deflated = reader.bytes(reader.uint(4));
+  const texts = entry[0] === SEVERAL ? severalTexts(deflated, reader) : chainedTexts(deflated, reader, hash);
   reader.expectEnd();
-  return entries;
+  return texts;
 }
 
-function replaceHex(text: string, replace: (content: string) => string): string {
-  let result = '';
-  let end = 0;
-  for (let at = text.indexOf(BEFORE_HEX); at !== -1; at = text.indexOf(BEFORE_HEX, end)) {
-    const start = at + BEFORE_HEX.length;
-    result += text.slice(end, start);
-    end = text.indexOf('"', start);
-    if (end === -1) throw new RangeError('a text ends within its bytes');
-    result += replace(text.slice(start, end));
-  }
-  return result + text.slice(end);
+function chainedTexts(deflated: Uint8Array, rest: Reader, lastHash: Uint8Array): EntryText[] {
+  const bytes = inflateBytes(deflated, OPTIONS);
+  const end = bytes.indexOf(0);
+  const raw = new Reader(bytes, end + 1);
+  const lines = decoder
+    .decode(bytes.subarray(0, end))
+    .replace(MARKED_RUN, (_, mark, size) => (mark === HEX_MARK ? hexOf(raw.bytes(Number(size))) : '0'.repeat(size)))
+    .split('\n');
+  raw.expectEnd();
+  return lines.map((text, place) => ({
+    text,
+    hash: place === lines.length - 1 ? lastHash : place === 0 ? rest.bytes(HASH_BYTES) : undefined,
+  }));
 }
 
-const inflate = (deflated: Uint8Array): string => inflateText(deflated, OPTIONS);
-
-function readEntry(text: string, wire: Uint8Array | null): JournalEntry {
-  const entry = decodeJson(text) as JournalEntry;
-  return Object.assign(entry, { wire: wire ?? entry.wire });
-}
+/** `encodeJson` writes `{"$x":"` before hex and nowhere else, since the quotes in strings are escaped. */
+const severalTexts = (deflated: Uint8Array, raw: Reader): EntryText[] =>
+  inflateText(deflated, OPTIONS)
+    .split('\n')
+    .map((line) => ({
+      text: line.replace(/(\{"\$x":")(\d+)/g, (_, before, size) => `${before}${hexOf(raw.bytes(Number(size)))}`),
+      hash: raw.bytes(HASH_BYTES),
+    }));

@@ -31,6 +31,7 @@ import type { PaidTransaction } from '../../bitcoin/wallet/types.ts';
 import { ChannelFaultError } from './channel-fault.ts';
 import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from './channel-wire.ts';
 import { pointsOf, repeatedSignature } from './checkpoint.ts';
+import { eventWith, journalWire, snapshotWith } from './journal-digests.ts';
 import {
   changedRegions,
   entryText,
@@ -290,10 +291,10 @@ export class LiveChannel {
     this.hasBeenOnline ||= this.value.connection === 'online';
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
-    this.#note(time, this.#journalEvent(event), {
-      // The message is encoded again to drop unknown records (BOLT 1, "Type-Length-Value Format"), with which a peer
-      // could fill the disk.
-      wire: wire !== undefined && event.type === 'message' ? encodeMessage(event.message) : undefined,
+    // A removal that the channel holds back is part of its row, whose hash a replay must be able to make.
+    const isHeld = this.data.heldRemovals !== before.context.data.heldRemovals;
+    this.#note(time, isHeld ? this.#journalEvent(event) : eventWith(this.#journalEvent(event)), {
+      wire: wire !== undefined && event.type === 'message' ? journalWire(event.message) : undefined,
       signed: effects.flatMap(({ effect, bytes }) =>
         bytes !== undefined && signerMade.has(effect.type) ? [bytes] : [],
       ),
@@ -336,7 +337,7 @@ export class LiveChannel {
     const event: Checkpoint = {
       type: 'checkpoint',
       previous: this.#head.hash,
-      snapshot: snapshotOf(this.#actor),
+      snapshot: snapshotWith(snapshotOf(this.#actor)),
       policy: this.#policy,
       revokedSecrets: secretStoreOf(latest, (number) => channel.perCommitmentSecret(number, latest)),
     };

@@ -18,6 +18,7 @@ import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import { wireMessage } from './channel-wire.ts';
 import { expectLatestSigned, expectSecretsInPlace, pointsOf, repeatedSignature } from './checkpoint.ts';
+import { snapshotWith } from './journal-digests.ts';
 import { JournalKeys, ReplayError } from './journal-keys.ts';
 import {
   rowText,
@@ -240,7 +241,8 @@ export class ChannelReplay {
     } else expect(this.#isBetweenTurns, 'there is a checkpoint within a turn');
     if (this.#isTrusted) return [];
     const pointOf = (number: number): Uint8Array | undefined => this.#keys.pointOf(number);
-    expectSame('checkpoint', this.snapshot, snapshot);
+    // An HTLC that an earlier version added has its onion, where the checkpoint has a stand-in.
+    expectSame('checkpoint', snapshotWith(this.snapshot), snapshotWith(snapshot));
     expectSame('policy', this.#policy, policy);
     expectSecretsInPlace(this.data, revokedSecrets);
     expectSame('revoked secrets', this.#keys.revokedSecrets, revokedSecrets);

@@ -9,7 +9,7 @@ import { tell, usable } from '../../../harness/endings/endings.ts';
 import { hearFrom } from '../../../harness/endings/new-key.ts';
 import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
 
-/** Alice and Bob have paid each other, and cannot splice until the test says so. */
+/** Alice and Bob have made no payment, and cannot splice until the test says so. */
 async function setUp() {
   const peer = { canSplice: false };
   const { channelFeatures } = PeerManager.prototype;
@@ -20,8 +20,6 @@ async function setUp() {
   const channel = await SplicedChannel.open();
   const { mesh, alice, bob } = channel;
   onTestFinished(() => mesh.end());
-  await channel.pay(alice, 2_000_000n);
-  await channel.pay(bob, 1_000_000n);
   async function reconnect(canSplice: boolean): Promise<void> {
     peer.canSplice = canSplice;
     bob.crash();
@@ -44,8 +42,15 @@ it('a file has version 1 until one of its entries names a peer that can splice',
   await reconnect(true);
   expect(await versionOf(alice)).toBe(2);
   await reconnect(false);
-  for (let payment = 0; payment < 15; payment++) await channel.pay(alice, 1_000n);
+  await channel.mesh.mine(3);
   expect(await versionOf(alice)).toBe(2);
+});
+
+it('a payment needs version 4, also when the file has more than a page of other entries after it', async () => {
+  const { channel, alice, bob, reconnect, versionOf } = await setUp();
+  await channel.pay(alice, 2_000_000n);
+  for (let time = 0; time < 35; time++) await reconnect(false);
+  expect([await versionOf(alice), await versionOf(bob)]).toEqual([4, 4]);
 });
 
 it("the node's approval of a splice needs version 3", async () => {

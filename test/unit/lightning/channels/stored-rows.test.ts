@@ -7,22 +7,32 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { StorageError } from '../../../../src/common/storage/database.ts';
 import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
 import { packEntries, unpackEntries } from '../../../../src/lightning/channels/journal-packing.ts';
-import type { NewEntry } from '../../../../src/lightning/channels/journal.ts';
+import { hashEntry, type NewEntry } from '../../../../src/lightning/channels/journal.ts';
 import { channelMigrations } from '../../../../src/lightning/channels/schema.ts';
 
 const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
-const words = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('{"$x":"00"}', '{', 'a\nb', '\\', '\ud800'));
-const text = fc
-  .record({ reason: words, signed: fc.array(fc.uint8Array()), wire: fc.uint8Array() })
-  .map((value) => encodeJson(value));
-const entries = fc.array(fc.record({ text, hash }), { minLength: 1 });
-const unpack = (entry: Uint8Array) => unpackEntries({ entry, hash: new Uint8Array(), wire: null });
+const runs = ['0'.repeat(65), 'a'.repeat(33), '\u000112\u0001', '\u00025\u0002', '\0'];
+const words = fc
+  .array(fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('{"$x":"00"}', '{', 'a\nb', '\\', '\ud800', ...runs)))
+  .map((parts) => parts.join(''));
+const bytes = fc
+  .tuple(fc.uint8Array({ size: 'medium' }), fc.nat(80), fc.uint8Array())
+  .map(([a, zeros, b]) => Uint8Array.of(...a, ...new Uint8Array(zeros), ...b));
+const text = fc.record({ reason: words, signed: fc.array(bytes), wire: bytes }).map((value) => encodeJson(value));
+const entries = fc
+  .tuple(hash, fc.array(text, { minLength: 1 }))
+  .map(([last, texts]) => texts.map((each) => ({ text: each, hash: (last = hashEntry(last, each)) })));
+const unpack = (entry: Uint8Array, last: Uint8Array = new Uint8Array()) =>
+  unpackEntries({ entry, hash: last, wire: null });
 
 describe('a row of the journal', () => {
   it("gives back the texts that were hashed, whatever a peer's words are", () => {
     fc.assert(
       fc.property(entries, (written) => {
-        const read = unpack(packEntries(written)).map(({ entry, hash }) => ({ text: encodeJson(entry), hash }));
+        const read = unpack(packEntries(written), written.at(-1)!.hash).map(({ entry, hash }) => ({
+          text: encodeJson(entry),
+          hash,
+        }));
         expect(read).toEqual(written);
       }),
     );

@@ -1,17 +1,17 @@
-/** Compares what the mesh view shows of a payment with the HTLCs on the wire, whose onions each node's key peels. */
-import { beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { unblind } from '../../../../protocols/onion/blinding.ts';
 import { peelOnion } from '../../../../protocols/onion/sphinx.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
-import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { rawTlvStream } from '../../../../protocols/wire/tlv.ts';
 import { outputJson } from '../../../../src/api/output-json.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { contract } from '../../../../src/features/all/contract.ts';
+/** Compares what the mesh view shows of a payment with the HTLCs on the wire, whose onions each node's key peels. */
+import { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import type { Output } from '../../../../src/web/dashboard/api/types.ts';
 import { satText } from '../../../../src/web/dashboard/lib/text.ts';
 import { recordsOf, type Layer } from '../../../../src/web/dashboard/views/mesh/onion-words.ts';
@@ -22,6 +22,9 @@ import { apiOf } from '../../../harness/offers/offer-mesh.ts';
 type Payment = Output<'payment'>;
 
 let mesh: Mesh;
+/** A journal has only the digest of an onion. */
+const given = vi.spyOn(LiveChannel.prototype, 'send');
+afterAll(() => given.mockRestore());
 const api = (name: string) => apiOf(mesh, mesh.named(name));
 const idOf = (name: string): string => mesh.named(name).nodeId;
 const nameOf = (id: string): string => mesh.nodes.find(({ nodeId }) => nodeId === id)?.name ?? id;
@@ -53,14 +56,15 @@ const layersOf = async (payer: string, { paymentHash }: Payment, attempt: number
   (outputJson(contract.onion.output, await api(payer).onion({ paymentHash, attempt })) as Output<'onion'>).layers;
 
 /** Returns each `update_add_htlc` of a payment that a node has received. */
-const receivedBy = ({ node: { channelStore } }: MeshNode, { paymentHash }: Payment) =>
-  channelStore
-    .indexes('live')
-    .flatMap((index) => channelStore.journal(index, 0, 10_000))
-    .flatMap(({ entry: { event, wire } }) => (event.type === 'message' && wire ? [decodeMessage(wire)] : []))
-    .flatMap((message) =>
-      message.type === 'update_add_htlc' && hexOf(message.paymentHash) === paymentHash ? [message] : [],
-    );
+const receivedBy = ({ node }: MeshNode, { paymentHash }: Payment) =>
+  given.mock.calls.flatMap(([event], call) =>
+    event.type === 'message' &&
+    event.message.type === 'update_add_htlc' &&
+    hexOf(event.message.paymentHash) === paymentHash &&
+    [...node.channels.all()].includes(given.mock.contexts[call] as LiveChannel)
+      ? [event.message]
+      : [],
+  );
 
 const numberOf = (bytes: Uint8Array): bigint => BigInt(`0x0${hexOf(bytes)}`);
 const NAMES: Record<string, string> = {

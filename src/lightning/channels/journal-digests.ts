@@ -1,0 +1,79 @@
+import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
+import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
+/** Finds the onions, error packets and attribution data in what a journal holds, and puts stand-ins in their place. */
+import { PACKET_LENGTH } from '../../../protocols/onion/sphinx.ts';
+import { isStandIn, toStandIn } from '../../../protocols/onion/stand-in.ts';
+import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
+import type { JournalEntry, JournalEvent } from './journal.ts';
+
+type Replace = (packet: Uint8Array) => Uint8Array;
+
+const standIn: Replace = (packet) => toStandIn(new Uint8Array(packet));
+
+/**
+ * Returns the packets of a message as views of its bytes (BOLT 2: `update_add_htlc`, `update_fulfill_htlc` and
+ * `update_fail_htlc`). Attribution data is the only record of the last two.
+ */
+function packetsIn(wire: Uint8Array): Uint8Array[] {
+  const u16At = (at: number): number => 256 * (wire[at] ?? 0) + (wire[at + 1] ?? 0);
+  const attributionAfter = (end: number): Uint8Array[] =>
+    wire.length > end ? [wire.subarray(-ATTRIBUTION_LENGTH)] : [];
+  switch (u16At(0)) {
+    case 128:
+      return [wire.subarray(86, 86 + PACKET_LENGTH)];
+    case 130:
+      return attributionAfter(74);
+    case 131:
+      return [wire.subarray(44, 44 + u16At(42)), ...attributionAfter(44 + u16At(42))];
+    default:
+      return [];
+  }
+}
+
+/**
+ * Returns the bytes that a journal keeps of a peer's message. It is encoded again to drop unknown records (BOLT 1,
+ * "Type-Length-Value Format"), with which a peer could fill the disk.
+ */
+export function journalWire(message: Message): Uint8Array {
+  const wire = encodeMessage(message);
+  packetsIn(wire).forEach(toStandIn);
+  return wire;
+}
+
+export function eventWith(event: JournalEvent, replace: Replace = standIn): JournalEvent {
+  switch (event.type) {
+    case 'addHtlc':
+      return { ...event, onionRoutingPacket: replace(event.onionRoutingPacket) };
+    case 'removeHtlc':
+      return { ...event, removal: removalWith(event.removal, replace) };
+    case 'checkpoint':
+      return { ...event, snapshot: snapshotWith(event.snapshot, replace) };
+    default:
+      return event;
+  }
+}
+
+/** The channel's data stays as it is, since the journal has the hash of its text. */
+export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = standIn): ChannelSnapshot => ({
+  ...snapshot,
+  htlcs: snapshot.htlcs.map(({ details, state, removal }) => ({
+    details: { ...details, onionRoutingPacket: replace(details.onionRoutingPacket) },
+    state,
+    removal: removal && removalWith(removal, replace),
+  })),
+});
+
+function removalWith(removal: HtlcRemoval, replace: Replace): HtlcRemoval {
+  if (removal.kind === 'malformed') return removal;
+  const attribution = removal.attribution && { attribution: replace(removal.attribution) };
+  return removal.kind === 'failed'
+    ? { ...removal, reason: replace(removal.reason), ...attribution }
+    : { ...removal, ...attribution };
+}
+
+export function hasStandIn({ event, wire }: Pick<JournalEntry, 'event' | 'wire'>): boolean {
+  const packets = wire === undefined ? [] : packetsIn(wire);
+  eventWith(event, (packet) => (packets.push(packet), packet));
+  return packets.some(isStandIn);
+}

@@ -1,0 +1,66 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { digestOf, isStandIn, toStandIn } from '../../../../protocols/onion/stand-in.ts';
+import { nodeApi } from '../../../../src/features/all/node.ts';
+import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
+import { replayChannel } from '../../../../src/lightning/channels/replay.ts';
+import { rechained } from '../../../harness/audit/journal-forger.ts';
+import { SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
+
+/** Bob holds an HTLC of Alice's, while checkpoints come and another payment ends. */
+async function holding() {
+  const channel = await SplicedChannel.open(4);
+  const { mesh, alice, bob } = channel;
+  onTestFinished(() => mesh.end());
+  const { invoice } = await mesh.outcome(
+    bob.node.payments.createInvoice({ amountMsat: 5_000_000n, description: '', hold: {} }),
+  );
+  await mesh.outcome(alice.node.payments.pay({ invoice: invoice! }));
+  await mesh.runFor(1_000);
+  await channel.pay(alice, 1_000n);
+  const onion = alice.node.channelStore.load(0)!.htlcs[0]!.details.onionRoutingPacket;
+  return { mesh, alice, bob, onion };
+}
+
+it('a stand-in has the length and the digest of its packet, and stands in for itself', () => {
+  const packet = Uint8Array.from({ length: 292 }, (_, at) => at);
+  const standIn = toStandIn(packet.slice());
+  expect([standIn.length, digestOf(standIn)]).toEqual([292, sha256(packet)]);
+  expect(toStandIn(standIn.slice())).toEqual(standIn);
+  expect([standIn, packet, new Uint8Array(292)].map(isStandIn)).toEqual([true, false, false]);
+  expect(toStandIn(packet.slice(0, 50))).toEqual(packet.slice(0, 50));
+});
+
+it('both journals have the digest of an onion, and show it as that', async () => {
+  const { mesh, alice, bob, onion } = await holding();
+  for (const { node } of [alice, bob]) {
+    const api = nodeApi(node);
+    const channel = (await mesh.outcome(api.channels({}))).channels[0]!.channelId;
+    const { entries } = await mesh.outcome(api.journal({ channel, from: 0, limit: 200, decode: true }));
+    const fields = entries.flatMap(({ decoded }) => decoded!.fields);
+    expect(fields).toContainEqual({ name: 'onionRoutingPacketSha256', type: 'hex', value: hexOf(sha256(onion)) });
+    expect(entries.map(({ text }) => text).join()).not.toContain(hexOf(onion.subarray(100, 132)));
+  }
+});
+
+it("a checkpoint's digest must be that of the onion which an earlier version wrote into the journal", async () => {
+  const { alice, onion } = await holding();
+  const entries = alice.node.channelStore.journal(0, 0, Infinity).map(({ entry }) => entry);
+  const added = entries.find(({ event }) => event.type === 'addHtlc')!;
+  const withOnion = (onionRoutingPacket: Uint8Array) =>
+    rechained(
+      entries.map((entry) => (entry === added ? { ...entry, event: { ...entry.event, onionRoutingPacket } } : entry)),
+    );
+  expect(replayChannel(withOnion(onion))).toMatchObject({ ok: true });
+  expect(replayChannel(withOnion(onion.toReversed()))).toMatchObject({ reason: expect.stringContaining('checkpoint') });
+});
+
+it('a channel that is repaired from its journal keeps the onions of its HTLCs', async () => {
+  const { channelStore, options } = (await holding()).bob.node;
+  const sound = channelStore.load(0);
+  options.database.run('UPDATE htlcs SET id_u64 = id_u64 + 4');
+  options.database.run("UPDATE channels SET row = replace(row, 'toLocalMsat', 'toLocalMsau')");
+  expect(checkChannels(channelStore, options.signer)).toEqual([0]);
+  expect(channelStore.load(0)).toEqual(sound);
+});
