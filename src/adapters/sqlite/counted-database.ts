@@ -65,6 +65,10 @@ export class CountedDatabase extends RecordingDatabase {
     }
   }
 
+  protected kept(): [] {
+    return [];
+  }
+
   #note(number: number): void {
     this.#number = number;
     try {

@@ -2,9 +2,6 @@ import { expectEnded, StorageError, type Database, type SqlParameter } from './d
 import { applyMigrations, type Migration } from './migrations.ts';
 import type { Statement } from './statements.ts';
 
-/** The caller may use the memory of a blob again before its transaction ends. */
-const copyOf = (value: SqlParameter): SqlParameter => (value instanceof Uint8Array ? new Uint8Array(value) : value);
-
 /** A database that notes the statements of each transaction, so that a log can repeat them. */
 export abstract class RecordingDatabase implements Database {
   readonly path: string;
@@ -38,12 +35,12 @@ export abstract class RecordingDatabase implements Database {
     if (!this.inTransaction) return this.transaction(() => this.run(sql, ...parameters));
     try {
       const result = this.inner.run(sql, ...parameters);
-      this.#statements.push({ sql, parameters: parameters.map(copyOf), outcome: result.changes });
+      this.#statements.push({ sql, parameters: this.kept(parameters), outcome: result.changes });
       return result;
     } catch (error) {
       // The caller may go on, and a statement with `OR FAIL` keeps what it did before it failed.
       if (error instanceof StorageError && error.code === 'storage_constraint')
-        this.#statements.push({ sql, parameters: parameters.map(copyOf), outcome: 'refused' });
+        this.#statements.push({ sql, parameters: this.kept(parameters), outcome: 'refused' });
       throw error;
     }
   }
@@ -66,6 +63,9 @@ export abstract class RecordingDatabase implements Database {
   abstract transaction<T>(work: () => T): T;
 
   abstract close(): void;
+
+  /** Returns the parameters as they are noted. */
+  protected abstract kept(parameters: readonly SqlParameter[]): readonly SqlParameter[];
 
   /** Runs `work` in a transaction, and at its end `record`, with what it wrote. If either throws, nothing is kept. */
   protected recording<T>(work: () => T, record: (statements: readonly Statement[]) => void): T {

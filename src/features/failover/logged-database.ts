@@ -1,4 +1,4 @@
-import { rehearse } from '../../common/storage/database.ts';
+import { rehearse, type SqlParameter } from '../../common/storage/database.ts';
 import { RecordingDatabase } from '../../common/storage/recording-database.ts';
 import type { Mark } from './log-store.ts';
 import { sealRecord, type SealedRecord, type Secrets } from './record.ts';
@@ -44,6 +44,11 @@ export class LoggedDatabase extends RecordingDatabase {
   /** The working copy stays open. Late writes of the stopped node are taken back, as if its process had ended. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  /** The caller may use the memory of a blob again before its transaction ends. */
+  protected kept(parameters: readonly SqlParameter[]): readonly SqlParameter[] {
+    return parameters.map((value) => (value instanceof Uint8Array ? new Uint8Array(value) : value));
   }
 
   #commit<T>(work: () => T, mayBeEmpty: boolean): T {
