@@ -1,5 +1,6 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { hexOf } from '../../protocols/hex.ts';
+import { compactOldRows } from '../lightning/payments/compaction.ts';
 import { takeUpFees } from '../lightning/policies/balance-fees.ts';
 import { blockHandlers, networkHandlers } from './handlers.ts';
 import type { NodeParts } from './node-parts.ts';
@@ -67,6 +68,7 @@ export class NodeLifecycle {
     // The announcer knows the channels once the turn that restores them is on disk.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     void backups.reachPeers();
+    compactOldRows(options.database, this.#parts.tasks, options.logger);
   }
 
   /** Resolves when everything that the node has begun is on disk. */

@@ -1,7 +1,8 @@
-/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
+/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
+import { PART_FEE_MSAT, PART_MSAT } from '../../lightning/payments/compact-texts.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { UNASSIGNED, type BookEntry } from './entry.ts';
@@ -23,9 +24,6 @@ export interface CircuitRow {
 export const CIRCUIT_COLUMNS = `payment_hash, state, incoming_channel, incoming_htlc_u64, incoming_msat, outgoing_channel,
   outgoing_htlc_u64, outgoing_msat, finished_ms, preimage IS NOT NULL AS has_preimage`;
 
-const routeMsat = (field: string): string => `CAST(route ->> '$.${field}."$n"' AS INTEGER)`;
-/** The amount of a part's HTLC, with the fees of its route. */
-export const PART_MSAT = routeMsat('totalAmountMsat');
 export const PAID_PART = "outcome ->> '$.kind' = 'succeeded'";
 
 const PAYMENTS = 'payments INDEXED BY payments_succeeded';
@@ -118,7 +116,7 @@ export class LightningEntries {
   #payments(fromMs: number, endMs: number): BookEntry[] {
     const parts = this.#sources.database.all<PartRow>(
       `SELECT finished_ms AS time_ms, payment_hash, payee, description, ${labelOf('payment', 'payments')},
-         channel_index, ${PART_MSAT} AS total_msat, ${routeMsat('totalFeeMsat')} AS fee_msat, ${IS_ORDER}
+         channel_index, ${PART_MSAT} AS total_msat, ${PART_FEE_MSAT} AS fee_msat, ${IS_ORDER}
        FROM ${PAYMENTS} CROSS JOIN payment_parts USING (created_ms, payment_hash) WHERE ${PAID} AND ${PAID_PART}`,
       fromMs,
       endMs,

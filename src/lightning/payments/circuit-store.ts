@@ -65,6 +65,8 @@ const WHERE: Readonly<Record<ForwardStatus, string>> = {
   lost: "state = 'lost'",
 };
 
+const NOTHING = new Uint8Array();
+
 export class CircuitStore {
   readonly #database: Database;
   readonly #archived: Archived;
@@ -104,24 +106,29 @@ export class CircuitStore {
       paymentPreimage,
       failure && encodeJson(finishedAtMs === undefined ? failure : withoutReason(failure)),
       finishedAtMs,
+      // A circuit needs these two only until it ends.
+      finishedAtMs === undefined ? sharedSecret : NOTHING,
+      finishedAtMs === undefined ? onionHash : NOTHING,
       incoming.channelIndex,
       u64(incoming.id),
     ];
     // The outgoing channel rarely changes, and the amount only with it. Setting it would write a page of its index.
     const { changes } = this.#database.run(
-      `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?
+      `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
+         shared_secret = ?, onion_hash = ?
          WHERE incoming_channel = ? AND incoming_htlc_u64 = ? AND outgoing_channel IS ?`,
       ...progressAndKey,
       outgoing.channelIndex,
     );
     if (changes > 0) return;
     this.#database.run(
-      `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, incoming_channel,
-         incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64, outgoing_channel,
-         outgoing_msat, outgoing_expiry, shared_secret, onion_hash, introduced_onion_hash, created_ms)
+      `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, shared_secret, onion_hash,
+         incoming_channel, incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64,
+         outgoing_channel, outgoing_msat, outgoing_expiry, introduced_onion_hash, created_ms)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
        ON CONFLICT DO UPDATE SET state = excluded.state, outgoing_htlc_u64 = excluded.outgoing_htlc_u64,
          preimage = excluded.preimage, failure = excluded.failure, finished_ms = excluded.finished_ms,
+         shared_secret = excluded.shared_secret, onion_hash = excluded.onion_hash,
          outgoing_channel = excluded.outgoing_channel, outgoing_msat = excluded.outgoing_msat`,
       ...progressAndKey,
       paymentHash,
@@ -131,11 +138,16 @@ export class CircuitStore {
       outgoing.channelIndex,
       outgoing.amountMsat,
       outgoing.cltvExpiry,
-      sharedSecret,
-      onionHash,
       introducedOnionHash,
       createdAtMs,
     );
+  }
+
+  /** See `PaymentStore.compact`. */
+  compact(after: number, upTo: number): void {
+    const sql = `UPDATE circuits SET rowid = rowid, shared_secret = x'', onion_hash = x''
+      WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL`;
+    this.#database.run(sql, after, upTo);
   }
 
   list({ status, ...page }: Page & { readonly status?: ForwardStatus } = {}): ForwardList {

@@ -1,7 +1,8 @@
-/** Reads from payments, invoices and forwards when and in which channels a payment hash was on its way. */
 import { MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { RECENT_FORWARDS } from './hash-search.ts';
+/** Reads from payments, invoices and forwards when and in which channels a payment hash was on its way. */
+import { paidOver } from './invoice-store.ts';
 
 /** Each HTLC of a record was added to the channel within this time, or was in the channel then. */
 export interface HtlcPeriod {
@@ -29,10 +30,9 @@ export function htlcPeriods(
     paymentHash,
   );
   const ofInvoice = database.all<PeriodRow>(
-    `SELECT c.channel_index, i.paid_ms AS since_ms, i.paid_ms AS until_ms
-       FROM invoices i CROSS JOIN json_each(?) AS known CROSS JOIN invoice_channels c
-       WHERE i.payment_hash = ? AND i.paid_ms IS NOT NULL
-         AND c.channel_index = known.value AND c.created_ms = i.created_ms AND c.payment_hash = i.payment_hash`,
+    `SELECT known.value AS channel_index, paid_ms AS since_ms, paid_ms AS until_ms
+       FROM invoices CROSS JOIN json_each(?) AS known
+       WHERE payment_hash = ? AND paid_ms IS NOT NULL AND ${paidOver('known.value')}`,
     JSON.stringify(channelIndexes),
     paymentHash,
   );

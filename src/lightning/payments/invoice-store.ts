@@ -7,6 +7,7 @@ import { rawTlvStream, type RawRecord } from '../../../protocols/wire/tlv.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import type { Conversion } from '../rates/rate.ts';
 import { Archived } from './archived.ts';
+import { invoiceText, readInvoice } from './compact-texts.ts';
 import { htlcKey } from './htlc-key.ts';
 import { invoiceRecord } from './invoice-record.ts';
 import { readPage, type Condition } from './list-page.ts';
@@ -105,10 +106,13 @@ const TO_DELETE = "invoices INDEXED BY invoices_to_delete WHERE is_temporary AND
 /** A payer who looks at a temporary invoice too late can still be told that it expired. */
 export const TEMPORARY_KEPT_MS = 3_600_000;
 
-/** Most invoices may be paid over one channel. So they are read by time, and only as many as a page has. */
-const PAID_OVER_CHANNEL = `EXISTS (
-  SELECT 1 FROM invoice_channels c WHERE c.channel_index = ? AND c.created_ms = invoices.created_ms
-    AND c.payment_hash = invoices.payment_hash)`;
+/**
+ * Returns the condition that an invoice was paid over a channel, whose index `channel` gives in SQL. Earlier versions
+ * noted that in a table of its own.
+ */
+export const paidOver = (channel: string): string => `(instr(taken_parts, '[' || ${channel} || ',') OR EXISTS (
+  SELECT 1 FROM invoice_channels c WHERE c.channel_index = ${channel} AND c.created_ms = invoices.created_ms
+    AND c.payment_hash = invoices.payment_hash))`;
 
 /** The table is that of `src/lightning/offers`. */
 const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
@@ -180,8 +184,22 @@ export class InvoiceStore {
     return sumOf(rows.map((row) => row.amount_msat ?? 0n).filter((amountMsat) => amountMsat <= largestMsat));
   }
 
-  saveText(paymentHash: Uint8Array, text: string | undefined): void {
-    this.#database.run('UPDATE invoices SET invoice = ? WHERE payment_hash = ?', text, paymentHash);
+  saveText(data: InvoiceData, text: string | undefined): void {
+    const sql = 'UPDATE invoices SET invoice = ? WHERE payment_hash = ?';
+    this.#database.run(sql, invoiceText(text, data), data.paymentHash);
+  }
+
+  /** See `PaymentStore.compact`. */
+  compact(after: number, upTo: number): void {
+    const sql = 'SELECT * FROM invoices WHERE rowid > ? AND rowid <= ? AND invoice IS NOT NULL';
+    for (const row of this.#database.all<InvoiceRow>(sql, after, upTo)) {
+      const text = invoiceText(row.invoice ?? undefined, secretsOf(row));
+      this.#database.run(
+        'UPDATE invoices SET rowid = rowid, invoice = ? WHERE payment_hash = ?',
+        text,
+        row.payment_hash,
+      );
+    }
   }
 
   delete(paymentHash: Uint8Array): void {
@@ -201,7 +219,7 @@ export class InvoiceStore {
          VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
-        stored.invoice,
+        invoiceText(stored.invoice, data),
         storedText(stored.description),
         data.amountMsat,
         data.paymentSecret,
@@ -227,7 +245,7 @@ export class InvoiceStore {
     this.#saveParts(stored, partsBefore ?? []);
   }
 
-  #saveParts({ state, data, partSecrets, createdAtMs }: StoredInvoice, partsBefore: readonly InvoicePart[]): void {
+  #saveParts({ data, partSecrets }: StoredInvoice, partsBefore: readonly InvoicePart[]): void {
     const before = new Set(partsBefore.map(htlcKey));
     const now = new Set(data.parts.map(htlcKey));
     for (const part of data.parts)
@@ -239,14 +257,13 @@ export class InvoiceStore {
         part.channelIndex,
         u64(part.id),
       );
-      // These parts were paid. Those of an invoice in another state were failed.
-      if (state === 'settling' || state === 'paid') this.#saveChannel(data.paymentHash, createdAtMs, part.channelIndex);
     }
   }
 
   list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
-    if (page.channelIndex !== undefined) conditions.push([PAID_OVER_CHANNEL, page.channelIndex]);
+    // Most invoices may be paid over one channel. So they are read by time, and only as many as a page has.
+    if (page.channelIndex !== undefined) conditions.push([paidOver('?'), page.channelIndex, page.channelIndex]);
     if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
     const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
@@ -270,15 +287,6 @@ export class InvoiceStore {
     );
   }
 
-  #saveChannel(paymentHash: Uint8Array, createdAtMs: number, channelIndex: number): void {
-    this.#database.run(
-      'INSERT OR IGNORE INTO invoice_channels (channel_index, created_ms, payment_hash) VALUES (?, ?, ?)',
-      channelIndex,
-      createdAtMs,
-      paymentHash,
-    );
-  }
-
   #fromRow(row: InvoiceRow): StoredInvoice {
     return fromRows(
       row,
@@ -289,6 +297,11 @@ export class InvoiceStore {
 
 /** Returns a payment hash as the key of a map. */
 export const hashKey = (paymentHash: Uint8Array): string => hexOf(paymentHash);
+
+const secretsOf = (row: InvoiceRow) => ({
+  paymentHash: row.payment_hash,
+  paymentSecret: row.payment_secret ?? undefined,
+});
 
 function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice {
   const parts = partRows.map((part): InvoicePart => ({
@@ -315,7 +328,7 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     },
     preimage: row.preimage.length === 0 ? undefined : row.preimage,
     partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
-    invoice: row.invoice ?? undefined,
+    invoice: readInvoice(row.invoice, secretsOf(row)),
     description: row.description ?? undefined,
     descriptionHash: row.description_hash ?? undefined,
     price: row.price === null ? undefined : (JSON.parse(row.price) as Conversion),

@@ -237,7 +237,7 @@ export class Invoices {
         if (change !== undefined) this.#options.onMoney?.(change);
         invoice.savedParts = actor.markSaved().data.parts;
       }
-      if (this.#rewritten.delete(invoice)) store.saveText(actor.data.paymentHash, invoice.invoice);
+      if (this.#rewritten.delete(invoice)) store.saveText(actor.data, invoice.invoice);
       if (actor.state === 'open' || actor.isFinished) this.#live.delete(key);
       if (actor.state === 'open') this.#recent.set(key, invoice);
     }

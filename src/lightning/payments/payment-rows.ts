@@ -1,10 +1,9 @@
 import type { PaymentState } from '../../../machines/payment/payment.machine.ts';
 import type { PartOutcome, PaymentFailure, PaymentPart, PaymentPurpose } from '../../../machines/payment/payment.ts';
-import type { Route } from '../../../machines/payment/route.ts';
 import { decodeJson } from '../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
-import type { Finding } from '../routing/liquidity/findings.ts';
-import type { PartSecrets, PaymentSearch, StoredPayment } from './payment-store.ts';
+import { readFindings, readInvoice, readRoute, readSearch } from './compact-texts.ts';
+import type { PartSecrets, StoredPayment } from './payment-store.ts';
 
 /** The tables `payments` and `payment_parts` have these rows. */
 export interface PaymentRow {
@@ -40,7 +39,8 @@ export interface PartRow {
 
 const SECRET_BYTES = 32;
 
-export function paymentFromRows(row: PaymentRow, parts: readonly PartRow[]): StoredPayment {
+export function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): StoredPayment {
+  const parts = partRows.map((part) => partFromRow(part, row.payee));
   return {
     state: row.state,
     data: {
@@ -49,7 +49,7 @@ export function paymentFromRows(row: PaymentRow, parts: readonly PartRow[]): Sto
       amountMsat: row.amount_msat,
       maxAttempts: row.max_attempts,
       deadlineMs: row.deadline_ms,
-      parts: parts.map(partFromRow),
+      parts,
       paymentPreimage: row.preimage ?? undefined,
       failure: row.failure === null ? undefined : (decodeJson(row.failure) as PaymentFailure),
     },
@@ -57,24 +57,23 @@ export function paymentFromRows(row: PaymentRow, parts: readonly PartRow[]): Sto
     tokenId: row.token_id ?? undefined,
     isKeysend: row.is_keysend === 1,
     refundOf: row.refunded_invoice ?? undefined,
-    invoice: row.invoice ?? undefined,
+    invoice: readInvoice(row.invoice, { paymentHash: row.payment_hash }),
     description: row.description ?? undefined,
     createdAtMs: row.created_ms,
     finishedAtMs: row.finished_ms ?? undefined,
-    // A payment that an earlier version stored has no `maxParts`: its parts went one at a time.
-    search: { maxParts: 1, ...(decodeJson(row.search) as Omit<PaymentSearch, 'maxParts'>) },
-    partSecrets: new Map(parts.flatMap((part) => secretsFromRow(part))),
+    search: readSearch(row.search, row.payee, row.amount_msat),
+    partSecrets: new Map(partRows.flatMap((part) => secretsFromRow(part))),
     learnt: new Map(
-      parts.flatMap(({ number, learnt }) => (learnt === null ? [] : [[number, decodeJson(learnt) as Finding[]]])),
+      parts.map(({ number, route }, place) => [number, readFindings(partRows[place]?.learnt ?? '[]', route)]),
     ),
   };
 }
 
-function partFromRow(row: PartRow): PaymentPart {
+function partFromRow(row: PartRow, payee: NodeId): PaymentPart {
   const { number, channel_index: channelIndex, htlc_u64: id } = row;
   return {
     number,
-    route: decodeJson(row.route) as Route,
+    route: readRoute(row.route, payee),
     htlc: channelIndex === null || id === null ? undefined : { channelIndex, id },
     outcome: row.outcome === null ? undefined : (decodeJson(row.outcome) as PartOutcome),
   };

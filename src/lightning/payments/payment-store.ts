@@ -11,11 +11,13 @@ import type { Finding } from '../routing/liquidity/findings.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
 import { Archived } from './archived.ts';
 import { chargeOf, costOf } from './budgets.ts';
+import { endedSearchText, findingsText, invoiceText, routeText } from './compact-texts.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { paymentRecord, probeRecord } from './payment-record.ts';
 import { paymentFromRows, type PartRow, type PaymentRow } from './payment-rows.ts';
 import type { Page, PaymentRecord, PaymentStatus, ProbeRecord, ProbeStatus } from './records.ts';
 import { storedText } from './schema.ts';
+import { TokenCharges } from './token-charges.ts';
 
 /** These secrets are stored with a part until its HTLC ends. */
 export interface PartSecrets {
@@ -79,6 +81,10 @@ export interface ProbeList {
 }
 
 const IN_FLIGHT = 'finished_ms IS NULL';
+const IS_PAYMENT = 'created_ms = ? AND payment_hash = ?';
+const PART_PROGRESS = `channel_index = ?, htlc_u64 = ?, outcome = ?, learnt = ?, shared_secrets = ?, onion_hash = ?
+  WHERE ${IS_PAYMENT} AND number = ?`;
+const NOTHING = new Uint8Array();
 
 const WHERE: Readonly<Record<PaymentStatus, string>> = {
   inFlight: IN_FLIGHT,
@@ -161,7 +167,8 @@ export class PaymentStore {
   save(payment: StoredPayment, before: SavedPayment | undefined): void {
     const { data, tokenId, finishedAtMs } = payment;
     if (before === undefined) this.#insert(payment);
-    else this.#update(payment, before);
+    else this.#update(payment);
+    this.#saveSearch(payment, before);
     for (const part of data.parts) {
       const saved = before?.parts[part.number];
       if (saved === undefined) this.#insertPart(payment, part);
@@ -170,6 +177,27 @@ export class PaymentStore {
     if (finishedAtMs === undefined) return;
     if (tokenId !== undefined) this.charges.add(tokenId, finishedAtMs, chargeOf(payment));
     if (data.purpose === 'probe') this.#forgetOldProbes();
+  }
+
+  /**
+   * Writes the payments above one rowid and up to another in today's form. Setting the rowid makes SQLite delete a row
+   * and insert it again, which frees the pages that it has left.
+   */
+  compact(after: number, upTo: number): void {
+    const sql = 'SELECT * FROM payments WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL';
+    for (const payment of this.#database.all<PaymentRow>(sql, after, upTo).flatMap((row) => this.#fromRow(row) ?? [])) {
+      const { data, invoice, payee } = payment;
+      this.#database.run(
+        'UPDATE payments SET rowid = rowid, invoice = ?, search = ? WHERE payment_hash = ?',
+        invoiceText(invoice, data),
+        endedSearchOf(payment),
+        data.paymentHash,
+      );
+      for (const part of data.parts) {
+        const values = [routeText(part.route, payee), ...progressAndKeyOf(payment, part)];
+        this.#database.run(`UPDATE payment_parts SET rowid = rowid, route = ?, ${PART_PROGRESS}`, ...values);
+      }
+    }
   }
 
   /** Returns what refunds take of the amount that an invoice received: all of them, or only those that have ended. */
@@ -220,7 +248,7 @@ export class PaymentStore {
   }
 
   #insert(payment: StoredPayment): void {
-    const { data, payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs, search } = payment;
+    const { data, payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs } = payment;
     this.#database.run(
       `INSERT OR FAIL INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
          purpose, payee, amount_msat, is_keysend, invoice, description,
@@ -232,47 +260,48 @@ export class PaymentStore {
       payee,
       data.amountMsat,
       isKeysend,
-      invoice,
+      invoiceText(invoice, data),
       storedText(description),
       createdAtMs,
       data.deadlineMs,
       data.maxAttempts,
-      encodeJson(search),
+      endedSearchOf(payment) ?? '',
       tokenId,
       refundOf,
     );
   }
 
-  #update(payment: StoredPayment, before: SavedPayment): void {
-    const { data, search } = payment;
+  #update(payment: StoredPayment): void {
     this.#database.run(
       `UPDATE OR FAIL payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
          search = COALESCE(?, search) WHERE payment_hash = ?`,
       ...progressOf(payment),
-      search === before.search ? undefined : encodeJson(search),
-      data.paymentHash,
+      endedSearchOf(payment),
+      payment.data.paymentHash,
     );
   }
 
+  /** A search has a row of its own while its payment is in flight. A row that shrinks would leave a gap for good. */
+  #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
+    const key = [createdAtMs, data.paymentHash];
+    if (finishedAtMs === undefined) {
+      if (search !== before?.search)
+        this.#database.run('INSERT OR REPLACE INTO payment_searches VALUES (?, ?, ?)', ...key, encodeJson(search));
+    } else if (before !== undefined) this.#database.run(`DELETE FROM payment_searches WHERE ${IS_PAYMENT}`, ...key);
+  }
+
   #insertPart(payment: StoredPayment, part: PaymentPart): void {
-    const secrets = payment.partSecrets.get(part.number);
     this.#database.run(
-      `INSERT INTO payment_parts (channel_index, htlc_u64, outcome, learnt, created_ms, payment_hash, number, route,
-         shared_secrets, onion_hash)
+      `INSERT INTO payment_parts (route, channel_index, htlc_u64, outcome, learnt, shared_secrets, onion_hash, created_ms,
+         payment_hash, number)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      routeText(part.route, payment.payee),
       ...progressAndKeyOf(payment, part),
-      encodeJson(part.route),
-      concat([...(secrets?.sharedSecrets ?? [])]),
-      secrets?.onionHash ?? new Uint8Array(),
     );
   }
 
   #updatePart(payment: StoredPayment, part: PaymentPart): void {
-    this.#database.run(
-      `UPDATE payment_parts SET channel_index = ?, htlc_u64 = ?, outcome = ?, learnt = ?
-         WHERE created_ms = ? AND payment_hash = ? AND number = ?`,
-      ...progressAndKeyOf(payment, part),
-    );
+    this.#database.run(`UPDATE payment_parts SET ${PART_PROGRESS}`, ...progressAndKeyOf(payment, part));
   }
 
   #rowOf(paymentHash: Uint8Array): PaymentRow | undefined {
@@ -285,13 +314,15 @@ export class PaymentStore {
 
   /** Returns undefined if the payment's rows are damaged. */
   #fromRow(row: PaymentRow): StoredPayment | undefined {
+    const key = [row.created_ms, row.payment_hash];
     const parts = this.#database.all<PartRow>(
-      'SELECT * FROM payment_parts WHERE created_ms = ? AND payment_hash = ? ORDER BY number',
-      row.created_ms,
-      row.payment_hash,
+      `SELECT * FROM payment_parts WHERE ${IS_PAYMENT} ORDER BY number`,
+      ...key,
     );
+    const sql = `SELECT search FROM payment_searches WHERE ${IS_PAYMENT}`;
+    const live = row.finished_ms === null ? this.#database.get<Pick<PaymentRow, 'search'>>(sql, ...key) : undefined;
     try {
-      return paymentFromRows(row, parts);
+      return paymentFromRows({ ...row, ...live }, parts);
     } catch (error) {
       if (error instanceof JsonError) return undefined;
       throw error;
@@ -314,69 +345,27 @@ function progressOf(payment: StoredPayment): SqlParameter[] {
   ];
 }
 
-function progressAndKeyOf(payment: StoredPayment, { number, htlc, outcome }: PaymentPart): SqlParameter[] {
-  const learnt = payment.learnt.get(number);
+const endedSearchOf = ({ finishedAtMs, search, data }: StoredPayment): string | undefined =>
+  finishedAtMs === undefined
+    ? undefined
+    : endedSearchText(
+        search,
+        data.parts.map(({ route }) => route),
+      );
+
+/** A part needs its secrets only until it has an outcome, and the hash of its onion only until it has an HTLC. */
+function progressAndKeyOf(payment: StoredPayment, { number, route, htlc, outcome }: PaymentPart): SqlParameter[] {
+  const secrets = payment.partSecrets.get(number);
+  const needed = outcome === undefined ? secrets : undefined;
   return [
-    payment.partSecrets.get(number)?.channelIndex,
+    secrets?.channelIndex,
     htlc && u64(htlc.id),
     outcome && encodeJson(outcome),
-    learnt && encodeJson(learnt),
+    findingsText(payment.learnt.get(number), route),
+    needed === undefined ? NOTHING : concat([...needed.sharedSecrets]),
+    needed === undefined || htlc !== undefined ? NOTHING : needed.onionHash,
     payment.createdAtMs,
     payment.data.paymentHash,
     number,
   ];
-}
-
-/** The payments of a token that ended after `sinceMs` have taken this from its budget. */
-interface Window {
-  readonly sinceMs: number;
-  chargedMsat: Msat;
-}
-
-/**
- * Adds up what finished payments take from the budgets of tokens. Each payment of a token asks for that sum, so it is
- * kept as a sliding window: only the payments that have left the window since are read.
- */
-export class TokenCharges {
-  readonly #database: Database;
-  readonly #windows = new Map<number, Window>();
-
-  constructor(database: Database) {
-    this.#database = database;
-  }
-
-  /** Returns what the payments of a token that ended after `sinceMs` take from its budget. */
-  since(tokenId: number, sinceMs: number): Msat {
-    const last = this.#windows.get(tokenId);
-    const chargedMsat =
-      last === undefined || sinceMs < last.sinceMs
-        ? this.#between(tokenId, sinceMs, Number.MAX_SAFE_INTEGER)
-        : last.chargedMsat - this.#between(tokenId, last.sinceMs, sinceMs);
-    this.#windows.set(tokenId, { sinceMs, chargedMsat });
-    return chargedMsat;
-  }
-
-  /** Counts a payment whose end is being written. Only a failed one, which took nothing, can end a second time. */
-  add(tokenId: number, finishedAtMs: number, chargedMsat: Msat): void {
-    const window = this.#windows.get(tokenId);
-    if (window !== undefined && finishedAtMs > window.sinceMs) window.chargedMsat += chargedMsat;
-  }
-
-  /** Forgets the sums, since they may count payments of a turn that was discarded. */
-  reset(): void {
-    this.#windows.clear();
-  }
-
-  #between(tokenId: number, afterMs: number, untilMs: number): Msat {
-    const sums = this.#database.get<{ charged_msat: Msat | null }>(
-      'SELECT SUM(charged_msat) AS charged_msat FROM payments WHERE token_id = ? AND finished_ms > ? AND finished_ms <= ?',
-      tokenId,
-      afterMs,
-      untilMs,
-    );
-    // Only a budget in total reaches back to archived payments.
-    const isTotal = afterMs === 0 && untilMs > 0;
-    const archivedMsat = isTotal ? new Archived(this.#database).total('charges', tokenId).amountMsat : 0n;
-    return (sums?.charged_msat ?? 0n) + archivedMsat;
-  }
 }

@@ -279,4 +279,21 @@ export const paymentsMigrations: readonly Migration[] = [
     `,
   },
   archivedMigration,
+  {
+    // No statement here reads a table of history, which may have millions of rows.
+    name: 'compact rows',
+    sql: `
+      CREATE TABLE payment_searches (
+        created_ms INTEGER NOT NULL,
+        payment_hash BLOB NOT NULL,
+        search TEXT NOT NULL,
+        PRIMARY KEY (created_ms, payment_hash)
+      ) STRICT;
+      CREATE TABLE compaction (name TEXT PRIMARY KEY, done INTEGER NOT NULL, last INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+      INSERT INTO compaction VALUES
+        ('payments', 0, IFNULL((SELECT MAX(rowid) FROM payments), 0)),
+        ('invoices', 0, IFNULL((SELECT MAX(rowid) FROM invoices), 0)),
+        ('circuits', 0, IFNULL((SELECT MAX(rowid) FROM circuits), 0));
+    `,
+  },
 ];

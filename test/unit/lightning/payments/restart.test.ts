@@ -1,6 +1,8 @@
-// @module-tag long
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
+import { encodeJson } from '../../../../protocols/json.ts';
+// @module-tag long
+import { PaymentStore } from '../../../../src/lightning/payments/payment-store.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
 
 const BALANCE = 100_000_000n;
@@ -118,10 +120,16 @@ describe('a restart that finds a question without its answer', () => {
 
   it('does the same for a payment of its own', () => {
     for (const found of [true, false]) {
+      const save = vi.spyOn(PaymentStore.prototype, 'save');
       const { net, alice, bob } = standing();
       alice.kill();
       alice.database.run("UPDATE payments SET state = 'sending'");
-      alice.database.run(`UPDATE payment_parts SET htlc_u64 = NULL${found ? '' : ", onion_hash = x'00'"}`);
+      const { onionHash } = save.mock.calls.at(-1)![0].partSecrets.get(0)!;
+      save.mockRestore();
+      alice.database.run(
+        'UPDATE payment_parts SET htlc_u64 = NULL, onion_hash = ?',
+        found ? onionHash : Uint8Array.of(0),
+      );
       if (!found) bob.kill();
       alice.boot();
       run(net);
@@ -140,11 +148,14 @@ describe('a restart that finds a question without its answer', () => {
     ];
     const invoice = invoiceAt(net, carol, 1_000_000n);
     bob.kill();
+    const save = vi.spyOn(PaymentStore.prototype, 'save');
     quietly(alice.hub.pay({ invoice }));
     run(net);
+    const search = encodeJson(save.mock.calls[0]![0].search);
+    save.mockRestore();
     expect(alice.hub.listPayments().payments[0]?.failure?.code).toBe('no_route');
     alice.kill();
-    alice.database.run("UPDATE payments SET state = 'routing', finished_ms = NULL, failure = NULL");
+    alice.database.run("UPDATE payments SET state = 'routing', finished_ms = NULL, failure = NULL, search = ?", search);
     bob.boot();
     alice.boot();
     run(net);

@@ -4,8 +4,9 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { CircuitStore } from '../../../../src/lightning/payments/circuit-store.ts';
 import { InvoiceStore } from '../../../../src/lightning/payments/invoice-store.ts';
-import { PaymentStore, TokenCharges } from '../../../../src/lightning/payments/payment-store.ts';
+import { PaymentStore } from '../../../../src/lightning/payments/payment-store.ts';
 import { paymentsMigrations } from '../../../../src/lightning/payments/schema.ts';
+import { TokenCharges } from '../../../../src/lightning/payments/token-charges.ts';
 import { HOUR_MS, totalsMigration } from '../../../../src/lightning/payments/totals-schema.ts';
 
 const STATES = [

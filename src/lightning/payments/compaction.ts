@@ -1,0 +1,48 @@
+/**
+ * Rewrites the payments, invoices and forwards of earlier versions in today's compact form. The node reads both forms, so
+ * this goes on beside its work. Each portion is one transaction, together with the note of how far it has come.
+ */
+import type { Logger } from '../../common/logging.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
+import type { Database } from '../../common/storage/database.ts';
+import { CircuitStore } from './circuit-store.ts';
+import { InvoiceStore } from './invoice-store.ts';
+import { PaymentStore } from './payment-store.ts';
+
+/** The start has the machine to itself for so long. A portion that has failed is tried again after the same time. */
+const DELAY_MS = 30_000;
+const PORTION_ROWS = 200;
+const PAUSE_MS = 50;
+
+const stores = { payments: PaymentStore, invoices: InvoiceStore, circuits: CircuitStore };
+
+/** The rows of a table above the rowid `done` and up to `last` are still to be rewritten. */
+interface Pending {
+  readonly name: keyof typeof stores;
+  readonly done: number;
+  readonly last: number;
+}
+
+export function compactOldRows(database: Database, tasks: Tasks, logger: Logger): void {
+  const next = (): Pending | undefined => database.get('SELECT * FROM compaction WHERE done < last ORDER BY name');
+  const step = (): void => {
+    try {
+      const pending = next();
+      if (pending === undefined) return logger.info({}, 'the history of an earlier version is compact now');
+      const { name, done, last } = pending;
+      const end = Math.min(done + PORTION_ROWS, last);
+      database.transaction(() => {
+        new stores[name](database).compact(done, end);
+        database.run('UPDATE compaction SET done = ? WHERE name = ?', end, name);
+      });
+      const percent = (rowid: number): number => 5 * Math.floor((20 * rowid) / last);
+      if (done === 0 || percent(end) > percent(done))
+        logger.info({ table: name, percent: percent(end), rows: last }, 'compacting the history of an earlier version');
+      tasks.after(PAUSE_MS, step);
+    } catch (error) {
+      logger.warn({ err: error }, 'the history of an earlier version could not be compacted');
+      tasks.after(DELAY_MS, step);
+    }
+  };
+  if (next() !== undefined) tasks.after(DELAY_MS, step);
+}
