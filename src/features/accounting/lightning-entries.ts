@@ -1,7 +1,7 @@
+/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
-/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { PART_FEE_MSAT, PART_MSAT } from '../../lightning/payments/compact-texts.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';

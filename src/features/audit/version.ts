@@ -1,13 +1,13 @@
-import { hasNegotiated } from '../../../machines/channel/features.ts';
-import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
-import { letOthersWork } from '../../common/runtime/other-work.ts';
-import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 /**
  * Chooses the version of an audit file. A reader of version 1 would call a file wrong that names splices or a cold
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, and version 4 for the
  * digests of onions. All other files keep version 1, so that every reader opens them.
  */
+import { hasNegotiated } from '../../../machines/channel/features.ts';
+import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
+import { letOthersWork } from '../../common/runtime/other-work.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { hasStandIn } from '../../lightning/channels/journal-digests.ts';
 import type { ChainedEntry, JournalEvent } from '../../lightning/channels/journal.ts';
 

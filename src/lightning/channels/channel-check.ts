@@ -1,8 +1,8 @@
+/** Checks the stored channels before a node loads them, and repairs a damaged one from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-/** Checks the stored channels before a node loads them, and repairs a damaged one from its journal. */
 import { digestOf } from '../../../protocols/onion/stand-in.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { StorageError } from '../../common/storage/database.ts';

@@ -1,7 +1,7 @@
+/** Finds the onions, error packets and attribution data in what a journal holds, and puts stand-ins in their place. */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
-/** Finds the onions, error packets and attribution data in what a journal holds, and puts stand-ins in their place. */
 import { PACKET_LENGTH } from '../../../protocols/onion/sphinx.ts';
 import { isStandIn, toStandIn } from '../../../protocols/onion/stand-in.ts';
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';

@@ -1,7 +1,7 @@
+/** Reads from payments, invoices and forwards when and in which channels a payment hash was on its way. */
 import { MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { RECENT_FORWARDS } from './hash-search.ts';
-/** Reads from payments, invoices and forwards when and in which channels a payment hash was on its way. */
 import { paidOver } from './invoice-store.ts';
 
 /** Each HTLC of a record was added to the channel within this time, or was in the channel then. */

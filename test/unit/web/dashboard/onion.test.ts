@@ -1,3 +1,4 @@
+/** Compares what the mesh view shows of a payment with the HTLCs on the wire, whose onions each node's key peels. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
@@ -10,7 +11,6 @@ import type { Token } from '../../../../src/api/tokens/token.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { contract } from '../../../../src/features/all/contract.ts';
-/** Compares what the mesh view shows of a payment with the HTLCs on the wire, whose onions each node's key peels. */
 import { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import type { Output } from '../../../../src/web/dashboard/api/types.ts';
 import { satText } from '../../../../src/web/dashboard/lib/text.ts';
