@@ -5,7 +5,6 @@ import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
-/** Finds the payment, receipt or forward to which an HTLC belongs, and when that was booked. */
 import { PART_MSAT } from '../../lightning/payments/compact-texts.ts';
 import { CIRCUIT_COLUMNS, PAID_PART, type CircuitRow } from './lightning-entries.ts';
 

@@ -10,7 +10,7 @@ import { packEntries, unpackEntries } from '../../../../src/lightning/channels/j
 import { hashEntry, type NewEntry } from '../../../../src/lightning/channels/journal.ts';
 import { channelMigrations } from '../../../../src/lightning/channels/schema.ts';
 
-const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
+const hash: fc.Arbitrary<Uint8Array> = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const runs = ['0'.repeat(65), 'a'.repeat(33), '\u000112\u0001', '\u00025\u0002', '\0'];
 const words = fc
   .array(fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('{"$x":"00"}', '{', 'a\nb', '\\', '\ud800', ...runs)))

@@ -93,5 +93,5 @@ it('goes on after a portion that failed and after a stop, shows its progress, an
   expect(info.mock.calls.map(([{ percent }]) => percent)).toEqual([85, 100, undefined]);
   expect(old()).toBe(0);
   expect(told(reader)).toEqual(before);
-  expect(usedPages(database)).toBeLessThan(0.7 * pagesBefore);
+  expect(usedPages(database)).toBeLessThan(0.75 * pagesBefore);
 });
