@@ -51,8 +51,8 @@ export function signedHash(prefix: string, words: Words): Uint8Array {
 function packWords(words: Words, bytes: Uint8Array, offset: number): Uint8Array {
   let held = 0;
   let bits = 0;
-  for (const word of words) {
-    held = (held << 5) | word;
+  for (let at = 0; at < words.length; at++) {
+    held = (held << 5) | (words[at] as number);
     bits += 5;
     if (bits >= 8) bytes[offset++] = held >> (bits -= 8);
   }

@@ -60,7 +60,7 @@ const DICTIONARY = encoder.encode(
 );
 
 /** Entries are short, so a small window compresses as well as a large one and is set up faster. */
-const OPTIONS = { level: 2, windowBits: 13, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
+const OPTIONS = { level: 6, windowBits: 14, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
 
 /** A row of the journal has these columns. Only rows of earlier versions have text or `wire`. */
 export interface PackedEntries {
@@ -73,10 +73,9 @@ export interface PackedEntries {
 export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[]): Uint8Array {
   const raw: string[] = [];
   const lines = entries
-    .map(({ text }) => text)
+    .map(({ text }) => withoutZeros(text))
     .join('\n')
-    .replace(/0{64,}/g, ({ length }) => `${ZEROS_MARK}${length}${ZEROS_MARK}`)
-    .replace(/[0-9a-f]{32,}/g, (hex) => {
+    .replace(/[0-9a-f]{32}[0-9a-f]*/g, (hex) => {
       const length = hex.length >> 1;
       raw.push(hex.slice(0, 2 * length));
       return `${HEX_MARK}${length}${HEX_MARK}${hex.slice(2 * length)}`;
@@ -85,6 +84,21 @@ export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[])
   const { length } = deflated;
   const header = Uint8Array.of(CHAINED, length >>> 24, length >>> 16, length >>> 8, length);
   return joined([header, deflated, ...entries.slice(0, entries.length > 1 ? 1 : 0).map(({ hash }) => hash)]);
+}
+
+const ZEROS = '0'.repeat(64);
+const MORE_ZEROS = /0*/y;
+
+/** A search for the whole run by a regular expression would take several times as long. */
+function withoutZeros(text: string): string {
+  let [result, end] = ['', 0];
+  for (let at = text.indexOf(ZEROS); at !== -1; at = text.indexOf(ZEROS, end)) {
+    MORE_ZEROS.lastIndex = at;
+    MORE_ZEROS.test(text);
+    result += `${text.slice(end, at)}${ZEROS_MARK}${MORE_ZEROS.lastIndex - at}${ZEROS_MARK}`;
+    end = MORE_ZEROS.lastIndex;
+  }
+  return result + text.slice(end);
 }
 
 /** Joins bytes, of which some are given as hex. */

@@ -30,17 +30,19 @@ export const readInvoice = (text: string | null, { paymentHash, paymentSecret }:
   text?.replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
 
 /**
- * A route has its totals, and after each semicolon a hop, whose node is left out if it is the payee. SQL reads the first
+ * A route has its totals, and after each semicolon a hop. The payee's has only its channel and expiry. SQL reads the first
  * two numbers.
  */
 export function routeText({ hops, blindedPath: path, ...route }: Route, payee: NodeId): string {
   const totals = `${route.totalAmountMsat} ${route.totalFeeMsat} ${route.amountMsat} ${route.cltvExpiry} ${route.totalCltvDelta}`;
-  const hopText = ({ shortChannelId, amountToForwardMsat, outgoingCltvExpiry, feeMsat, nodeId }: RouteHop): string =>
-    `;${shortChannelId} ${amountToForwardMsat} ${outgoingCltvExpiry} ${feeMsat}${nodeId === payee ? '' : ` ${nodeId}`}`;
+  function hopText({ shortChannelId, outgoingCltvExpiry, amountToForwardMsat, feeMsat, nodeId }: RouteHop): string {
+    const isPayee = nodeId === payee && amountToForwardMsat === route.amountMsat && feeMsat === 0n;
+    return `;${shortChannelId} ${outgoingCltvExpiry}${isPayee ? '' : ` ${amountToForwardMsat} ${feeMsat} ${nodeId}`}`;
+  }
   return `${totals}${path === undefined ? '' : ` ${path.index} ${path.hiddenHops}`}${hops.map(hopText).join('')}`;
 }
 
-const ROUTE = /^\d+(?: \d+){4}(?: \d+ \d+)?(?:;\d+(?: \d+){3}(?: \w+)?)*$/;
+const ROUTE = /^\d+(?: \d+){4}(?: \d+ \d+)?(?:;\d+ \d+(?: \d+ \d+ \w+)?)*$/;
 
 export function readRoute(text: string, payee: NodeId): Route {
   if (text.startsWith('{')) return decodeJson(text) as Route;
@@ -48,7 +50,7 @@ export function readRoute(text: string, payee: NodeId): Route {
   const [totals = [], ...hops] = text.split(';').map((part) => part.split(' '));
   const [total = '', fee = '', amount = '', expiry, delta, index, hiddenHops] = totals;
   return {
-    hops: hops.map(([id = '', forwarded = '', outgoingExpiry, hopFee = '', nodeId = payee]) => ({
+    hops: hops.map(([id = '', outgoingExpiry, forwarded = amount, hopFee = '0', nodeId = payee]) => ({
       nodeId,
       shortChannelId: BigInt(id),
       amountToForwardMsat: BigInt(forwarded),

@@ -8,6 +8,9 @@ interface SeenOnion extends HtlcLocation {
   readonly cltvExpiry: number;
 }
 
+/** So much of a key tells onions apart. Earlier versions stored all of it. */
+const KEY_BYTES = 16;
+
 /**
  * BOLT 4, "Onion Decryption": remembers the received onions, so that none is accepted twice. An onion is stored with
  * its HTLC, since the channel reports the same HTLC again after a restart. It is kept until the chain has passed that
@@ -41,7 +44,7 @@ export class OnionsSeen {
     for (const { replayKey, channelIndex, id, cltvExpiry } of this.#new.values()) {
       this.#database.run(
         'INSERT INTO onions_seen (replay_key, channel_index, htlc_u64, cltv_expiry) VALUES (?, ?, ?, ?)',
-        replayKey,
+        replayKey.slice(0, KEY_BYTES),
         channelIndex,
         u64(id),
         cltvExpiry,
@@ -58,7 +61,8 @@ export class OnionsSeen {
 
   #stored(replayKey: Uint8Array): HtlcLocation | undefined {
     const row = this.#database.get<{ channel_index: number; htlc_u64: bigint }>(
-      'SELECT channel_index, htlc_u64 FROM onions_seen WHERE replay_key = ?',
+      'SELECT channel_index, htlc_u64 FROM onions_seen WHERE replay_key BETWEEN ? AND ?',
+      replayKey.slice(0, KEY_BYTES),
       replayKey,
     );
     return row && { channelIndex: row.channel_index, id: row.htlc_u64 };
