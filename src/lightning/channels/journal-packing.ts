@@ -60,7 +60,7 @@ const DICTIONARY = encoder.encode(
 );
 
 /** Entries are short, so a small window compresses as well as a large one and is set up faster. */
-const OPTIONS = { level: 6, windowBits: 14, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
+const OPTIONS = { level: 6, windowBits: 13, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
 
 /** A row of the journal has these columns. Only rows of earlier versions have text or `wire`. */
 export interface PackedEntries {
