@@ -8,6 +8,9 @@ interface Window {
   chargedMsat: Msat;
 }
 
+/** A window that was not read for so long is added up anew, since the payments that have left it may be archived. */
+const LONGEST_SLIDE_MS = 3_600_000;
+
 /**
  * Adds up what finished payments take from the budgets of tokens. Each payment of a token asks for that sum, so it is
  * kept as a sliding window: only the payments that have left the window since are read.
@@ -24,7 +27,7 @@ export class TokenCharges {
   since(tokenId: number, sinceMs: number): Msat {
     const last = this.#windows.get(tokenId);
     const chargedMsat =
-      last === undefined || sinceMs < last.sinceMs
+      last === undefined || sinceMs < last.sinceMs || sinceMs - last.sinceMs > LONGEST_SLIDE_MS
         ? this.#between(tokenId, sinceMs, Number.MAX_SAFE_INTEGER)
         : last.chargedMsat - this.#between(tokenId, last.sinceMs, sinceMs);
     this.#windows.set(tokenId, { sinceMs, chargedMsat });

@@ -107,6 +107,19 @@ describe('an archived payment', () => {
     expect(await alice.balance()).toEqual(balance);
   });
 
+  it('leaves the budget of an hour, also if its token was idle meanwhile', async () => {
+    const { mesh, archive, alice, bob } = await cutMesh('idle');
+    const { token } = await alice.createtoken({ can: ['pay'], budgetSat: 300n, per: 'hour' });
+    const app = createClient({ url: alice.url, token });
+    const buy = async () => app.pay({ invoice: (await bob.invoice({ amountMsat: 250_000n })).invoice, maxFeeMsat: 0n });
+    await buy();
+    await mesh.wait(3_700_000);
+    await archive('alice');
+    expect((await alice.payments()).total).toBe(0);
+    expect(await buy()).toMatchObject({ status: 'succeeded' });
+    await expect(buy()).rejects.toMatchObject({ code: 'budget_exceeded' });
+  });
+
   it('leaves its payee with a hash and a label that nobody can use again', async () => {
     const { mesh, archive, alice, bob } = await cutMesh('payee', LINE);
     const carol = mesh.node('carol');
