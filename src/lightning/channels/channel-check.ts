@@ -3,13 +3,13 @@ import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { digestOf } from '../../../protocols/onion/stand-in.ts';
+import { isStandIn } from '../../../protocols/onion/stand-in.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
 import { checksumOf, mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
-import { snapshotWith } from './journal-digests.ts';
+import { snapshotWith, standIn } from './journal-digests.ts';
 import { hashState, rowText } from './journal.ts';
 import { replayChannel } from './replay.ts';
 
@@ -69,8 +69,10 @@ function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
   const replayed = replayChannel(entries);
   if (replayed.ok && replayed.snapshot.data.channelIndex === index) {
     // The journal has only the digests of onions, and the tables of HTLCs have the onions.
-    const packets = new Map(store.htlcs.packets().map((packet) => [hexOf(digestOf(packet)), packet]));
-    return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(digestOf(packet))) ?? packet);
+    // A peer may have sent bytes that look like the stand-in of another packet.
+    const real = store.htlcs.packets().filter((packet) => !isStandIn(packet));
+    const packets = new Map(real.map((packet) => [hexOf(standIn(packet)), packet]));
+    return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);
   }
   throw damagedError(store.path, `neither the row nor the journal of the channel with the index ${index} is sound`);
 }

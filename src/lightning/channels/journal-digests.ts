@@ -9,7 +9,7 @@ import type { JournalEntry, JournalEvent } from './journal.ts';
 
 type Replace = (packet: Uint8Array) => Uint8Array;
 
-const standIn: Replace = (packet) => toStandIn(new Uint8Array(packet));
+export const standIn: Replace = (packet) => toStandIn(new Uint8Array(packet));
 
 /**
  * Returns the packets of a message as views of its bytes (BOLT 2: `update_add_htlc`, `update_fulfill_htlc` and

@@ -5,6 +5,7 @@ import { unknownDetails } from '../../../machines/invoice/rules.ts';
 import { OnionError } from '../../../protocols/onion/errors.ts';
 import { failureCode, type FailureMessage } from '../../../protocols/onion/failures.ts';
 import { onionReplayKey } from '../../../protocols/onion/replay.ts';
+import { isStandIn } from '../../../protocols/onion/stand-in.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
@@ -93,8 +94,9 @@ export class Receiver {
     if (failure !== undefined) this.#fail(location, onion, failure);
   }
 
-  /** Reads the onion of a forward again. */
+  /** Reads the onion of a forward again. A channel that was repaired from its journal may have only a stand-in. */
   #forwardOf(channelIndex: number, htlc: HtlcDetails): ForwardRequest | undefined {
+    if (isStandIn(htlc.onionRoutingPacket)) return undefined;
     const { instruction, sharedSecret, introducedOnionHash } = readOnion(htlc, this.#options.signer);
     if (instruction.type !== 'forward') return undefined;
     return { channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash };

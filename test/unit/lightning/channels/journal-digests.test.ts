@@ -2,11 +2,13 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { digestOf, isStandIn, toStandIn } from '../../../../protocols/onion/stand-in.ts';
+import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
 import { replayChannel } from '../../../../src/lightning/channels/replay.ts';
 import { rechained } from '../../../harness/audit/journal-forger.ts';
 import { SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
+import { quiet, usable } from '../../../harness/endings/endings.ts';
 
 /** Bob holds an HTLC of Alice's, while checkpoints come and another payment ends. */
 async function holding() {
@@ -63,4 +65,44 @@ it('a channel that is repaired from its journal keeps the onions of its HTLCs', 
   options.database.run("UPDATE channels SET row = replace(row, 'toLocalMsat', 'toLocalMsau')");
   expect(checkChannels(channelStore, options.signer)).toEqual([0]);
   expect(channelStore.load(0)).toEqual(sound);
+});
+
+it("a repair does not take a peer's packet that looks like the stand-in of an onion", async () => {
+  const { bob, onion } = await holding();
+  const { channelStore, options } = bob.node;
+  const sound = channelStore.load(0);
+  const attribution = toStandIn(onion.slice()).slice(0, 920);
+  options.database.run("INSERT INTO htlc_attributions VALUES (0, 'offered', 9, ?)", attribution);
+  options.database.run("UPDATE channels SET row = replace(row, 'toLocalMsat', 'toLocalMsau')");
+  expect(checkChannels(channelStore, options.signer)).toEqual([0]);
+  expect(channelStore.load(0)).toEqual(sound);
+});
+
+it('a forward whose onion is lost before it was sent fails, and the others go on', async () => {
+  const mesh = await Mesh.create({ seed: 'lost onions', nodes: ['alice', 'bob', 'carol'] });
+  onTestFinished(() => mesh.end());
+  const [alice, bob, carol] = [mesh.named('alice'), mesh.named('bob'), mesh.named('carol')];
+  await quiet(mesh);
+  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+  await mesh.outcome(mesh.openChannel(bob, carol, 1_000_000n));
+  await quiet(mesh);
+  await mesh.mine(6);
+  await usable(mesh);
+  await mesh.runFor(120_000);
+  // Bob cannot sign the second HTLC before Carol has answered his first signature.
+  bob.loses = (_, to) => to === carol.nodeId;
+  for (const amountMsat of [5_000_000n, 6_000_000n]) {
+    await mesh.outcome(mesh.pay(alice, carol, amountMsat));
+    await mesh.runFor(1_000);
+  }
+  expect(bob.node.channelStore.load(1)!.htlcs.map(({ state }) => state)).toEqual(['SENT_ADD_COMMIT', 'SENT_ADD_HTLC']);
+  bob.crash();
+  bob.database.run('DELETE FROM htlc_onions WHERE channel_index = 0 AND id_u64 = 1');
+  bob.loses = () => false;
+  bob.start();
+  await mesh.runFor(120_000);
+  expect(mesh.problems).toEqual([expect.stringContaining('storage_repaired')]);
+  const { forwards } = bob.node.payments.listForwards();
+  expect(forwards.slice(-2).map(({ status }) => status)).toEqual(['failed', 'settled']);
+  expect([0, 1].map((index) => bob.node.channelStore.load(index)!.htlcs)).toEqual([[], []]);
 });
