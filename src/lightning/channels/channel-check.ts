@@ -41,8 +41,9 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
     if (data.channelIndex !== index) return false;
     ({ localNodeId } = data);
     if (checksum === null && !isLastOfJournal(store, index, row)) return false;
-    // HTLCs have rows of their own, which the peer's signature covers.
-    if (htlcs.length > 0 && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {
+    // HTLCs have rows of their own, which the peer's signatures cover. All of these rows may be lost.
+    const hasHtlcs = htlcs.length > 0 || (data.localSignatures?.htlcSignatures.length ?? 0) > 0;
+    if (hasHtlcs && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {
       const keys = signer.channel(index);
       const localPoint = (number: number): Uint8Array => keys.perCommitmentPoint(number);
       const { context } = channelAt(snapshot, { policy: defaultPolicy, localPoint, emit: () => {} }).getSnapshot();

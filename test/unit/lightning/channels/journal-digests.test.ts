@@ -78,7 +78,10 @@ it("a repair does not take a peer's packet that looks like the stand-in of an on
   expect(channelStore.load(0)).toEqual(sound);
 });
 
-it('a forward whose onion is lost before it was sent fails, and the others go on', async () => {
+it.each([
+  ['its own onion', 1],
+  ['all onions of its channel', 0],
+])('an unsent forward fails after the loss of %s, and a sent one is settled', async (_, firstId) => {
   const mesh = await Mesh.create({ seed: 'lost onions', nodes: ['alice', 'bob', 'carol'] });
   onTestFinished(() => mesh.end());
   const [alice, bob, carol] = [mesh.named('alice'), mesh.named('bob'), mesh.named('carol')];
@@ -90,14 +93,14 @@ it('a forward whose onion is lost before it was sent fails, and the others go on
   await usable(mesh);
   await mesh.runFor(120_000);
   // Bob cannot sign the second HTLC before Carol has answered his first signature.
-  bob.loses = (_, to) => to === carol.nodeId;
+  bob.loses = (_type, to) => to === carol.nodeId;
   for (const amountMsat of [5_000_000n, 6_000_000n]) {
     await mesh.outcome(mesh.pay(alice, carol, amountMsat));
     await mesh.runFor(1_000);
   }
   expect(bob.node.channelStore.load(1)!.htlcs.map(({ state }) => state)).toEqual(['SENT_ADD_COMMIT', 'SENT_ADD_HTLC']);
   bob.crash();
-  bob.database.run('DELETE FROM htlc_onions WHERE channel_index = 0 AND id_u64 = 1');
+  bob.database.run('DELETE FROM htlc_onions WHERE channel_index = 0 AND id_u64 >= ?', firstId);
   bob.loses = () => false;
   bob.start();
   await mesh.runFor(120_000);
