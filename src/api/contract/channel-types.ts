@@ -289,12 +289,10 @@ export const journalEntry = z
     ...withIso({ timeMs: unixMs.meta({ description: "Unix time in milliseconds by the node's clock" }) }),
     event: z.string().meta({ description: "What happened: the name of the peer's message, or of an event" }),
     sent: z.array(z.string()).optional().meta({ description: 'Names of the signed messages that we sent with it' }),
-    wire: hex
-      .optional()
-      .meta({
-        description:
-          "The peer's message. An onion, an error packet or attribution data in it is its SHA256, the byte d1, and zeros.",
-      }),
+    wire: hex.optional().meta({
+      description:
+        "The peer's message. An onion, an error packet or attribution data in it is its SHA256, the byte d1, and zeros.",
+    }),
     decoded: decoded.optional().meta({ description: 'The event or the message by field; present if `decode` was set' }),
     transitions: z
       .record(z.string(), stateValue)
