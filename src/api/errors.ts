@@ -189,7 +189,7 @@ const known: readonly {
   {
     code: /^payment_archived$/,
     kind: 'conflict',
-    hint: 'nothing was sent now; `zgrep <payment hash> archive/*.gz` in the data folder shows the preimage',
+    hint: 'it is never paid twice; `zgrep <payment hash> archive/*.gz` in the data folder shows the preimage',
   },
   { code: /^payee_is_self$/, kind: 'invalid', hint: '`runnel rebalance` moves money between your own channels' },
   { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
@@ -199,7 +199,7 @@ const known: readonly {
   {
     code: /^payment_hash_taken$/,
     kind: 'conflict',
-    hint: '`runnel invoices <payment hash>` shows the other invoice',
+    hint: '`runnel invoices <payment hash>` shows the other invoice, unless it is archived',
   },
   {
     code: /^invoice_settling$/,
@@ -253,7 +253,11 @@ const known: readonly {
     hint: 'repeat the first call as it was, or choose another key for another payment',
   },
   { code: /^(refund_exceeds|return_invoice_used)$/, kind: 'conflict' },
-  { code: /^label_taken$/, kind: 'conflict', hint: '`runnel invoices --label <label>` shows the other invoice' },
+  {
+    code: /^label_taken$/,
+    kind: 'conflict',
+    hint: '`runnel invoices --label <label>` shows the other invoice, unless it is archived',
+  },
   {
     code: /^preimage_missing$/,
     kind: 'invalid',

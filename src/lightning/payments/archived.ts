@@ -39,7 +39,7 @@ export const IN_ARCHIVE = 'in the folder `archive` of the data folder';
 
 export function paymentArchived(hash: Uint8Array): PaymentError {
   const paymentHash = hexOf(hash);
-  const message = `the payment ${paymentHash} has succeeded before, and is not made again: its record is ${IN_ARCHIVE}`;
+  const message = `the payment ${paymentHash} has succeeded before, and its record is ${IN_ARCHIVE}`;
   return new PaymentError('payment_archived', message, { paymentHash });
 }
 
