@@ -24,6 +24,7 @@ import type { HangUps } from '../lightning/channels/hang-ups.ts';
 import type { ChannelAccepter } from '../lightning/channels/opening/channel-accepter.ts';
 import type { ChannelOpener } from '../lightning/channels/opening/channel-opener.ts';
 import type { SpareScript } from '../lightning/channels/opening/spare-script.ts';
+import type { SigningDelay } from '../lightning/channels/signing-delay.ts';
 import type { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
 import type { Splicer } from '../lightning/channels/splicing/splicer.ts';
 import type { Discovery } from '../lightning/discovery/discovery.ts';
@@ -169,6 +170,7 @@ export interface CoreParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly risk: RiskAccount;
   readonly doubts: Doubts;
   readonly hangUps: HangUps;
+  readonly signingDelay: SigningDelay;
   readonly splicer: Splicer;
   readonly spliceChecker: SpliceChecker;
   readonly spliceAlarms: SpliceAlarms;

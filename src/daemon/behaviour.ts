@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import { featureOptionsOf } from '../features/all/contract.ts';
 import type { NodeOptions } from '../features/all/node.ts';
+import { SIGNING_DELAY_MS } from '../lightning/channels/signing-delay.ts';
 import type { configSchema } from './config/schema.ts';
 
 type Config = z.output<typeof configSchema>;
@@ -39,6 +40,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     },
     peerShares: config.jamming,
     journalLimits: config.journal,
+    signingDelayMs: SIGNING_DELAY_MS,
   } satisfies Partial<NodeOptions>;
 }
 

@@ -89,6 +89,8 @@ export interface LightningOptions extends FeatureTerms {
   /** One peer's forwards may take this much of a channel (default `DEFAULT_PEER_SHARES`). */
   readonly peerShares?: PeerShares;
   readonly journalLimits?: JournalLimits;
+  /** See `SigningDelay`. By default no signature waits, since a test's clock may stand still. */
+  readonly signingDelayMs?: number;
   /** The router weighs fees, time and the risk of failure by these (default `DEFAULT_WEIGHTS`). */
   readonly weights?: Weights;
   readonly profile: {

@@ -75,6 +75,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     fundChannel: (channelIndex, request) => opener.fund(channelIndex, request),
     releaseFunding: (channelIndex) => funding.release(channelIndex),
     announce: (channel, shortChannelId, theirs) => announcements.publish(channel, shortChannelId, theirs),
+    delaysSignature: (channel) => parts.signingDelay.holds(channel),
     revoking: (channel) => parts.towers.revoked.revoking(channel),
     abandoning({ data }) {
       if (losesBalance(data)) parts.moneyFeed.add(() => lostChannelEntry(data));
@@ -84,6 +85,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
       pauses.changed(channel);
       resumptions.changed(channel);
       parts.hangUps.changed(channel);
+      parts.signingDelay.changed(channel, htlcs);
       channelChanged(parts, channel, before, htlcs);
       if (htlcs.length > 0) options.whenIdle?.(() => channel.prepareKeys());
     },

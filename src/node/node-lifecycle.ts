@@ -76,6 +76,8 @@ export class NodeLifecycle {
     const parts = this.#parts;
     const reason = new RunnelError('node_stopping', 'the node is stopping');
     parts.tasks.stop(reason);
+    const signing = parts.signingDelay.finish();
+    if (signing !== undefined) await signing;
     parts.follower.stop();
     parts.waking.stop();
     parts.endings.stop();

@@ -9,6 +9,7 @@ import { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import { Doubts } from '../lightning/channels/doubts.ts';
 import { HangUps } from '../lightning/channels/hang-ups.ts';
+import { SigningDelay } from '../lightning/channels/signing-delay.ts';
 import { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
 import { Splicer } from '../lightning/channels/splicing/splicer.ts';
 import { MoneyFeed } from '../lightning/feed/money-feed.ts';
@@ -108,6 +109,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     doubts,
     splicer,
     spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk }),
+    signingDelay: new SigningDelay({ delayMs: options.signingDelayMs ?? 0, clock: options.clock, tasks, dispatcher }),
     hangUps: new HangUps({
       ...channels,
       ...chain,

@@ -182,7 +182,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
 
   endTurn(turn: Turn): void {
     for (const channel of this.#touched.keys()) {
-      if (channel.isReadyToSign)
+      if (channel.isReadyToSign && this.#outbox.world.delaysSignature?.(channel) !== true)
         this.handle({ to: 'channel', channelIndex: channel.index, event: { type: 'turnEnded' } }, turn);
     }
     this.#outbox.endTurn(turn);

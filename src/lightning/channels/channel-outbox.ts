@@ -30,6 +30,8 @@ export interface ChannelWorld {
   announce(channel: LiveChannel, shortChannelId: bigint, remote: AnnouncementSignatures): void;
   /** Unlike the others this is called within the turn, just before the channel gets a `revoke_and_ack`. */
   revoking(channel: LiveChannel): void;
+  /** This is asked at the end of a turn, for a channel that is ready to sign. See `SigningDelay`. */
+  delaysSignature?(channel: LiveChannel): boolean;
   /** This is called within the turn too, when the node gives a channel up. */
   abandoning(channel: LiveChannel): void;
   /**

@@ -1,0 +1,89 @@
+/**
+ * A signature that only acknowledges fulfilled HTLCs keeps the next payment waiting for a round trip, and costs both nodes
+ * a turn. So while payments follow each other closely, it waits a moment for the next one, and they share it.
+ */
+import { isFull } from '../../../machines/channel/commitments/balances.ts';
+import { negotiated } from '../../../machines/channel/context.ts';
+import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
+import type { ChannelTurnEvent } from '../../common/runtime/turn.ts';
+import type { LiveChannel } from './live-channel.ts';
+
+/** This is long enough for an app on the same machine to ask for an invoice, and to pay it. */
+export const SIGNING_DELAY_MS = 25;
+
+export interface SigningDelayOptions {
+  /** With 0, no signature waits. */
+  readonly delayMs: number;
+  readonly clock: Clock;
+  readonly tasks: Tasks;
+  readonly dispatcher: Pick<Dispatcher, 'submit' | 'inTurn'>;
+}
+
+const signing = (channelIndex: number): ChannelTurnEvent => ({
+  to: 'channel',
+  channelIndex,
+  event: { type: 'turnEnded' },
+});
+
+export class SigningDelay {
+  readonly #options: SigningDelayOptions;
+  readonly #fulfilledMs = new WeakMap<LiveChannel, number>();
+  /** The last HTLC of these channels was offered within the delay after another was fulfilled. */
+  readonly #busy = new WeakSet<LiveChannel>();
+  /** These functions cancel the timers of the signatures that wait, by the indexes of their channels. */
+  readonly #waiting = new Map<number, () => void>();
+
+  constructor(options: SigningDelayOptions) {
+    this.#options = options;
+  }
+
+  changed(channel: LiveChannel, htlcs: readonly HtlcChange[]): void {
+    const { clock, delayMs } = this.#options;
+    const offered = htlcs.filter(({ after }) => after?.details.direction === 'offered');
+    if (offered.some(({ before, after }) => before?.removal === undefined && after?.removal?.kind === 'fulfilled'))
+      this.#fulfilledMs.set(channel, clock.now());
+    if (!offered.some(({ before }) => before === undefined)) return;
+    if (clock.now() - (this.#fulfilledMs.get(channel) ?? -Infinity) < delayMs) this.#busy.add(channel);
+    else this.#busy.delete(channel);
+  }
+
+  /** Tells whether a channel that is ready to sign waits with that. It then gets `turnEnded` after the delay. */
+  holds(channel: LiveChannel): boolean {
+    const { delayMs, tasks, dispatcher } = this.#options;
+    const { index } = channel;
+    if (tasks.isStopped || !this.#busy.has(channel) || !onlyAcknowledges(channel)) {
+      this.#waiting.get(index)?.();
+      this.#waiting.delete(index);
+      return false;
+    }
+    const sign = (): void => {
+      this.#waiting.delete(index);
+      dispatcher.submit(signing(index));
+    };
+    if (!this.#waiting.has(index)) this.#waiting.set(index, tasks.after(delayMs, sign));
+    return true;
+  }
+
+  /**
+   * Signs all that waits, before the node stops. A peer would otherwise have to take its fulfilled HTLCs to the chain.
+   * Returns undefined if nothing waits.
+   */
+  finish(): Promise<void> | undefined {
+    const indexes = [...this.#waiting.keys()];
+    if (indexes.length === 0) return undefined;
+    this.#waiting.clear();
+    return this.#options.dispatcher.inTurn((turn) => indexes.map(signing).forEach(turn.dispatch)).catch(() => {});
+  }
+}
+
+/** Nobody waits for such a signature. A failure counts only after it, and a full channel has room only after it. */
+function onlyAcknowledges({ data, htlcs, isUsable }: LiveChannel): boolean {
+  const isNeeded = (['SENT_ADD_HTLC', 'SENT_REMOVE_HTLC', 'SENT_ADD_REVOCATION'] as const).some(
+    (state) => htlcs.inState(state).length > 0,
+  );
+  if (isNeeded || !isUsable || data.feeUpdates.length > 0 || isFull(negotiated(data), htlcs, 'local')) return false;
+  return htlcs.inState('SENT_REMOVE_REVOCATION').every(({ removal }) => removal?.kind === 'fulfilled');
+}
