@@ -167,7 +167,7 @@ export class PaymentStore {
   save(payment: StoredPayment, before: SavedPayment | undefined): void {
     const { data, tokenId, finishedAtMs } = payment;
     if (before === undefined) this.#insert(payment);
-    else this.#update(payment);
+    else this.#update(payment, before);
     this.#saveSearch(payment, before);
     for (const part of data.parts) {
       const saved = before?.parts[part.number];
@@ -271,17 +271,17 @@ export class PaymentStore {
     );
   }
 
-  #update(payment: StoredPayment): void {
+  #update(payment: StoredPayment, before: SavedPayment): void {
     this.#database.run(
       `UPDATE OR FAIL payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
          search = COALESCE(?, search) WHERE payment_hash = ?`,
       ...progressOf(payment),
-      endedSearchOf(payment),
+      endedSearchOf(payment) ?? (payment.search === before.search ? undefined : ''),
       payment.data.paymentHash,
     );
   }
 
-  /** A search has a row of its own while its payment is in flight. A row that shrinks would leave a gap for good. */
+  /** In flight, a payment's `search` is empty, and has a row of its own. A row that shrinks would leave a gap for good. */
   #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
     const key = [createdAtMs, data.paymentHash];
     if (finishedAtMs === undefined) {
@@ -320,7 +320,7 @@ export class PaymentStore {
       ...key,
     );
     const sql = `SELECT search FROM payment_searches WHERE ${IS_PAYMENT}`;
-    const live = row.finished_ms === null ? this.#database.get<Pick<PaymentRow, 'search'>>(sql, ...key) : undefined;
+    const live = row.search === '' ? this.#database.get<Pick<PaymentRow, 'search'>>(sql, ...key) : undefined;
     try {
       return paymentFromRows({ ...row, ...live }, parts);
     } catch (error) {
