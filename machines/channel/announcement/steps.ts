@@ -1,4 +1,5 @@
 import { negotiated } from '../context.ts';
+import { isBeforeEdition } from '../policy.ts';
 import { always, step } from '../stepping.ts';
 import { announcementViolation } from './rules.ts';
 
@@ -13,7 +14,11 @@ export const announcementActions = {
       ? { data: { remoteAnnouncement: undefined } }
       : {},
   ),
-  forgetAnnouncement: always(() => ({ data: { remoteAnnouncement: undefined, saidAnnouncement: false } })),
+  /** A peer that has seen the reorg first may have signed for the new place already, and does not sign again. */
+  forgetAnnouncement: always(({ data: { remoteAnnouncement, shortChannelId }, environment: { policy } }) => {
+    const isKept = remoteAnnouncement?.shortChannelId !== shortChannelId && !isBeforeEdition(4, policy);
+    return { data: { remoteAnnouncement: isKept ? remoteAnnouncement : undefined, saidAnnouncement: false } };
+  }),
   keepAnnouncement: step(
     'announcement_signatures',
     (_context, { shortChannelId, nodeSignature, bitcoinSignature }) => ({

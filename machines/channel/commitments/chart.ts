@@ -1,4 +1,4 @@
-import { and, not, stateIn } from 'xstate';
+import { and, not, or, stateIn } from 'xstate';
 import { answerViolation, isSigningSplice, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
@@ -45,8 +45,15 @@ export const remoteCommitment = channelSetup.createStateConfig({
   },
 });
 
-/** While a splice is signed or aborted, a commitment_signed belongs to the region `funding`. */
-const takesSignatures = and(['takesUpdates', not(isSigningSplice), not(stateIn({ funding: 'aborting' }))]);
+/**
+ * While a splice is signed or aborted, a commitment_signed belongs to the region `funding`. But a peer that has named an
+ * unknown splice may have left it by our lock, and may sign updates before it has our tx_abort.
+ */
+const takesSignatures = and([
+  'takesUpdates',
+  not(isSigningSplice),
+  or([not(stateIn({ funding: 'aborting' })), and(['checksSplices', not('isPaused'), 'signsKnownFunding'])]),
+]);
 const receive = ['receiveCommitment', 'tellRevocationSent'] as const;
 
 export const localCommitment = channelSetup.createStateConfig({

@@ -8,6 +8,11 @@ const at = (state: string): string => `#channel.funding.${state}`;
 const back = at('pending');
 const isEnding = stateIn({ connection: 'refusing' });
 const isDisconnected = and([not(online), not(reestablishing)]);
+/**
+ * A lock in channel_reestablish counts only once that message is answered. The quiescence would otherwise end as it does
+ * offline, and the removals that it held back would be signed without being sent.
+ */
+const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSplices']))]);
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
@@ -244,7 +249,7 @@ export const funding = channelSetup.createStateConfig({
             '(BOLT 2, "The tx_abort Message")',
           always: [
             { guard: isEnding, target: back },
-            { guard: or(['isLastSpliceConfirmed', 'isLockedByBoth']), target: back, actions: 'endQuiescence' },
+            { guard: or(['isLastSpliceConfirmed', isLockedInTime]), target: back, actions: 'endQuiescence' },
             ...lockWhenDeep,
           ],
           on: {

@@ -1,8 +1,9 @@
-/** These are the rules for splices in BOLT 2, "Message Retransmission". */
 import { equals } from 'uint8arrays/equals';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
+/** These are the rules for splices in BOLT 2, "Message Retransmission". */
+import type { ChannelEvent } from '../events.ts';
 import { step, type Guards } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
 import { knowsSplicing, spliceNamed, splicesOf } from './fundings.ts';
@@ -90,7 +91,15 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   };
 }
 
+/** Tells whether the peer's signatures are for a funding that this node has. A batch is never for another. */
+function signsKnownFunding(data: ChannelData, event: ChannelEvent): boolean {
+  if (event.type !== 'commitment_signed') return event.type === 'start_batch';
+  const { fundingTxid } = event;
+  return [data, ...splicesOf(data)].some(({ funding }) => funding && fundingTxid && equals(funding.txid, fundingTxid));
+}
+
 export const reestablishingGuards = {
+  signsKnownFunding: ({ context, event }) => signsKnownFunding(context.data, event),
   lacksOurCommitment: ({ context, event }) =>
     event.type === 'message' &&
     event.message.type === 'channel_reestablish' &&

@@ -105,6 +105,10 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   if (data.confirmation === undefined) return "no block holds the channel's funding yet";
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'a block holds the pending splice already';
+  // A reorg has removed a splice that a block showed first. With a further attempt, each side could name another one as
+  // `next_funding`, which fails the channel (BOLT 2, "Message Retransmission").
+  if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
+    return 'the signatures of the pending splice have not all arrived: reconnect first';
   if (splices.length > MAX_REPLACEMENTS) return `a splice can be replaced at most ${MAX_REPLACEMENTS} times`;
   if ((data.abortedSplices?.length ?? 0) >= MAX_ABORTED_SPLICES)
     return `${MAX_ABORTED_SPLICES} splices of this channel were aborted while they were signed, so it takes no more`;

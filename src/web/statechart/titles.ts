@@ -189,7 +189,8 @@ export const phrases: ByChart = {
     fundingChanged: 'new funding',
     hasLatestCommitment: '',
     'in funding.locked': 'splice locked',
-    'takesUpdates and not in funding.signing and not in funding.aborting and startsBatch': '',
+    'takesUpdates and not in funding.signing and (not in funding.aborting or (checksSplices and not isPaused and signsKnownFunding)) and startsBatch':
+      '',
     'not (in connection.online and takesUpdates)': 'link ends',
     splice: 'we splice',
     abortSplice: 'we give up',
@@ -216,7 +217,8 @@ export const phrases: ByChart = {
     'in connection.refusing': 'channel ends',
     signsFirst: 'we sign first',
     hasFaultyWitnesses: 'faulty',
-    'isLastSpliceConfirmed or isLockedByBoth': 'a block decides',
+    'isLastSpliceConfirmed or (isLockedByBoth and not (in connection.reestablishing and checksSplices))':
+      'a block decides',
     hasNoSplice: 'no splice left',
     'in connection.refusing and isSpliceConfirmed': 'closing on it',
     'isLockedByBoth and not in connection.refusing': 'locked by both',
