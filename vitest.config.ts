@@ -13,6 +13,7 @@ const setupFiles = [
   ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
   ...(process.env.RUNNEL_CHAIN === 'p2p' ? ['test/harness/chain/on-p2p.ts'] : []),
   ...(process.env.RUNNEL_FIRST_RUN ? ['test/harness/first-run/hooks.ts'] : []),
+  ...(process.env.RUNNEL_TRANSITIONS ? ['test/harness/channel/taken.ts'] : []),
   ...(process.env.RUNNEL_REPLAY === '1' ? ['test/harness/failover/with-replay.ts'] : []),
 ];
 

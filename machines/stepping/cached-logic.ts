@@ -72,7 +72,10 @@ function makeLogic(machine: AnyStateMachine): AnyStateMachine {
     return macrostep.settle();
   }
 
-  return Object.assign(Object.create(machine), { transition, getInitialSnapshot });
+  // A restored snapshot comes from `resolveState`, and is whole. XState would search each byte of its context for actors.
+  const restoreSnapshot = (snapshot: AnyMachineSnapshot): AnyMachineSnapshot => snapshot;
+
+  return Object.assign(Object.create(machine), { transition, getInitialSnapshot, restoreSnapshot });
 }
 
 /** Takes an actor through one event, and through the eventless transitions and raised events that follow from it. */

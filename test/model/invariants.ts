@@ -29,7 +29,7 @@ const FORMAT = 'anchors';
  * A side's latest commitment, folded here from the HTLCs' states and the table of `htlc-facts`: seen from its owner.
  * `data` is the party's channel on one of its fundings.
  */
-export function latestSpec(party: Party, side: Side, data: ChannelData = party.data): CommitmentSpec {
+export function latestSpec(party: Pick<Party, 'actor'>, side: Side, data: ChannelData): CommitmentSpec {
   const { htlcs } = party.actor.getSnapshot().context;
   const balance = { local: data.toLocalMsat, remote: data.toRemoteMsat };
   const standing: CommitmentHtlc[] = [];
@@ -54,7 +54,7 @@ export function latestSpec(party: Party, side: Side, data: ChannelData = party.d
   };
 }
 
-const inOrder = (spec: CommitmentSpec): CommitmentSpec => ({
+export const inOrder = (spec: CommitmentSpec): CommitmentSpec => ({
   ...spec,
   htlcs: [...spec.htlcs].sort((a, b) => a.direction.localeCompare(b.direction) || Number(a.id - b.id)),
 });
@@ -67,6 +67,27 @@ const buildOf = ({ parameters, commitmentNumber, keys, spec }: CommitmentRequest
 
 const keyOf = ({ parameters, commitmentNumber }: CommitmentRequest): string =>
   `${hexOf(parameters.fundingTxid)} ${commitmentNumber}`;
+
+/** Both commitments on one funding are what the HTLCs' states say, and add up to its capacity. */
+export function expectBalanced(party: Pick<Party, 'name' | 'actor'>, data: ChannelData): void {
+  const { htlcs } = party.actor.getSnapshot().context;
+  for (const side of ['local', 'remote'] as const) {
+    const spec = latestSpec(party, side, data);
+    assert.equal(
+      text(commitmentSpec(data, htlcs, side, 'latest')),
+      text(spec),
+      `${party.name}'s view of the ${side} commitment`,
+    );
+    for (const version of [spec, commitmentSpec(data, htlcs, side, 'next')]) {
+      assert.ok(version.toLocalMsat >= 0n && version.toRemoteMsat >= 0n, `${party.name} sees a negative balance`);
+      const total = version.htlcs.reduce(
+        (sum, { amountMsat }) => sum + amountMsat,
+        version.toLocalMsat + version.toRemoteMsat,
+      );
+      assert.equal(total, data.fundingSatoshis * 1000n, `${party.name} sees the ${side} commitment out of balance`);
+    }
+  }
+}
 
 interface Signed {
   readonly txid: string;
@@ -90,7 +111,7 @@ export class Invariants {
   check(party: Party, other: Party, before: Party['data']): void {
     const { data } = party;
     if (data.remote === undefined) return;
-    for (const channel of onEachFunding(negotiated(data))) this.#balanced(party, channel);
+    for (const channel of onEachFunding(negotiated(data))) expectBalanced(party, channel);
     for (const number of ['localCommitmentNumber', 'remoteCommitmentNumber', 'remoteRevocations'] as const) {
       assert.ok(data[number] >= before[number] && data[number] <= before[number] + 1, `${number} counts up by one`);
     }
@@ -132,27 +153,6 @@ export class Invariants {
         assert.equal(text(local.spec), text(remote.spec));
         assert.deepEqual(buildOf(local).txid, buildOf(remote).txid);
         assert.equal(myChannel.toLocalMsat, theirChannel.toRemoteMsat);
-      }
-    }
-  }
-
-  /** Both commitments on one funding are what the HTLCs' states say, and add up to its capacity. */
-  #balanced(party: Party, data: ChannelData): void {
-    const { htlcs } = party.actor.getSnapshot().context;
-    for (const side of ['local', 'remote'] as const) {
-      const spec = latestSpec(party, side, data);
-      assert.equal(
-        text(commitmentSpec(data, htlcs, side, 'latest')),
-        text(spec),
-        `${party.name}'s view of the ${side} commitment`,
-      );
-      for (const version of [spec, commitmentSpec(data, htlcs, side, 'next')]) {
-        assert.ok(version.toLocalMsat >= 0n && version.toRemoteMsat >= 0n, `${party.name} sees a negative balance`);
-        const total = version.htlcs.reduce(
-          (sum, { amountMsat }) => sum + amountMsat,
-          version.toLocalMsat + version.toRemoteMsat,
-        );
-        assert.equal(total, data.fundingSatoshis * 1000n, `${party.name} sees the ${side} commitment out of balance`);
       }
     }
   }

@@ -40,25 +40,27 @@ const command = (party: Party, contribution: Contribution, feeratePerKw: number)
   locktime: 120,
 });
 
-/** The party asks to add a positive amount from its coin, or to pay a negative one out. */
-export function askToSplice(party: Party, amountSat: bigint, feeratePerKw = 1_000): void {
+/** Returns the command that adds a positive amount from the party's coin, or pays a negative one out. */
+export function spliceCommand(party: Party, amountSat: bigint, feeratePerKw = 1_000): SpliceCommand {
   if (amountSat < 0n)
-    return party.send(
-      command(party, spliceOut({ script: ELSEWHERE, amountSat: -amountSat }, feeratePerKw), feeratePerKw),
-    );
+    return command(party, spliceOut({ script: ELSEWHERE, amountSat: -amountSat }, feeratePerKw), feeratePerKw);
   const deposit = depositOf(party);
   const { script, value } = deposit.outs[0]!;
   const path = { chain: 0, index: 0 } as const;
   const inputs = [{ txid: deposit.getHash(), outputIndex: 0, amountSat: value, script, path }];
   const feeSat = feeFor(weightOf({ inputs, outputs: [{ script, amountSat: 0n }] }), feeratePerKw);
   const outputs = [{ script, amountSat: value - amountSat - feeSat }];
-  party.send(command(party, { amountSat, inputs, outputs }, feeratePerKw));
+  return command(party, { amountSat, inputs, outputs }, feeratePerKw);
 }
 
-export function askToReplace(party: Party, feeratePerKw: number): void {
-  const { contribution } = party.data.splices!.at(-1)!;
-  party.send(command(party, replacementOf(contribution, feeratePerKw, 354n), feeratePerKw));
-}
+export const replacementCommand = (party: Party, contribution: Contribution, feeratePerKw: number): SpliceCommand =>
+  command(party, replacementOf(contribution, feeratePerKw, 354n), feeratePerKw);
+
+export const askToSplice = (party: Party, amountSat: bigint, feeratePerKw?: number): void =>
+  party.send(spliceCommand(party, amountSat, feeratePerKw));
+
+export const askToReplace = (party: Party, feeratePerKw: number): void =>
+  party.send(replacementCommand(party, party.data.splices!.at(-1)!.contribution, feeratePerKw));
 
 /** The party sees one of its pending splices at a depth. */
 export function seeSplice(party: Party, depth: number, txid = party.data.splices!.at(-1)!.funding.txid): void {

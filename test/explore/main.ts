@@ -1,0 +1,100 @@
+/** Reads the arguments of `scripts/explore`, whose help explains them. */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { z } from 'zod';
+import { Explorer, NAMES, Violation } from './explorer.ts';
+import { mutate } from './mutate.ts';
+import { untakenIn } from './untaken.ts';
+import { auditFiles, stepWords } from './witness.ts';
+import { worlds, type Bounds } from './worlds.ts';
+
+const PROGRESS_MS = 10_000;
+const number = (value: number): string => value.toLocaleString('en-US');
+
+const count = z.int().min(0);
+const someBounds = z
+  .strictObject({
+    opens: z.boolean(),
+    announces: z.boolean(),
+    isZeroConf: z.boolean(),
+    htlcs: z.tuple([count.max(3), count.max(3)]),
+    feeUpdates: count,
+    close: z.enum(['legacy', 'simple']),
+    splices: count,
+    reorgs: count,
+    interruptions: count.or(z.literal('any').transform(() => Infinity)),
+  })
+  .partial();
+
+function refuse(message: string): never {
+  console.error(`${message} (see scripts/explore --help)`);
+  process.exit(2);
+}
+
+function readArguments() {
+  const text = { type: 'string' } as const;
+  const options = { small: { type: 'boolean' }, bounds: text, out: text, untaken: text, mutate: text } as const;
+  try {
+    const { values, positionals } = parseArgs({ options, allowPositionals: true });
+    return {
+      ...values,
+      names: positionals,
+      changes: someBounds.parse(JSON.parse(values.bounds ?? '{}')) as Partial<Bounds>,
+    };
+  } catch (error) {
+    if (error instanceof SyntaxError) refuse(`--bounds takes JSON: ${error.message}`);
+    return refuse(error instanceof z.ZodError ? `--bounds: ${z.prettifyError(error)}` : (error as Error).message);
+  }
+}
+
+const { names, small, changes, out = '.', untaken, mutate: seed } = readArguments();
+const fromCaller = (path: string): string => resolve(process.env.RUNNEL_CALLER ?? '.', path);
+
+function report(name: string, bounds: Bounds, { message, steps }: Violation): void {
+  console.log(`${name}: ${message}\n\nA shortest way there:`);
+  for (const [at, step] of steps.entries()) console.log(`${String(at + 1).padStart(4)}. ${stepWords(step)}`);
+  const [files, folder] = [auditFiles(bounds, steps), fromCaller(out)];
+  mkdirSync(folder, { recursive: true });
+  for (const end of NAMES) {
+    if (files[end] === undefined) continue;
+    writeFileSync(join(folder, `${name}-${end}.audit`), files[end]);
+    console.log(`Play it with: scripts/runnel audit view ${join(folder, `${name}-${end}.audit`)}`);
+  }
+}
+
+function explore(name: string, bounds: Bounds): void {
+  const explorer = new Explorer(bounds);
+  const startMs = performance.now();
+  let toldMs = startMs;
+  try {
+    const { states, steps, endStates } = explorer.run((doing, done) => {
+      if (performance.now() < toldMs + PROGRESS_MS) return;
+      toldMs = performance.now();
+      console.error(`${name}: ${number(done)} of ${number(explorer.counts.states)} states ${doing}`);
+    });
+    const seconds = Math.round((performance.now() - startMs) / 1_000);
+    console.log(
+      `${name}: all checks hold in ${number(states)} states and ${number(steps)} steps (${number(endStates)} states of single ends), ${seconds} s`,
+    );
+  } catch (error) {
+    if (!(error instanceof Violation)) throw error;
+    report(name, bounds, error);
+    process.exitCode = 1;
+  }
+}
+
+function listUntaken(file: string): void {
+  if (!existsSync(file)) refuse(`There is no file ${file}. Run tests with RUNNEL_TRANSITIONS=${file} first`);
+  const { all, untaken: ids } = untakenIn(file);
+  console.log([...ids, `${ids.length} of ${all.length} transitions were never taken.`].join('\n'));
+}
+
+if (seed !== undefined) console.log(mutate(seed));
+else if (untaken !== undefined) listUntaken(fromCaller(untaken));
+else {
+  const unknown = names.find((name) => !Object.hasOwn(worlds, name));
+  if (unknown !== undefined) refuse(`There is no world ${unknown}. Choose from ${Object.keys(worlds).join(', ')}`);
+  for (const name of names.length > 0 ? names : Object.keys(worlds))
+    explore(name, { ...worlds[name]![small ? 'small' : 'full'], ...changes });
+}
