@@ -4,7 +4,7 @@ import { checkFiles } from '../../src/web/viewer/check-files.ts';
 import { FileJournal } from '../../src/web/viewer/file-journal.ts';
 import { Explorer, Violation } from './explorer.ts';
 import { auditFiles, stepWords } from './witness.ts';
-import { worlds } from './worlds.ts';
+import { worlds, type Bounds } from './worlds.ts';
 
 describe('every state within the small bounds', { tags: 'long', timeout: 300_000 }, () => {
   it.each(Object.keys(worlds))('keeps the rules in the world %s', (name) => {
@@ -13,7 +13,7 @@ describe('every state within the small bounds', { tags: 'long', timeout: 300_000
 });
 
 /** Returns what the explorer finds while a guard of the chart always has this value. */
-function violationWith(guard, value, bounds) {
+function violationWith(guard: 'revokedLast' | 'isDrained', value: boolean, bounds: Bounds) {
   const { guards } = channelMachine.implementations;
   const right = guards[guard];
   guards[guard] = () => value;
