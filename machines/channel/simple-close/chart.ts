@@ -5,34 +5,43 @@ import { channelSetup } from '../setup.ts';
 
 const SECTION = '(BOLT 2, "Closing Negotiation: closing_complete and closing_sig")';
 const SIGNED = '#channel.lifecycle.closing.simple';
+const isLegacy = { guard: not('closesSimply') } as const;
 
-/** The peer's closes are signed in every state. They do not change what this node waits for. */
-const signTheirs = (state: 'ready' | 'proposed') =>
-  [{ guard: 'asksTooOften' }, refuse, { target: `${SIGNED}.${state}`, actions: 'signClose' }] as const;
-
-/** Our own `closing_complete` goes through these states, before and after the first close is signed. */
-const proposing = {
-  ready: channelSetup.createStateConfig({
-    description: `No closing_complete of this node waits for an answer. It sends one if it is to pay a fee. ${SECTION}`,
-    always: { guard: and([online, 'owesClose']), target: 'proposed', actions: 'proposeClose' },
-    on: { closing_complete: signTheirs('ready') },
-  }),
-  proposed: channelSetup.createStateConfig({
-    description: `This node sent closing_complete. It sends no other before the peer's closing_sig. ${SECTION}`,
-    on: {
-      closing_complete: signTheirs('proposed'),
-      closing_sig: [refuse, { target: `${SIGNED}.ready`, actions: 'completeClose' }],
-      warning: { guard: 'refusesFee', actions: 'noteRefusedFee' },
-    },
-  }),
-  resuming: channelSetup.createStateConfig({
-    description: `The connection is new. The peer has to repeat its shutdown, which may name another script. ${SECTION}`,
-    on: {
-      shutdown: [{ guard: not('closesSimply') }, refuse, { target: 'ready', actions: 'receiveShutdown' }],
-      closing_complete: signTheirs('ready'),
-    },
-  }),
-};
+/**
+ * Our own `closing_complete` goes through these states, before and after the first close is signed. The peer's closes are
+ * signed in each of them, and do not change what this node waits for.
+ */
+function proposing(isSigned: boolean) {
+  const onceSigned = <Transition>(transition: Transition): Transition[] => (isSigned ? [transition] : []);
+  const signTheirs = (state: 'ready' | 'proposed') =>
+    [
+      ...onceSigned({ guard: 'asksTooOften' } as const),
+      refuse,
+      { target: `${SIGNED}.${state}`, actions: 'signClose' },
+    ] as const;
+  return {
+    ready: channelSetup.createStateConfig({
+      description: `No closing_complete of this node waits for an answer. It sends one if it is to pay a fee. ${SECTION}`,
+      always: { guard: and([online, 'owesClose']), target: 'proposed', actions: 'proposeClose' },
+      on: { closing_complete: signTheirs('ready') },
+    }),
+    proposed: channelSetup.createStateConfig({
+      description: `This node sent closing_complete. It sends no other before the peer's closing_sig. ${SECTION}`,
+      on: {
+        closing_complete: signTheirs('proposed'),
+        closing_sig: [refuse, { target: `${SIGNED}.ready`, actions: 'completeClose' }],
+        warning: { guard: 'refusesFee', actions: 'noteRefusedFee' },
+      },
+    }),
+    resuming: channelSetup.createStateConfig({
+      description: `The connection is new. The peer has to repeat its shutdown, which may name another script. ${SECTION}`,
+      on: {
+        shutdown: [...onceSigned(isLegacy), refuse, { target: 'ready', actions: 'receiveShutdown' }],
+        closing_complete: signTheirs('ready'),
+      },
+    }),
+  };
+}
 
 const resume = { target: '.resuming', actions: ['restartSigning', 'sendShutdown'] } as const;
 
@@ -50,9 +59,9 @@ export const signingClose = channelSetup.createStateConfig({
     ...meanwhile,
     ...closingEstimate,
     answerOverdue: { guard: 'isProposalOverdue', actions: 'volunteer' },
-    reestablished: [{ guard: not('closesSimply'), target: 'negotiatingClose', actions: 'sendShutdown' }, resume],
+    reestablished: [{ ...isLegacy, target: 'negotiatingClose', actions: 'sendShutdown' }, resume],
   },
-  states: proposing,
+  states: proposing(false),
 });
 
 export const simple = channelSetup.createStateConfig({
@@ -69,5 +78,5 @@ export const simple = channelSetup.createStateConfig({
     restored: { actions: ['rebroadcastFunding', 'rebroadcastCloses'] },
     reestablished: resume,
   },
-  states: proposing,
+  states: proposing(true),
 });

@@ -16,9 +16,12 @@ const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSp
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
-/** The initiator of a quiescence may propose a splice or its replacement. `termsViolation` says which is due. */
+/** A replacement needs a pending splice, and a new splice needs that there is none: see `termsViolation`. */
+const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
+
+/** The initiator of a quiescence may propose a splice or its replacement. */
 const proposal = [
-  { guard: and([isResponder, 'breaksRule']), actions: answerViolation },
+  refuseProposal,
   { guard: and([isResponder, 'declinesSplice']), target: at('aborting'), actions: 'sendAbort' },
   { guard: isResponder, target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] },
 ] as const;
@@ -36,8 +39,6 @@ const atRest = {
     target: at('negotiating.requested'),
     actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
   },
-  splice_init: proposal,
-  tx_init_rbf: proposal,
   tx_abort: [
     { guard: and(['takesUpdates', or([isInitiator, isResponder])]), actions: ['echoAbort', 'endQuiescence'] },
     { guard: and(['takesUpdates', not('hasEchoedAbort')]), actions: ['echoAbort', 'noteEcho'] },
@@ -78,7 +79,8 @@ const unsigned = {
   always: { guard: isEnding, target: back, actions: 'dropUnsigned' },
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
-    // A peer that is away gets the tx_abort when it names the attempt in channel_reestablish.
+    // Only journals of earlier versions have this event here. A peer that was away got the tx_abort when it named the
+    // attempt in channel_reestablish.
     abortSplice: [
       { guard: online, ...abortUnsigned },
       { target: back, actions: 'dropUnsigned' },
@@ -120,6 +122,8 @@ export const funding = channelSetup.createStateConfig({
       description: 'The channel has one funding. (BOLT 2, "Channel Splicing")',
       on: {
         ...atRest,
+        splice_init: proposal,
+        tx_init_rbf: refuseProposal,
         fundingDepth: {
           guard: 'isUnlockedSpliceRemoved',
           target: 'pending',
@@ -293,7 +297,7 @@ export const funding = channelSetup.createStateConfig({
         { guard: and(['isLockedByBoth', not(isEnding)]), target: 'locked' },
         ...lockWhenDeep,
       ],
-      on: atRest,
+      on: { ...atRest, splice_init: refuseProposal, tx_init_rbf: proposal },
     },
     locked: {
       description:

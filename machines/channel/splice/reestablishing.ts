@@ -1,8 +1,8 @@
+/** These are the rules for splices in BOLT 2, "Message Retransmission". */
 import { equals } from 'uint8arrays/equals';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
-/** These are the rules for splices in BOLT 2, "Message Retransmission". */
 import type { ChannelEvent } from '../events.ts';
 import { step, type Guards } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
