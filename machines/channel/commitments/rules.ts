@@ -8,7 +8,7 @@ import { isUncommitted, isUnsigned } from '../../htlc/htlc-states.ts';
 import { isAwaitingRevocation, negotiated, type ChannelContext } from '../context.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import { isFirstEdition } from '../policy.ts';
-import { hasDeferredLock, onSplice, violationOnAnyFunding } from '../splice/fundings.ts';
+import { hasDeferredLock, lockedSplice, onSplice, violationOnAnyFunding } from '../splice/fundings.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, firstViolation, must, refused, type Verdict } from '../violation.ts';
 import { batchViolation, isBatchIncomplete, signaturesFor, startsBatch } from './batches.ts';
@@ -22,6 +22,10 @@ function commitmentViolation(
   if (data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
+  // A splice that both have locked stays incomplete only while our tx_abort awaits its answer. A signature for it alone
+  // would leave the other fundings in the row without valid ones. The end of the connection completes the splice.
+  if (lockedSplice(data) !== undefined)
+    return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
   const splice = data.splices?.at(-1);
   if (splice !== undefined && splice.localSignatures === undefined) {
     // The first signature on a splice is for our present commitment (BOLT 2, "The commitment_signed Message").
