@@ -31,7 +31,7 @@ const confirmed = { guard: not('isUnconfirmed'), target: 'shallow' } as const;
 export const announcement = channelSetup.createStateConfig({
   description: 'Does the chain know the channel, and does the network? (BOLT 7, "The announcement_signatures Message")',
   initial: 'shallow',
-  // A reorg removed the funding transaction. The signatures name its old place in the chain, so they are worthless now
+  // A reorg removed the funding transaction. The signatures name its place in the chain, so they are exchanged anew
   // (BOLT 7, "The announcement_signatures Message").
   on: { fundingDepth: { guard: 'isUnfunded', target: '.shallow', actions: 'forgetAnnouncement' } },
   states: {

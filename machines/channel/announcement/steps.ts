@@ -14,11 +14,13 @@ export const announcementActions = {
       ? { data: { remoteAnnouncement: undefined } }
       : {},
   ),
-  /** A peer that has seen the reorg first may have signed for the new place already, and does not sign again. */
-  forgetAnnouncement: always(({ data: { remoteAnnouncement, shortChannelId }, environment: { policy } }) => {
-    const isKept = remoteAnnouncement?.shortChannelId !== shortChannelId && !isBeforeEdition(4, policy);
-    return { data: { remoteAnnouncement: isKept ? remoteAnnouncement : undefined, saidAnnouncement: false } };
-  }),
+  /**
+   * The peer's signatures stay until `forgetBadAnnouncement` checks them. A peer that has seen the reorg first may have
+   * signed for the new place already, which may also be the old one, and does not sign again.
+   */
+  forgetAnnouncement: always(({ environment: { policy } }) => ({
+    data: { saidAnnouncement: false, ...(isBeforeEdition(4, policy) && { remoteAnnouncement: undefined }) },
+  })),
   keepAnnouncement: step(
     'announcement_signatures',
     (_context, { shortChannelId, nodeSignature, bitcoinSignature }) => ({

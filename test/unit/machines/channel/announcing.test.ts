@@ -74,6 +74,15 @@ describe('announcement_signatures (BOLT 7)', () => {
     expect(pair.alice.outbox.map((bytes) => decodeMessage(bytes).type)).toEqual(['announcement_signatures']);
   });
 
+  it('outlast a reorg that the peer saw first, if the funding comes back to the same place', () => {
+    const pair = normal(5);
+    for (const party of [pair.bob, pair.alice]) {
+      for (const depth of [0, 1, 6]) party.send(fundingDepth(pair, depth));
+      pair.settle();
+    }
+    expect([pair.alice.state('announcement'), pair.bob.state('announcement')]).toEqual(['announced', 'announced']);
+  });
+
   it('that came early and turn out wrong are forgotten, and the right ones are taken later', () => {
     const pair = normal(5);
     const theirs = signaturesOf(pair, 'bob');
