@@ -9,6 +9,7 @@ import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { hasCommitments, lifecycleOf } from '../../machines/channel/lifecycle.ts';
+import { areSameTerms } from '../../machines/channel/simple-close/rules.ts';
 import { onEachFunding, spliceNamed } from '../../machines/channel/splice/fundings.ts';
 import type { CommitmentSpec } from '../../machines/commitment/spec.ts';
 import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
@@ -93,7 +94,8 @@ export function expectPaidOut(data: ChannelData, close: Transaction, paysFee: bo
   const paidTo = (wanted: Uint8Array): bigint => close.outs.find(({ script }) => equals(script, wanted))?.value ?? 0n;
   const [local, remote] = [paidTo(data.localShutdownScript), paidTo(data.remoteShutdownScript!)];
   assert.equal(paysFee ? remote : local, (paysFee ? data.toRemoteMsat : data.toLocalMsat) / 1_000n);
-  assert.ok(data.fundingSatoshis - local - remote < 5_000n, 'a close pays more than a fee');
+  const feeSat = data.fundingSatoshis - local - remote;
+  assert.ok(feeSat > 0n && feeSat < 5_000n, `a close leaves ${feeSat} sat as its fee`);
 }
 
 const rowIn = ({ htlcs }: ChannelSnapshot, direction: string, id: bigint): HtlcRow | undefined =>
@@ -114,6 +116,7 @@ export function expectSoundStep(
     if (effect.type === 'broadcastCommitment') assert.fail(`${name} force closes`);
     if (effect.type === 'disconnect') assert.fail(`${name} hangs up: ${effect.reason}`);
     if (!isOnDisk(effect, before, after)) assert.fail(`the ${effect.type} of ${name} tells of what is not on its disk`);
+    expectFinal(name, effect, after);
   }
   for (const count of ['localCommitmentNumber', 'remoteCommitmentNumber', 'remoteRevocations'] as const)
     if (after.data[count] < before.data[count]) assert.fail(`the ${count} of ${name} goes back`);
@@ -121,21 +124,32 @@ export function expectSoundStep(
     expectAccounted(name, before, effects, after);
 }
 
+/** The node acts on these notices at once: it forwards an HTLC, or gives one back upstream. */
+function expectFinal(name: Name, effect: ChannelEffect, after: ChannelSnapshot): void {
+  if (effect.type === 'htlcReceived' && rowIn(after, 'received', effect.htlc.id)?.state !== 'RCVD_ADD_ACK_REVOCATION')
+    assert.fail(`${name} hears of the HTLC ${effect.htlc.id}, which the peer can still take back`);
+  if ((effect.type === 'htlcFailed' || effect.type === 'htlcReturned') && rowIn(after, 'offered', effect.htlc.id))
+    assert.fail(`${name} hears that its HTLC ${effect.htlc.id} has failed, which the peer can still take`);
+}
+
 function isOnDisk(effect: ChannelEffect, before: ChannelSnapshot, after: ChannelSnapshot): boolean {
   const { data } = after;
   // A node writes nothing of a channel that is still opening.
   const isWritten = lifecycleOf(after.value) !== 'opening';
+  // One channel_reestablish can make an end repeat its signatures, and then leave the old funding by a lock.
+  const isKnown = (txid: Uint8Array): boolean =>
+    [data, before.data].some((each) => spliceNamed(each, txid) ?? equals(each.funding?.txid ?? Uint8Array.of(), txid));
   switch (effect.type) {
     case 'sendSigned': {
       if (effect.message === 'funding_created') return true;
       const { commitmentNumber, parameters } = effect.commitment;
-      // One channel_reestablish can make an end repeat its signatures, and then leave the old funding by a lock.
-      const isKnown = [data, before.data].some(
-        (each) =>
-          spliceNamed(each, parameters.fundingTxid) ??
-          equals(each.funding?.txid ?? Uint8Array.of(), parameters.fundingTxid),
-      );
-      return isWritten && isKnown && commitmentNumber === data.remoteCommitmentNumber;
+      return isWritten && isKnown(parameters.fundingTxid) && commitmentNumber === data.remoteCommitmentNumber;
+    }
+    case 'sendSpliceSignatures':
+      return isKnown(effect.signing.splice.funding.txid);
+    case 'sendCloseSignatures': {
+      const { proposal, signed = [] } = data.simpleClose ?? {};
+      return [proposal, ...signed.map(({ terms }) => terms)].some((each) => each && areSameTerms(each, effect.terms));
     }
     case 'sendRevocation':
       return isWritten && effect.revokedCommitmentNumber < data.localCommitmentNumber;
@@ -179,19 +193,9 @@ function expectAccounted(
     if (direction === 'offered') {
       if (now === undefined && !isFulfilled) expectTold(row.removal === undefined ? 'htlcReturned' : 'htlcFailed');
       if (now?.removal?.kind === 'fulfilled' && !isFulfilled) expectTold('htlcFulfilled');
-      if (now !== undefined && (isTold('htlcFailed', row) || isTold('htlcReturned', row)))
-        assert.fail(`${name} hears that its HTLC ${id} has failed, which the peer can still take`);
     } else {
       const isIrrevocable = now?.state === 'RCVD_ADD_ACK_REVOCATION';
       if (isIrrevocable && row.state !== now.state) expectTold('htlcReceived');
-      if (
-        row.state !== now?.state &&
-        !isIrrevocable &&
-        row.removal === undefined &&
-        now?.removal === undefined &&
-        isTold('htlcReceived', row)
-      )
-        assert.fail(`${name} hears of the HTLC ${id}, which the peer can still take back`);
       if (now === undefined && row.removal !== undefined) expectTold('htlcEnded');
       if (now !== undefined && row.removal !== undefined && now.removal !== row.removal)
         assert.fail(`${name} forgets what it has decided for the HTLC ${id}`);

@@ -154,18 +154,19 @@ export class Explorer {
 
   /**
    * An end that has something to sign is within a turn, of which nothing has left or is on disk yet. So only that end goes
-   * on, and a crash there is the same as one before the turn. Both ends notice a lost link at once: whatever one of them
-   * does until it notices, it could have done before the link was lost.
+   * on, and a crash there is the same as one before the turn. `signsLate` drops that assumption. Both ends notice a lost
+   * link at once: whatever one of them does until it notices, it could have done before the link was lost.
    */
   #stepsFrom(state: number, visit: Visit): void {
     if (this.#isGivenUp(state)) return;
     const states = this.#states;
     const chain = states.get(state, CHAIN);
-    const signer = this.#end(state, 0).isSigning ? 0 : this.#end(state, 1).isSigning ? 1 : -1;
+    const isSigning = (side: number): boolean => this.#end(state, side).isSigning;
+    const signer = this.#bounds.signsLate === true ? -1 : isSigning(0) ? 0 : isSigning(1) ? 1 : -1;
     for (let side = 0; side < 2; side++) {
       const commands = this.#commandsOf(side, this.#end(state, side), chain);
       if (signer !== -1 && signer !== side) continue;
-      if (signer === side && this.#begin(state).#give(side, this.#events.turnEnded) && visit(false)) return;
+      if (isSigning(side) && this.#begin(state).#give(side, this.#events.turnEnded) && visit(false)) return;
       const inbox = states.get(state, INBOX + side);
       if (inbox !== EMPTY) {
         this.#begin(state).#give(side, this.#queues.first(inbox));

@@ -23,6 +23,7 @@ const someBounds = z
     close: z.enum(['legacy', 'simple']),
     splices: count,
     reorgs: count,
+    signsLate: z.boolean(),
     interruptions: count.or(z.literal('any').transform(() => Infinity)),
   })
   .partial();

@@ -22,6 +22,11 @@ export interface Bounds {
   /** The two owners may ask for so many splices and replacements together. */
   readonly splices?: number;
   readonly reorgs?: number;
+  /**
+   * Anything may happen before an end signs its updates. A node is there while `SigningDelay` holds its signature, and
+   * when it hears of a lost link in the turn that brought the updates.
+   */
+  readonly signsLate?: boolean;
   /** An interruption is a lost link, or a crash and restart of one end. */
   readonly interruptions: number;
 }
