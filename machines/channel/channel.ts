@@ -66,8 +66,9 @@ export function channelAt(
 ): ChannelActor {
   const htlcs = new HtlcTable(rows);
   const ordered = inChartOrder(channelMachine.root, wholeValue(value));
-  const snapshot = channelMachine.resolveState({ value: ordered, context: { data, htlcs, environment } });
-  const actor = createActor(cachedLogic(channelMachine), { snapshot, input: { data, htlcs: rows, environment } });
+  const logic = cachedLogic(channelMachine);
+  const snapshot = logic.resolveState({ value: ordered, context: { data, htlcs, environment } });
+  const actor = createActor(logic, { snapshot, input: { data, htlcs: rows, environment } });
   htlcs.attach(actor);
   return actor.start();
 }

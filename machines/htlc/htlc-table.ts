@@ -72,7 +72,7 @@ export class HtlcTable implements HtlcRows {
   attach(parent: AnyActorRef): void {
     this.#parent = parent;
     for (const row of this.#stored) {
-      const snapshot = htlcMachine.resolveState({
+      const snapshot = cachedLogic(htlcMachine).resolveState({
         value: row.state,
         context: { details: row.details, removal: row.removal },
       });

@@ -72,10 +72,17 @@ function makeLogic(machine: AnyStateMachine): AnyStateMachine {
     return macrostep.settle();
   }
 
+  const resolved = new Map<string, AnyMachineSnapshot>();
+  function resolveState({ value, context }: Pick<AnyMachineSnapshot, 'value' | 'context'>): AnyMachineSnapshot {
+    const key = JSON.stringify(value);
+    if (!resolved.has(key)) resolved.set(key, configurations.of(machine.resolveState({ value, context: {} })).snapshot);
+    return { ...(resolved.get(key) as AnyMachineSnapshot), context };
+  }
+
   // A restored snapshot comes from `resolveState`, and is whole. XState would search each byte of its context for actors.
   const restoreSnapshot = (snapshot: AnyMachineSnapshot): AnyMachineSnapshot => snapshot;
 
-  return Object.assign(Object.create(machine), { transition, getInitialSnapshot, restoreSnapshot });
+  return Object.assign(Object.create(machine), { transition, getInitialSnapshot, resolveState, restoreSnapshot });
 }
 
 /** Takes an actor through one event, and through the eventless transitions and raised events that follow from it. */

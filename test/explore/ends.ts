@@ -35,8 +35,7 @@ export interface Outcome {
   readonly deeds: readonly Deed[];
 }
 
-export const fromDisk = (snapshot: ChannelSnapshot): ChannelSnapshot =>
-  decodeJson(encodeJson(snapshot)) as ChannelSnapshot;
+export const fromDisk = <T>(value: T): T => decodeJson(encodeJson(value)) as T;
 
 export class Ends {
   readonly party: Party;
@@ -45,6 +44,7 @@ export class Ends {
   readonly #commitments: Commitments;
   readonly #bySnapshot = new Map<ChannelSnapshot, End>();
   readonly #signed = new Map<number, number>();
+  readonly #read = new Map<unknown, unknown>();
   readonly #points: Uint8Array[] = [];
 
   /** The first state is the party's present one. */
@@ -64,7 +64,9 @@ export class Ends {
       emit: (effect) => void effects.push(effect),
     };
     const actor =
-      event.type === 'restored' ? restoreChannel(fromDisk(snapshot), environment) : channelAt(snapshot, environment);
+      event.type === 'restored'
+        ? restoreChannel(this.#fromDisk(snapshot), environment)
+        : channelAt(snapshot, environment);
     actor.subscribe({ error: () => {} });
     actor.send(event);
     assert.ifError(actor.getSnapshot().error);
@@ -76,6 +78,16 @@ export class Ends {
       sent: effects.flatMap((effect) => this.#messageOf(effect, data) ?? []),
       deeds: effects.flatMap((effect) => this.#deedOf(effect, data) ?? []),
     };
+  }
+
+  /** Many states share their parts, so each part goes through its JSON once. */
+  #fromDisk({ value, data, htlcs }: ChannelSnapshot): ChannelSnapshot {
+    const read = <T>(part: T): T => {
+      if (!this.#read.has(part)) this.#read.set(part, this.#values.shared(fromDisk(part)));
+      return this.#read.get(part) as T;
+    };
+    const fields = Object.entries(data).map(([name, field]) => [name, read(field)]);
+    return { value: read(value), data: Object.fromEntries(fields) as ChannelData, htlcs: htlcs.map(read) };
   }
 
   #endOf(actor: ChannelActor): End {

@@ -1,11 +1,22 @@
 /** Numbers values, so that a state of the whole world is a few integers, and a hundred million of them fit into memory. */
 import { hexOf } from '../../protocols/hex.ts';
 
+type Parts = Readonly<Record<string, unknown>>;
+
+function mixed(hash: number, value: number): number {
+  const product = Math.imul(hash ^ value, 0x9e3779b1);
+  return product ^ (product >>> 15);
+}
+
 /** Gives equal plain data one number and one shared copy. A missing property and an undefined one are equal. */
 export class Values {
   readonly #list: unknown[] = [];
-  readonly #byValue = new Map<unknown, number>();
-  readonly #byText = new Map<string, number>();
+  readonly #plain = new Map<unknown, number>();
+  readonly #copies = new Map<unknown, number>();
+  readonly #bytes = new Map<string, number>();
+  /** The last array or object with a hash leads to those before it. */
+  readonly #lastWithHash = new Map<number, number>();
+  readonly #sameHash = new Map<number, number>();
 
   at<T>(id: number): T {
     return this.#list[id] as T;
@@ -16,30 +27,41 @@ export class Values {
   }
 
   idOf(value: unknown): number {
-    const known = this.#byValue.get(value);
+    if (typeof value !== 'object' || value === null) return this.#plain.get(value) ?? this.#add(this.#plain, value);
+    const known = this.#copies.get(value);
     if (known !== undefined) return known;
-    if (typeof value !== 'object' || value === null) return this.#add(value);
-    if (value instanceof Uint8Array) return this.#named(`x${hexOf(value)}`, () => value);
-    if (Array.isArray(value)) {
-      const ids = value.map((item) => this.idOf(item));
-      return this.#named(`[${ids.join()}`, () => ids.map((id) => this.#list[id]));
-    }
-    const fields = value as Record<string, unknown>;
-    const names = Object.keys(fields).filter((name) => fields[name] !== undefined);
-    const ids = names.map((name) => this.idOf(fields[name]));
-    const pairs = Float64Array.from(names, (name, at) => this.idOf(name) * 2 ** 26 + ids[at]!).sort();
-    const text = `{${Buffer.from(pairs.buffer).toString('latin1')}`;
-    return this.#named(text, () => Object.fromEntries(names.map((name, at) => [name, this.#list[ids[at]!]])));
+    if (!(value instanceof Uint8Array)) return this.#idOfParts(value as Parts);
+    const hex = hexOf(value);
+    if (!this.#bytes.has(hex)) this.#bytes.set(hex, this.#add(this.#copies, value));
+    return this.#bytes.get(hex)!;
   }
 
-  #named(text: string, copy: () => unknown): number {
-    let id = this.#byText.get(text);
-    if (id === undefined) this.#byText.set(text, (id = this.#add(copy())));
+  #idOfParts(value: Parts): number {
+    const isArray = Array.isArray(value);
+    const names = Object.keys(value).filter((name) => isArray || value[name] !== undefined);
+    let hash = Number(isArray);
+    const parts = names.map((name) => {
+      const id = this.idOf(value[name]);
+      hash = (hash + mixed(mixed(0, this.idOf(name)), id)) & 0x3fffffff;
+      return this.#list[id];
+    });
+    const last = this.#lastWithHash.get(hash);
+    for (let id = last; id !== undefined; id = this.#sameHash.get(id)) {
+      const copy = this.at<Parts>(id);
+      const isAlike = Array.isArray(copy) === isArray && Object.keys(copy).length === names.length;
+      if (isAlike && names.every((name, at) => copy[name] === parts[at])) return id;
+    }
+    const id = this.#add(
+      this.#copies,
+      isArray ? parts : Object.fromEntries(names.map((name, at) => [name, parts[at]])),
+    );
+    this.#lastWithHash.set(hash, id);
+    if (last !== undefined) this.#sameHash.set(id, last);
     return id;
   }
 
-  #add(value: unknown): number {
-    this.#byValue.set(value, this.#list.length);
+  #add(ids: Map<unknown, number>, value: unknown): number {
+    ids.set(value, this.#list.length);
     return this.#list.push(value) - 1;
   }
 }
@@ -101,10 +123,7 @@ export class Tuples {
   #slotOf(source: Int32Array, from: number): number {
     const [keys, rows, slots] = [this.key.length, this.#rows, this.#slots];
     let hash = 0;
-    for (let column = 0; column < keys; column++) {
-      hash = Math.imul(hash ^ source[from + column]!, 0x9e3779b1);
-      hash ^= hash >>> 15;
-    }
+    for (let column = 0; column < keys; column++) hash = mixed(hash, source[from + column]!);
     for (let slot = hash & (slots.length - 1); ; slot = (slot + 1) & (slots.length - 1)) {
       if (slots[slot] === 0) return slot;
       const at = (slots[slot]! - 1) * this.#width;
