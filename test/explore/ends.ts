@@ -69,7 +69,14 @@ export class Ends {
         : channelAt(snapshot, environment);
     actor.subscribe({ error: () => {} });
     actor.send(event);
-    assert.ifError(actor.getSnapshot().error);
+    const { error } = actor.getSnapshot();
+    if (error instanceof Error) {
+      const place = /machines\/[^:]+:\d+/.exec(error.stack ?? '')?.[0] ?? 'an unknown place';
+      assert.fail(
+        `the chart of ${this.party.name} throws in ${place}, so its file lacks the last step: ${error.message.slice(0, 200)}`,
+      );
+    }
+    assert.ifError(error);
     const next = this.#endOf(actor);
     const { data } = next.snapshot;
     expectSoundStep(this.party.name, snapshot, event, effects, next.snapshot);

@@ -15,7 +15,7 @@ import { worlds, type Bounds } from './worlds.ts';
 
 describe('every state within the small bounds', { tags: 'long', timeout: 300_000 }, () => {
   it.each(Object.keys(worlds))('keeps the rules in the world %s', (name) => {
-    expect(new Explorer(worlds[name]!.small).run().states).toBeGreaterThan(1_000);
+    expect(new Explorer(worlds[name]!.small).run()).toBeGreaterThan(1_000);
   });
 });
 
@@ -26,7 +26,7 @@ describe('every state of ends that sign late', { tags: 'long', timeout: 300_000 
     ['simple-close', worlds['simple-close']!.small],
     ['splice', { htlcs: [1, 0], splices: 1, interruptions: 1 }],
   ])('keeps the rules in the world %s', (_name, bounds) => {
-    expect(new Explorer({ ...bounds, signsLate: true }).run().states).toBeGreaterThan(1_000);
+    expect(new Explorer({ ...bounds, signsLate: true }).run()).toBeGreaterThan(1_000);
   });
 });
 
@@ -88,7 +88,9 @@ describe('a wrong guard', () => {
     const { message, steps } = violationWith('isDrained', false, { htlcs: [0, 0], close: 'legacy', interruptions: 0 });
     expect([message, ...steps.map(stepWords)]).toMatchInlineSnapshot(`
       [
-        "something is pending, but nothing more happens",
+        "something is pending, but nothing more happens
+      alice waits in {"connection":"online","lifecycle":{"shuttingDown":"draining"},"remoteCommitment":"signed","localCommitment":"current","announcement":"shallow"}
+      bob waits in {"connection":"online","lifecycle":{"shuttingDown":"draining"},"remoteCommitment":"signed","localCommitment":"current","announcement":"shallow"}",
         "alice: close (feeratePerKw 1500, isChosen true)",
         "bob: the peer sent shutdown",
         "alice: the peer sent shutdown",

@@ -33,13 +33,6 @@ export class Violation extends Error {
   }
 }
 
-export interface Counts {
-  readonly states: number;
-  readonly steps: number;
-  /** The two ends alone have so many states together. */
-  readonly endStates: number;
-}
-
 /** Returns the pair with which a world begins. `prepare` sees it before its first event. */
 export function firstPair(bounds: Bounds, prepare?: (pair: ChannelPair) => void): ChannelPair {
   const { announces: announce = false, isZeroConf } = bounds;
@@ -70,7 +63,6 @@ export class Explorer {
   /** The step that is being taken has these events, or -1, and this text. */
   readonly #given = [-1, -1];
   #text: string | undefined;
-  #steps = 0;
 
   constructor(bounds: Bounds) {
     this.#bounds = bounds;
@@ -87,20 +79,16 @@ export class Explorer {
     this.#states.add();
   }
 
-  get counts(): Counts {
-    return {
-      states: this.#states.size,
-      steps: this.#steps,
-      endStates: this.#ends.reduce((sum, { all }) => sum + all.length, 0),
-    };
+  /** So many states are found. */
+  get size(): number {
+    return this.#states.size;
   }
 
-  /** Throws `Violation`. */
-  run(onProgress?: Progress): Counts {
+  /** Returns the number of states. Throws `Violation`. */
+  run(onProgress?: Progress): number {
     const states = this.#states;
     let state = 0;
     const visit: Visit = () => {
-      this.#steps++;
       const known = states.size;
       if (states.add() === known) states.set(known, PARENT, state);
     };
@@ -116,7 +104,7 @@ export class Explorer {
       if (state % 1_024 === 0) onProgress?.('are explored', state);
     }
     this.#expectRest(onProgress);
-    return this.counts;
+    return this.size;
   }
 
   #end(state: number, side: number): End {
@@ -297,7 +285,13 @@ export class Explorer {
         if (++resting % 1_024 === 0) onProgress?.('can come to rest', resting);
       }
     }
-    if (deadEnd !== -1) throw new Violation('something is pending, but nothing more happens', this.#wayTo(deadEnd));
+    if (deadEnd !== -1) {
+      const waiting = NAMES.flatMap((name, side) => {
+        const { snapshot } = this.#end(deadEnd, side);
+        return isAtRest(snapshot) ? [] : `\n${name} waits in ${JSON.stringify(snapshot.value)}`;
+      });
+      throw new Violation(`something is pending, but nothing more happens${waiting.join('')}`, this.#wayTo(deadEnd));
+    }
     const circling = canRest.indexOf(0);
     if (circling !== -1) throw new Violation('the two go on without end from here', this.#wayTo(circling));
   }

@@ -1,6 +1,6 @@
 /** Reads the arguments of `scripts/explore`, whose help explains them. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { Explorer, NAMES, Violation } from './explorer.ts';
@@ -44,7 +44,7 @@ function readArguments() {
       changes: someBounds.parse(JSON.parse(values.bounds ?? '{}')) as Partial<Bounds>,
     };
   } catch (error) {
-    if (error instanceof SyntaxError) refuse(`--bounds takes JSON: ${error.message}`);
+    if (error instanceof SyntaxError) refuse(`--bounds takes JSON in single quotes, such as '{"reorgs":1}'`);
     return refuse(error instanceof z.ZodError ? `--bounds: ${z.prettifyError(error)}` : (error as Error).message);
   }
 }
@@ -55,13 +55,20 @@ const fromCaller = (path: string): string => resolve(process.env.RUNNEL_CALLER ?
 function report(name: string, bounds: Bounds, { message, steps }: Violation): void {
   console.log(`${name}: ${message}\n\nA shortest way there:`);
   for (const [at, step] of steps.entries()) console.log(`${String(at + 1).padStart(4)}. ${stepWords(step)}`);
-  const [files, folder] = [auditFiles(bounds, steps), fromCaller(out)];
-  mkdirSync(folder, { recursive: true });
-  for (const end of NAMES) {
-    if (files[end] === undefined) continue;
-    writeFileSync(join(folder, `${name}-${end}.audit`), files[end]);
-    console.log(`Play it with: scripts/runnel audit view ${join(folder, `${name}-${end}.audit`)}`);
-  }
+  const files = auditFiles(bounds, steps);
+  const paths = NAMES.flatMap((end) => {
+    const [text, path] = [files[end], join(out, `${name}-${end}.audit`)];
+    if (text === undefined) return [];
+    mkdirSync(fromCaller(out), { recursive: true });
+    writeFileSync(fromCaller(path), text);
+    return path;
+  });
+  const runnel = relative(fromCaller('.'), 'scripts/runnel');
+  console.log(
+    paths.length === 0
+      ? '\nThere is no audit file, since the channel has no funding yet.'
+      : `\nPlay it before you change the charts: ./${runnel} audit view ${paths.join(' ')}`,
+  );
 }
 
 function explore(name: string, bounds: Bounds): void {
@@ -69,15 +76,13 @@ function explore(name: string, bounds: Bounds): void {
   const startMs = performance.now();
   let toldMs = startMs;
   try {
-    const { states, steps, endStates } = explorer.run((doing, done) => {
+    const states = explorer.run((doing, done) => {
       if (performance.now() < toldMs + PROGRESS_MS) return;
       toldMs = performance.now();
-      console.error(`${name}: ${number(done)} of ${number(explorer.counts.states)} states ${doing}`);
+      console.error(`${name}: of ${number(explorer.size)} states found so far, ${number(done)} ${doing}`);
     });
     const seconds = Math.round((performance.now() - startMs) / 1_000);
-    console.log(
-      `${name}: all checks hold in ${number(states)} states and ${number(steps)} steps (${number(endStates)} states of single ends), ${seconds} s`,
-    );
+    console.log(`${name}: all checks hold in ${number(states)} states (${seconds} s)`);
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     report(name, bounds, error);
@@ -86,7 +91,8 @@ function explore(name: string, bounds: Bounds): void {
 }
 
 function listUntaken(file: string): void {
-  if (!existsSync(file)) refuse(`There is no file ${file}. Run tests with RUNNEL_TRANSITIONS=${file} first`);
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
+    refuse(`There is no file ${file}. Run tests with RUNNEL_TRANSITIONS=${file} first`);
   const { all, untaken: ids } = untakenIn(file);
   console.log([...ids, `${ids.length} of ${all.length} transitions were never taken.`].join('\n'));
 }

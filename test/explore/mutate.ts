@@ -35,7 +35,7 @@ export function mutate(seed: string): string {
     .sort()
     .flatMap((file) => {
       const text = readFileSync(file, 'utf8');
-      const code = text.replace(WORDS, (words) => ' '.repeat(words.length));
+      const code = text.replace(WORDS, (words) => '_'.repeat(words.length));
       return [...code.matchAll(OPERATORS), ...text.matchAll(LISTED)].map(([old], at, all) => ({
         file,
         text,

@@ -1,4 +1,5 @@
 /** The rules of a message also hold in the short and rare states of a close, a quiescence and a splice. */
+import { equals } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { MAX_CLOSES } from '../../../../machines/channel/simple-close/closes.ts';
 import type { MessageName } from '../../../../protocols/wire/messages.ts';
@@ -9,6 +10,7 @@ import { changed, expectRefusal, genuine, type Change } from '../../../harness/c
 import {
   askToSplice,
   complaintsOf,
+  ELSEWHERE,
   hear,
   SPLICING,
   splicingPair,
@@ -140,6 +142,15 @@ describe('a message that is repeated', () => {
 });
 
 describe('a close', () => {
+  it('that is asked for before the funding is deep has the script and the feerate of the command', () => {
+    const { pair } = sceneOf('confirming, shallow');
+    pair.alice.send({ ...close, scriptpubkey: ELSEWHERE, feeratePerKw: 2_000 });
+    pair.settle();
+    const { closing, remoteSignature } = pair.alice.told('broadcastClosing')[0]!;
+    const { outs } = signedClosing(closing, remoteSignature, pair.alice.keys);
+    expect(outs.find(({ script }) => equals(script, ELSEWHERE))?.value).toBe(700_000n - 1_352n);
+  });
+
   it('goes on at the old feerate if the peer refuses a new one after our shutdown', () => {
     const pair = splicingPair();
     pair.alice.send({ type: 'setFeerate', feeratePerKw: 2_000 });
