@@ -6,6 +6,7 @@ import { channelMachine } from './channel.machine.ts';
 import type { ChannelEnvironment } from './context.ts';
 import type { ChannelData, SideParameters } from './data.ts';
 import { hasNegotiated } from './features.ts';
+import { formatRulesOf } from './opening/channel-type.ts';
 import { channelReserve, minimumDepthFor, type ChannelPolicy } from './policy.ts';
 
 export type ChannelActor = ActorRefFrom<typeof channelMachine>;
@@ -112,6 +113,7 @@ export interface NewChannel extends Pick<
   readonly fundingSatoshis: Sat;
   readonly features?: ChannelData['features'];
   readonly announce: boolean;
+  /** The commitments have this feerate, if their format has one. */
   readonly feeratePerKw: number;
   /** The funding transaction has this feerate. Only the opener makes one. */
   readonly openingFeeratePerKw: number;
@@ -141,8 +143,10 @@ export function newChannelData({
   isScriptPromised,
   ...channel
 }: NewChannel): ChannelData {
+  const { hasFeerate, maxAcceptedHtlcs } = formatRulesOf(channel);
   return {
     ...channel,
+    feeratePerKw: hasFeerate ? channel.feeratePerKw : 0,
     isRecovered: false,
     channelId: undefined,
     local: {
@@ -152,7 +156,7 @@ export function newChannelData({
       channelReserveSatoshis: channelReserve(channel.fundingSatoshis, policy),
       htlcMinimumMsat: policy.htlcMinimumMsat,
       toSelfDelay: policy.toSelfDelay,
-      maxAcceptedHtlcs: policy.maxAcceptedHtlcs,
+      maxAcceptedHtlcs: Math.min(policy.maxAcceptedHtlcs, maxAcceptedHtlcs),
       upfrontShutdownScript: isScriptPromised === true ? shutdownScript : new Uint8Array(),
     },
     remote: undefined,

@@ -1,9 +1,10 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
-import { toMsat, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
+import { minOf, toMsat, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
 import { obscureCommitmentNumber, type PaymentBasepoints } from './commitment-number.ts';
 import { CommitmentError } from './errors.ts';
-import { ANCHOR_SAT, htlcTransactionFee, openerCost, trimThreshold } from './fees.ts';
+import { ANCHOR_SAT, htlcTransactionFee, MAX_SHARED_ANCHOR_SAT, openerCost, trimThreshold } from './fees.ts';
+import { FORMATS } from './formats.ts';
 import type { CommitmentKeys } from './keys.ts';
 import {
   anchorScript,
@@ -11,6 +12,7 @@ import {
   htlcScripts,
   p2wpkh,
   p2wsh,
+  SHARED_ANCHOR_SCRIPT,
   toLocalScript,
   toRemoteAnchorsScript,
 } from './scripts.ts';
@@ -44,11 +46,10 @@ interface Output {
 }
 
 /**
- * An output that pays a balance or an anchor. Only the P2WPKH `to_remote` of a channel without anchors has no witness
- * script.
+ * An output that pays a balance or an anchor. The shared anchor and a P2WPKH `to_remote` have no witness script.
  */
 export interface BalanceOutput extends Output {
-  readonly kind: 'to_local' | 'to_remote' | 'local_anchor' | 'remote_anchor';
+  readonly kind: 'to_local' | 'to_remote' | 'local_anchor' | 'remote_anchor' | 'shared_anchor';
   readonly witnessScript: Uint8Array | undefined;
 }
 
@@ -123,7 +124,9 @@ export function buildCommitment(
     });
   }
   if (hasToRemote) unplaced.push(toRemoteOutput(format, keys, toRemoteSat));
-  if (format === 'anchors') {
+  const { anchors, version } = FORMATS[format];
+  if (anchors === 'shared') unplaced.push(sharedAnchor(feeOf(parameters, unplaced)));
+  if (anchors === 'each') {
     // A node has an anchor only if it has something at stake in this transaction.
     if (hasToLocal || untrimmed.length > 0) unplaced.push(anchor('local_anchor', parameters.localFundingPubkey));
     if (hasToRemote || untrimmed.length > 0) unplaced.push(anchor('remote_anchor', parameters.remoteFundingPubkey));
@@ -132,7 +135,7 @@ export function buildCommitment(
 
   const { locktime, sequence } = obscureCommitmentNumber(parameters, commitmentNumber);
   const transaction = new Transaction();
-  transaction.version = 2;
+  transaction.version = version;
   transaction.locktime = locktime;
   transaction.ins = [
     { hash: parameters.fundingTxid, index: parameters.fundingOutputIndex, script: EMPTY, sequence, witness: [] },
@@ -213,7 +216,7 @@ function balancesAfterCost(parameters: CommitmentParameters, spec: CommitmentSpe
 }
 
 function toRemoteOutput(format: CommitmentFormat, { remotePubkey }: CommitmentKeys, amountSat: Sat) {
-  if (format !== 'anchors') {
+  if (FORMATS[format].outputDelay === 0) {
     return { kind: 'to_remote', amountSat, scriptPubkey: p2wpkh(remotePubkey), witnessScript: undefined } as const;
   }
   const { scriptPubkey, witnessScript } = toRemoteScripts(remotePubkey);
@@ -223,6 +226,11 @@ function toRemoteOutput(format: CommitmentFormat, { remotePubkey }: CommitmentKe
 function anchor(kind: 'local_anchor' | 'remote_anchor', fundingPubkey: Uint8Array) {
   const { scriptPubkey, witnessScript } = anchorScripts(fundingPubkey);
   return { kind, amountSat: ANCHOR_SAT, scriptPubkey, witnessScript };
+}
+
+function sharedAnchor(leftSat: Sat) {
+  const amountSat = minOf(leftSat, MAX_SHARED_ANCHOR_SAT);
+  return { kind: 'shared_anchor', amountSat, scriptPubkey: SHARED_ANCHOR_SCRIPT, witnessScript: undefined } as const;
 }
 
 type Scripts = Readonly<Record<'scriptPubkey' | 'witnessScript', Uint8Array>>;
@@ -263,16 +271,16 @@ function htlcTransaction(
   scriptPubkey: Uint8Array,
 ): Transaction {
   const transaction = new Transaction();
-  transaction.version = 2;
+  const { version, outputDelay: sequence } = FORMATS[format];
+  transaction.version = version;
   transaction.locktime = htlc.direction === 'offered' ? htlc.cltvExpiry : 0;
-  const sequence = format === 'anchors' ? 1 : 0;
   transaction.ins = [{ hash: outpoint.txid, index: outpoint.index, script: EMPTY, sequence, witness: [] }];
   const fee = htlcTransactionFee(format, feeratePerKw, htlc.direction);
   transaction.outs = [{ script: scriptPubkey, value: amountSat - fee }];
   return transaction;
 }
 
-function feeOf({ fundingSatoshis }: CommitmentParameters, outputs: readonly CommitmentOutput[]): Sat {
+function feeOf({ fundingSatoshis }: CommitmentParameters, outputs: readonly UnplacedOutput[]): Sat {
   const feeSatoshis = outputs.reduce((left, { amountSat }) => left - amountSat, fundingSatoshis);
   if (feeSatoshis >= 0n) return feeSatoshis;
   throw new CommitmentError(

@@ -1,21 +1,17 @@
 import { toSatFloor, type Sat } from '../../protocols/units.ts';
+import { FORMATS } from './formats.ts';
 import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 
-/** An anchor output has this amount, the dust limit of a P2WSH output. The opener pays for both anchors. */
+/** An anchor of one side has this amount, the dust limit of a P2WSH output. The opener pays for both anchors. */
 export const ANCHOR_SAT = 330n;
+/** The shared anchor gets what the other outputs leave, up to its own dust limit. Any more is the fee. */
+export const MAX_SHARED_ANCHOR_SAT = 240n;
 
 const HTLC_OUTPUT_WEIGHT = 172;
 
-/** BOLT 3, "Fee Calculation", gives these expected weights, in weight units. */
-const WEIGHTS = {
-  anchors: { commitment: 1124, htlcTimeout: 666, htlcSuccess: 706 },
-  static_remotekey: { commitment: 724, htlcTimeout: 663, htlcSuccess: 703 },
-  legacy: { commitment: 724, htlcTimeout: 663, htlcSuccess: 703 },
-} as const satisfies Record<CommitmentFormat, Record<'commitment' | 'htlcTimeout' | 'htlcSuccess', number>>;
-
 /** Returns the expected weight of a commitment transaction with that many HTLC outputs. */
 export function commitmentWeight(format: CommitmentFormat, untrimmedHtlcs: number): number {
-  return WEIGHTS[format].commitment + HTLC_OUTPUT_WEIGHT * untrimmedHtlcs;
+  return FORMATS[format].weights.commitment + HTLC_OUTPUT_WEIGHT * untrimmedHtlcs;
 }
 
 /**
@@ -23,7 +19,7 @@ export function commitmentWeight(format: CommitmentFormat, untrimmedHtlcs: numbe
  * (success).
  */
 export function htlcTransactionWeight(format: CommitmentFormat, direction: CommitmentHtlc['direction']): number {
-  return direction === 'offered' ? WEIGHTS[format].htlcTimeout : WEIGHTS[format].htlcSuccess;
+  return direction === 'offered' ? FORMATS[format].weights.htlcTimeout : FORMATS[format].weights.htlcSuccess;
 }
 
 /** Returns the fee for `weight` weight units in satoshis, rounded down. */
@@ -37,10 +33,10 @@ export function commitmentFee(format: CommitmentFormat, feeratePerKw: number, un
 }
 
 /**
- * Returns what the opener pays for a commitment transaction, in satoshis: the base fee and the two anchors (660 sat).
+ * Returns what the opener pays for a commitment transaction, in satoshis: the base fee and each side's anchor.
  */
 export function openerCost(format: CommitmentFormat, feeratePerKw: number, untrimmedHtlcs: number): Sat {
-  const anchors = format === 'anchors' ? 2n * ANCHOR_SAT : 0n;
+  const anchors = FORMATS[format].anchors === 'each' ? 2n * ANCHOR_SAT : 0n;
   return commitmentFee(format, feeratePerKw, untrimmedHtlcs) + anchors;
 }
 
@@ -53,7 +49,7 @@ export function htlcTransactionFee(
   feeratePerKw: number,
   direction: CommitmentHtlc['direction'],
 ): Sat {
-  return format === 'anchors' ? 0n : feeOfWeight(feeratePerKw, htlcTransactionWeight(format, direction));
+  return FORMATS[format].anchors !== 'none' ? 0n : feeOfWeight(feeratePerKw, htlcTransactionWeight(format, direction));
 }
 
 /**

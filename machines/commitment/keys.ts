@@ -2,6 +2,7 @@ import { concat } from 'uint8arrays/concat';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { once } from '../../protocols/once.ts';
+import { FORMATS } from './formats.ts';
 import type { CommitmentFormat } from './spec.ts';
 
 /** A node sends these four basepoints in `open_channel` or `accept_channel`. They are 33-byte public keys. */
@@ -48,10 +49,9 @@ export function deriveCommitmentKeys(
     revocationPubkey: deriveRevocationPublicKey(counterparty.revocationBasepoint, perCommitmentPoint),
     // The key is the bare basepoint, so that a node which lost its state still finds its funds (BOLT 3, "remotepubkey
     // Derivation").
-    remotePubkey:
-      format === 'legacy'
-        ? derivePublicKey(counterparty.paymentBasepoint, perCommitmentPoint)
-        : counterparty.paymentBasepoint,
+    remotePubkey: FORMATS[format].hasStaticRemoteKey
+      ? counterparty.paymentBasepoint
+      : derivePublicKey(counterparty.paymentBasepoint, perCommitmentPoint),
   };
 }
 

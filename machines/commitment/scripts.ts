@@ -1,16 +1,20 @@
-import { opcodes, script } from 'bitcoinjs-lib';
+import { opcodes, script, type TxOutput } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
 import { concat } from 'uint8arrays/concat';
+import { equals } from 'uint8arrays/equals';
 import { hash160, ripemd160, sha256 } from '../../protocols/crypto/hash.ts';
+import { ANCHOR_SAT } from './fees.ts';
+import { FORMATS } from './formats.ts';
 import type { CommitmentKeys } from './keys.ts';
 import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 
 /**
- * `1 OP_CHECKSEQUENCEVERIFY OP_DROP` forbids to spend an output in the commitment's own block. With anchors every
- * output but an anchor has this delay.
+ * `1 OP_CHECKSEQUENCEVERIFY OP_DROP` forbids to spend an output in the commitment's own block. With an anchor for
+ * each side, every other output has this delay.
  */
 const ONE_BLOCK_DELAY = [opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY, opcodes.OP_DROP];
 const PREIMAGE_LENGTH = Uint8Array.of(32);
+const PUBKEY_LENGTH = 33;
 const PUSH_32_BYTES = 32;
 const PUSH_20_BYTES = 20;
 
@@ -45,9 +49,7 @@ export function toLocalScript(
   ]);
 }
 
-/**
- * Returns the witness script of `to_remote` with anchors. Without anchors the output is the P2WPKH of `remotePubkey`.
- */
+/** Returns the witness script of a `to_remote` that has a delay. Any other is the P2WPKH of `remotePubkey`. */
 export function toRemoteAnchorsScript(remotePubkey: Uint8Array): Uint8Array {
   return script.compile([remotePubkey, opcodes.OP_CHECKSIGVERIFY, opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY]);
 }
@@ -94,7 +96,7 @@ export function htlcScripts(format: CommitmentFormat, keys: CommitmentKeys): Htl
     opcodes.OP_2,
     opcodes.OP_CHECKMULTISIG,
   ]);
-  const delay = format === 'anchors' ? ONE_BLOCK_DELAY : [];
+  const delay = FORMATS[format].outputDelay === 0 ? [] : ONE_BLOCK_DELAY;
   const end = script.compile([opcodes.OP_CHECKSIG, opcodes.OP_ENDIF, ...delay, opcodes.OP_ENDIF]);
 
   const beforeOfferedHash = concat([
@@ -129,6 +131,36 @@ export function p2wsh(witnessScript: Uint8Array): Uint8Array {
 /** Returns the version 0 P2WPKH `scriptpubkey` of a 33-byte public key. */
 export function p2wpkh(publicKey: Uint8Array): Uint8Array {
   return concat([Uint8Array.of(opcodes.OP_0, PUSH_20_BYTES), hash160(publicKey)]);
+}
+
+/** Anyone can spend this `scriptpubkey` with an empty witness (pay-to-anchor, BIP 433). */
+export const SHARED_ANCHOR_SCRIPT = Uint8Array.of(opcodes.OP_1, 2, 0x4e, 0x73);
+
+/** Tells whether an output of a commitment is an anchor. No balance is as small as that of one side. */
+export const isAnchorOutput = ({ script: output, value }: TxOutput): boolean =>
+  value === ANCHOR_SAT || equals(output, SHARED_ANCHOR_SCRIPT);
+
+// The node knows an output that it may spend by the last item of the witness. That is the witness script of P2WSH, or the
+// public key of P2WPKH, or empty for the shared anchor. No script of a channel is as short as a key.
+
+/** Returns that item for `to_remote`. */
+export const toRemoteItem = (format: CommitmentFormat, remotePubkey: Uint8Array): Uint8Array =>
+  FORMATS[format].outputDelay === 0 ? remotePubkey : toRemoteAnchorsScript(remotePubkey);
+
+/** Returns that item for the anchor which the side with this funding key can spend. */
+export const anchorItem = (format: CommitmentFormat, fundingPubkey: Uint8Array): Uint8Array =>
+  FORMATS[format].anchors === 'shared' ? new Uint8Array() : anchorScript(fundingPubkey);
+
+export function scriptPubkeyOf(item: Uint8Array): Uint8Array {
+  if (item.length === 0) return SHARED_ANCHOR_SCRIPT;
+  return item.length === PUBKEY_LENGTH ? p2wpkh(item) : p2wsh(item);
+}
+
+/** Returns the script that a signature for such an output covers (BIP 143). */
+export function scriptCodeOf(item: Uint8Array): Uint8Array {
+  if (item.length !== PUBKEY_LENGTH) return item;
+  const { OP_DUP, OP_HASH160, OP_EQUALVERIFY, OP_CHECKSIG } = opcodes;
+  return script.compile([OP_DUP, OP_HASH160, hash160(item), OP_EQUALVERIFY, OP_CHECKSIG]);
 }
 
 export const isP2wsh = (output: Uint8Array): boolean => output.length === 34 && output[0] === 0 && output[1] === 32;

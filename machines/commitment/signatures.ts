@@ -9,6 +9,7 @@ import {
 } from '../../protocols/crypto/witness-signature.ts';
 import { type BuiltCommitment, commitmentFundingScript, type HtlcOutput } from './commitment-transaction.ts';
 import { CommitmentError } from './errors.ts';
+import { FORMATS } from './formats.ts';
 import { fundingWitness } from './funding.ts';
 import type { CommitmentFormat } from './spec.ts';
 import { witnessSighash } from './transaction-hash.ts';
@@ -34,7 +35,7 @@ export function htlcSighash(built: BuiltCommitment, index: number, signer: 'loca
  * fee.
  */
 export function remoteHtlcSighashType(format: CommitmentFormat): number {
-  return format === 'anchors' ? SIGHASH_SINGLE_ANYONECANPAY : SIGHASH_ALL;
+  return FORMATS[format].anchors === 'none' ? SIGHASH_ALL : SIGHASH_SINGLE_ANYONECANPAY;
 }
 
 /**

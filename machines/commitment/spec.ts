@@ -1,12 +1,13 @@
 import type { Msat } from '../../protocols/units.ts';
 
 /**
- * A channel's commitment transactions have one of these formats:
+ * A channel's commitment transactions have one of these formats, which `FORMATS` describes:
+ * - `zero_fee`: zero_fee_commitments (no fee at all, and one anchor that both sides share);
  * - `anchors`: option_static_remotekey and option_anchors (HTLC transactions without a fee);
  * - `static_remotekey`: option_static_remotekey alone;
  * - `legacy`: neither, so that `remotepubkey` changes with every commitment.
  */
-export type CommitmentFormat = 'anchors' | 'static_remotekey' | 'legacy';
+export type CommitmentFormat = 'zero_fee' | 'anchors' | 'static_remotekey' | 'legacy';
 
 export interface CommitmentHtlc {
   /** The direction is seen from the owner of the commitment, who can broadcast it: it offered or received the HTLC. */

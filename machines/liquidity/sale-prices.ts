@@ -1,7 +1,6 @@
 /** These functions give the price of a channel, and what it may cost its provider on chain. */
 import { openingFeeMsat, type OpeningFeeParams } from '../../protocols/lsps/lsps2.ts';
 import { maxOf, sumOf, type Msat, type Sat } from '../../protocols/units.ts';
-import { FORMAT } from '../channel/commitments/balances.ts';
 import type { ChannelPolicy } from '../channel/policy.ts';
 import { htlcTransactionWeight, openerCost } from '../commitment/fees.ts';
 
@@ -24,10 +23,10 @@ export const chainCostSat = (feeratePerKw: number, fundingFeeSat: Sat = feeSat(F
  * dust limit costs its whole amount, which at low feerates is more than the fees (BOLT 3, "Trimmed Outputs").
  */
 export function forceCloseExtraSat(feeratePerKw: number, numHtlcs: number, policy: ChannelPolicy): Sat {
-  const htlcWeight = htlcTransactionWeight(FORMAT, 'offered') + COIN_AND_CHANGE_WEIGHT + SWEEP_WEIGHT;
+  const htlcWeight = htlcTransactionWeight('anchors', 'offered') + COIN_AND_CHANGE_WEIGHT + SWEEP_WEIGHT;
   const weight = CHILD_WEIGHT + SWEEP_WEIGHT - CLOSING_WEIGHT;
   const feesSat = (untrimmed: number): Sat =>
-    openerCost(FORMAT, feeratePerKw, untrimmed) + feeSat(weight + untrimmed * htlcWeight, feeratePerKw);
+    openerCost('anchors', feeratePerKw, untrimmed) + feeSat(weight + untrimmed * htlcWeight, feeratePerKw);
   return maxOf(feesSat(numHtlcs), feesSat(0) + BigInt(numHtlcs) * policy.maxDustLimitSatoshis);
 }
 

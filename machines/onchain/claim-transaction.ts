@@ -8,6 +8,7 @@ import {
 } from '../../protocols/crypto/witness-signature.ts';
 import type { Sat } from '../../protocols/units.ts';
 import { CommitmentError } from '../commitment/errors.ts';
+import { scriptCodeOf } from '../commitment/scripts.ts';
 import type { Claim, ClaimWitness } from './claim.ts';
 import { inputSighashes } from './input-sighashes.ts';
 
@@ -29,6 +30,7 @@ const WITNESS_SIZE: Readonly<Record<ClaimWitness['kind'], number>> = {
   delayed: SIGNATURE_SIZE + EMPTY_SIZE,
   to_remote: SIGNATURE_SIZE,
   anchor: SIGNATURE_SIZE,
+  shared_anchor: 0,
   htlc_timeout: SIGNATURE_SIZE + EMPTY_SIZE,
   htlc_success: SIGNATURE_SIZE + 1 + 32,
   htlc_transaction: EMPTY_SIZE + 2 * SIGNATURE_SIZE + 1 + 32,
@@ -43,7 +45,8 @@ const WITNESS_SIZE: Readonly<Record<ClaimWitness['kind'], number>> = {
 export function claimInputWeight({ witness, witnessScript }: Claim): number {
   const withoutPreimage = witness.kind === 'htlc_transaction' && witness.paymentPreimage === undefined;
   const elements = WITNESS_SIZE[witness.kind] - (withoutPreimage ? 32 : 0);
-  return INPUT_WEIGHT + 1 + elements + compactSize(witnessScript.length) + witnessScript.length;
+  const last = witnessScript.length === 0 ? 0 : compactSize(witnessScript.length) + witnessScript.length;
+  return INPUT_WEIGHT + 1 + elements + last;
 }
 
 export function outputWeight(outputScript: Uint8Array): number {
@@ -80,10 +83,14 @@ export function claimLockTime(claims: readonly Claim[]): number {
   throw new RangeError(`expected HTLC transactions of lock time ${lockTime} alone, got one of ${signed.lockTime}`);
 }
 
+/** Returns the version that the claims need. */
+export const claimVersion = (claims: readonly Claim[]): number =>
+  Math.max(2, ...claims.map(({ version = 2 }) => version));
+
 /** Returns the unsigned transaction that takes these claims and pays these outputs, in the given order. */
 export function claimTransaction(claims: readonly Claim[], outputs: readonly ClaimOutput[]): Transaction {
   const transaction = new Transaction();
-  transaction.version = 2;
+  transaction.version = claimVersion(claims);
   transaction.locktime = claimLockTime(claims);
   for (const { outpoint, sequence } of claims) transaction.addInput(outpoint.txid, outpoint.outputIndex, sequence);
   for (const { script: outputScript, amountSat } of outputs) transaction.addOutput(outputScript, amountSat);
@@ -105,7 +112,7 @@ export function claimSighash(
   sighashes = inputSighashes(transaction),
 ): Uint8Array {
   expectPlace(transaction, inputIndex, claim);
-  return sighashes(inputIndex, claim.witnessScript, claim.amountSat);
+  return sighashes(inputIndex, scriptCodeOf(claim.witnessScript), claim.amountSat);
 }
 
 /**
@@ -114,6 +121,7 @@ export function claimSighash(
  * preimage is missing, does not hash to what the script wants, or is not needed.
  */
 export function claimWitness({ witness, witnessScript }: Claim, signature: Uint8Array): Uint8Array[] {
+  if (witness.kind === 'shared_anchor') return [];
   const ours = toWitnessSignature(signature, SIGHASH_ALL);
   switch (witness.kind) {
     case 'to_remote':
@@ -154,11 +162,13 @@ function expectPlace(transaction: Transaction, inputIndex: number, claim: Claim)
   if (pairedOutput === undefined) return;
   const output = transaction.outs[inputIndex];
   const isAsSigned =
+    transaction.version === claimVersion([claim]) &&
     transaction.locktime === lockTime &&
     output !== undefined &&
     output.value === pairedOutput.amountSat &&
     equals(output.script, pairedOutput.script);
-  if (!isAsSigned) throw new RangeError(`output ${inputIndex} or the lock time is not what the peer signed`);
+  if (!isAsSigned)
+    throw new RangeError(`output ${inputIndex}, the version or the lock time is not what the peer signed`);
 }
 
 function expectPreimage(witnessScript: Uint8Array, paymentPreimage: Uint8Array | undefined): void {

@@ -22,6 +22,8 @@ export type ClaimWitness =
   | { readonly kind: 'to_remote' }
   /** Our anchor on either commitment: `<sig>`. */
   | { readonly kind: 'anchor' }
+  /** The anchor that both sides share. Its witness is empty, without a script. */
+  | { readonly kind: 'shared_anchor' }
   /** An HTLC that we offered, on the peer's commitment, after its expiry: `<sig> <>`. */
   | { readonly kind: 'htlc_timeout'; readonly perCommitmentPoint: Uint8Array }
   /** An HTLC that we received, on the peer's commitment: `<sig> <preimage>`. */
@@ -62,9 +64,13 @@ export type ClaimWitness =
 export interface Claim {
   readonly outpoint: Outpoint;
   readonly amountSat: Sat;
+  /** This is the last item of the witness, which need not be a script: see `scriptPubkeyOf`. */
   readonly witnessScript: Uint8Array;
+  /** The transaction must have this version, since the peer signed that or the parent waits for a block (default 2). */
+  readonly version?: number;
   /**
    * The input's sequence is the relative delay in blocks where the script demands one, otherwise 0xfffffffd (BIP 125).
+   * An HTLC transaction has the one that the peer signed.
    */
   readonly sequence: number;
   /**
@@ -112,8 +118,12 @@ export interface CommitmentBump {
   };
   /** The commitment and its child must replace transactions in the mempool that pay this fee together. */
   readonly displacedSat?: Sat;
-  /** Undefined where the commitment has no anchor of ours. Then it pays us nothing. */
+  /** Undefined where the commitment pays us nothing. */
   readonly anchor: Claim | undefined;
+  /** Our output in the peer's commitment, if it has no delay. The child spends it too, and so needs no coin. */
+  readonly balance?: Claim | undefined;
+  /** The peer has failed the channel, so it is about to pay for a commitment itself. Ours would have no fee without us. */
+  readonly isPeersTurn?: boolean;
   /** All our money in the commitment, HTLCs included. Its confirmation may cost a part of this. */
   readonly ownSat: Sat;
   /** This part of `ownSat` is in HTLCs that we have received and not fulfilled. The node pays nothing for it by itself. */

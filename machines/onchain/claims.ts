@@ -4,12 +4,13 @@ import { once } from '../../protocols/once.ts';
 import { minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
 import { localCommitment } from '../channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
-import type { EndingCommitment } from '../channel/data.ts';
+import type { ChannelData, EndingCommitment } from '../channel/data.ts';
 import { hasHeldPreimage } from '../channel/ending/deadlines.ts';
+import { formatOf, formatRulesOf } from '../channel/opening/channel-type.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
-import { ANCHOR_SAT } from '../commitment/fees.ts';
+import { TRUC_VERSION } from '../commitment/formats.ts';
 import { deriveRevocationPublicKey } from '../commitment/keys.ts';
-import { anchorScript, p2wsh } from '../commitment/scripts.ts';
+import { anchorItem, scriptPubkeyOf, toRemoteItem } from '../commitment/scripts.ts';
 import type { HtlcDetails } from '../htlc/htlc.machine.ts';
 import {
   commitmentDeadline,
@@ -46,9 +47,12 @@ export function bumpOf(
   upstreamExpiryOf: UpstreamExpiryOf,
 ): CommitmentBump {
   const built = ownCommitment(context);
-  const witnessScript = anchorScript(context.data.local.fundingPubkey);
-  const theirAnchor = inMempool && anchorIn(inMempool, witnessScript);
-  const commitment = inMempool && theirAnchor ? inMempool : own;
+  const { data } = context;
+  const { version, hasFeerate, outputDelay } = formatRulesOf(data);
+  // A mutual close may pay to the script of the shared anchor as well, but has another version.
+  const commitment = inMempool?.version === version && anchorIn(inMempool, data) !== undefined ? inMempool : own;
+  const toRemote = toRemoteItem(formatOf(data), data.local.paymentBasepoint);
+  const balance = outputDelay === 0 ? claimIn(commitment, toRemote, { kind: 'to_remote' }) : undefined;
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
   // The peer's commitment may hold an HTLC that ours does not have yet, or has no longer.
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
@@ -64,8 +68,10 @@ export function bumpOf(
     commitment,
     isInMempool: commitment.getId() === inMempool?.getId(),
     ownTxid: own.getId(),
-    feeSat: commitment.outs.reduce((left, { value }) => left - value, context.data.fundingSatoshis),
-    anchor: theirAnchor ?? anchorIn(own, witnessScript),
+    feeSat: commitment.outs.reduce((left, { value }) => left - value, data.fundingSatoshis),
+    anchor: hasFeerate || toLocal !== undefined || htlcs.length > 0 ? anchorIn(commitment, data) : undefined,
+    ...(balance && { balance }),
+    ...(!hasFeerate && data.failure?.code === 'peer_error' && { isPeersTurn: true }),
     ownSat: sumOf(inOwn) + (toLocal?.amountSat ?? 0n),
     unearnedSat: sumOf(inOwn.filter(({ direction, id }) => direction === 'received' && !earned.has(id))),
     valueAtStakeSat: sumOf(htlcs.filter((_, index) => deadlines[index] !== undefined)),
@@ -102,22 +108,32 @@ function hasOutput({ data }: ChannelHtlcs, { amountMsat }: HtlcDetails): boolean
   return toSatFloor(amountMsat) >= minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
 }
 
-function anchorIn(commitment: Transaction, witnessScript: Uint8Array): Claim | undefined {
-  const script = p2wsh(witnessScript);
+function anchorIn(commitment: Transaction, data: ChannelData): Claim | undefined {
+  const kind = formatRulesOf(data).anchors === 'shared' ? 'shared_anchor' : 'anchor';
+  return claimIn(commitment, anchorItem(formatOf(data), data.local.fundingPubkey), { kind });
+}
+
+/** Returns the claim of an output for the child of a commitment that waits for a block. */
+function claimIn(commitment: Transaction, witnessScript: Uint8Array, witness: ClaimWitness): Claim | undefined {
+  const script = scriptPubkeyOf(witnessScript);
   const outputIndex = commitment.outs.findIndex((output) => equals(output.script, script));
-  if (outputIndex < 0) return undefined;
+  const output = commitment.outs[outputIndex];
+  if (output === undefined) return undefined;
   return {
     outpoint: { txid: commitment.getHash(), outputIndex },
-    amountSat: ANCHOR_SAT,
+    amountSat: output.value,
     witnessScript,
+    ...versionOf(commitment),
     sequence: REPLACEABLE,
     lockTime: 0,
-    witness: { kind: 'anchor' },
+    witness,
     pairedOutput: undefined,
     isContested: false,
     deadline: undefined,
   };
 }
+
+const versionOf = ({ version }: Transaction): Pick<Claim, 'version'> => (version === TRUC_VERSION ? { version } : {});
 
 const sumOf = (htlcs: readonly { readonly amountMsat: Msat }[]): Sat =>
   htlcs.reduce((sum, { amountMsat }) => sum + toSatFloor(amountMsat), 0n);
@@ -134,14 +150,17 @@ function claimOf(
   const witness = witnessFor(context, ending, row, own);
   if (outpoint === undefined || witness === undefined) return undefined;
   const isTimeout = row.kind === 'htlc' && row.htlc?.direction === 'offered';
+  const signed = witness.kind === 'htlc_transaction' ? htlcTransactionOf(row, own()) : undefined;
+  const paired = signed?.outs[0];
   return {
     outpoint,
     amountSat,
     witnessScript,
-    sequence: csvDelay > 0 ? csvDelay : REPLACEABLE,
+    ...(signed && versionOf(signed)),
+    sequence: signed?.ins[0]?.sequence ?? (csvDelay > 0 ? csvDelay : REPLACEABLE),
     lockTime: isTimeout ? (row.htlc?.cltvExpiry ?? 0) : 0,
     witness,
-    pairedOutput: witness.kind === 'htlc_transaction' ? pairedOutputOf(row, own()) : undefined,
+    pairedOutput: paired && { script: paired.script, amountSat: paired.value },
     // The peer can still take an expired HTLC with the preimage, and the HTLCs of its revoked commitment with HTLC
     // transactions.
     isContested: isTimeout || row.kind === 'revoked_htlc',
@@ -215,11 +234,8 @@ function htlcTransactionWitness(
   };
 }
 
-function pairedOutputOf({ outpoint }: OutputRow, built: BuiltCommitment): Claim['pairedOutput'] {
-  const output = built.htlcs.find(({ index }) => index === outpoint?.outputIndex);
-  const paired = output?.transaction.outs[0];
-  return paired && { script: paired.script, amountSat: paired.value };
-}
+const htlcTransactionOf = ({ outpoint }: OutputRow, built: BuiltCommitment): Transaction | undefined =>
+  built.htlcs.find(({ index }) => index === outpoint?.outputIndex)?.transaction;
 
 function ownCommitment({ data, htlcs, environment }: ChannelContext): BuiltCommitment {
   const own = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');

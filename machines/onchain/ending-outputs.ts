@@ -1,19 +1,17 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
-import { FORMAT } from '../channel/commitments/balances.ts';
 import type { NegotiatedChannel } from '../channel/data.ts';
+import { formatOf } from '../channel/opening/channel-type.ts';
 import type { BuiltCommitment, CommitmentOutput, HtlcOutput } from '../commitment/commitment-transaction.ts';
+import { FORMATS } from '../commitment/formats.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';
-import { anchorScript, htlcScripts, p2wsh, toLocalScript, toRemoteAnchorsScript } from '../commitment/scripts.ts';
+import { anchorItem, htlcScripts, p2wsh, scriptPubkeyOf, toLocalScript, toRemoteItem } from '../commitment/scripts.ts';
 import type { CommitmentHtlc } from '../commitment/spec.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRow, HtlcTable } from '../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc, OutputKind, OutputRow } from './output.ts';
-
-/** With anchors, every output but the anchors has a delay of one block (BOLT 3, "Commitment Transaction Outputs"). */
-const ONE_BLOCK = 1;
 
 interface Place {
   readonly txid: Txid;
@@ -58,28 +56,29 @@ function withoutOutputs(
 function ownOutput(
   output: CommitmentOutput,
   owner: Side,
-  { parameters }: BuiltCommitment,
+  { parameters: { format, toSelfDelay }, keys }: BuiltCommitment,
   htlcs: HtlcTable,
   place: Place,
 ): OutputRow[] {
-  if (output.kind === 'htlc') return [htlcRow(output, owner, htlcs, place)];
-  if (output.witnessScript === undefined) return [];
+  const { outputDelay } = FORMATS[format];
+  if (output.kind === 'htlc') return [htlcRow(output, owner, htlcs, outputDelay, place)];
   const kinds: Partial<Record<CommitmentOutput['kind'], readonly [OutputKind, number]>> =
     owner === 'local'
-      ? { to_local: ['to_local', parameters.toSelfDelay], local_anchor: ['anchor', 0] }
-      : { to_remote: ['to_remote', ONE_BLOCK], remote_anchor: ['anchor', 0] };
+      ? { to_local: ['to_local', toSelfDelay], local_anchor: ['anchor', 0], shared_anchor: ['anchor', 0] }
+      : { to_remote: ['to_remote', outputDelay], remote_anchor: ['anchor', 0], shared_anchor: ['anchor', 0] };
   const found = kinds[output.kind];
   if (found === undefined) return [];
   const [kind, csvDelay] = found;
-  return [row(kind, output.index, output.amountSat, output.witnessScript, csvDelay, place)];
+  const item = output.witnessScript ?? (kind === 'to_remote' ? keys.remotePubkey : new Uint8Array());
+  return [row(kind, output.index, output.amountSat, item, csvDelay, place)];
 }
 
-function htlcRow(output: HtlcOutput, owner: Side, htlcs: HtlcTable, place: Place): OutputRow {
+function htlcRow(output: HtlcOutput, owner: Side, htlcs: HtlcTable, csvDelay: number, place: Place): OutputRow {
   const htlc = seenFromUs(output.htlc, owner);
   const removal = htlcs.get(htlc.direction, htlc.id)?.removal;
   const preimage = removal?.kind === 'fulfilled' ? removal.paymentPreimage : undefined;
   return {
-    ...row('htlc', output.index, output.amountSat, output.witnessScript, ONE_BLOCK, place),
+    ...row('htlc', output.index, output.amountSat, output.witnessScript, csvDelay, place),
     htlc,
     paymentPreimage: preimage,
   };
@@ -116,9 +115,9 @@ export function outputsOfRevoked(
 ): OutputRow[] {
   const candidates = [...[...htlcs.rows()].map(({ details }) => detailsOf(details)), ...pastHtlcs];
   const place = { txid: transaction.getHash(), blockHeight };
-  const keys = deriveCommitmentKeys(FORMAT, perCommitmentPoint, channel.remote, channel.local);
+  const keys = deriveCommitmentKeys(formatOf(channel), perCommitmentPoint, channel.remote, channel.local);
   const toLocal = toLocalScript(keys, channel.local.toSelfDelay);
-  const scriptOf = htlcScripts(FORMAT, keys);
+  const scriptOf = htlcScripts(formatOf(channel), keys);
   const htlcOutputs = candidates.map((htlc) => {
     const witnessScript = scriptOf({ ...htlc, direction: htlc.direction === 'offered' ? 'received' : 'offered' });
     return { htlc, witnessScript, script: p2wsh(witnessScript) };
@@ -167,10 +166,10 @@ export function outputsOfLostOwn(
   const place = { txid: transaction.getHash(), blockHeight };
   const { toSelfDelay } = channel.remote;
   const toLocal = ownToLocal(channel, perCommitmentPoint);
-  const anchor = anchorScript(channel.local.fundingPubkey);
+  const anchor = anchorItem(formatOf(channel), channel.local.fundingPubkey);
   const ours = transaction.outs.flatMap(({ script, value }, index): OutputRow[] => {
     if (equals(script, p2wsh(toLocal))) return [row('to_local', index, value, toLocal, toSelfDelay, place)];
-    return equals(script, p2wsh(anchor)) ? [row('anchor', index, value, anchor, 0, place)] : [];
+    return equals(script, scriptPubkeyOf(anchor)) ? [row('anchor', index, value, anchor, 0, place)] : [];
   });
   return [...ours, ...withoutOutputs(htlcs.rows(), blockHeight)];
 }
@@ -184,20 +183,25 @@ export function isLostOwn(channel: NegotiatedChannel, { outs }: Transaction, per
   return outs.some(({ script }) => equals(script, toLocal));
 }
 
-const ownToLocal = ({ local, remote }: NegotiatedChannel, perCommitmentPoint: Uint8Array): Uint8Array =>
-  toLocalScript(deriveCommitmentKeys(FORMAT, perCommitmentPoint, local, remote), remote.toSelfDelay);
+const ownToLocal = (channel: NegotiatedChannel, perCommitmentPoint: Uint8Array): Uint8Array =>
+  toLocalScript(
+    deriveCommitmentKeys(formatOf(channel), perCommitmentPoint, channel.local, channel.remote),
+    channel.remote.toSelfDelay,
+  );
 
 function outputsToRemote(
-  { local }: NegotiatedChannel,
+  channel: NegotiatedChannel,
   script: Uint8Array,
   value: Sat,
   index: number,
   place: Place,
 ): OutputRow[] {
-  const toRemote = toRemoteAnchorsScript(local.paymentBasepoint);
-  if (equals(script, p2wsh(toRemote))) return [row('to_remote', index, value, toRemote, ONE_BLOCK, place)];
-  const anchor = anchorScript(local.fundingPubkey);
-  return equals(script, p2wsh(anchor)) ? [row('anchor', index, value, anchor, 0, place)] : [];
+  const format = formatOf(channel);
+  const toRemote = toRemoteItem(format, channel.local.paymentBasepoint);
+  if (equals(script, scriptPubkeyOf(toRemote)))
+    return [row('to_remote', index, value, toRemote, FORMATS[format].outputDelay, place)];
+  const anchor = anchorItem(format, channel.local.fundingPubkey);
+  return equals(script, scriptPubkeyOf(anchor)) ? [row('anchor', index, value, anchor, 0, place)] : [];
 }
 
 /**

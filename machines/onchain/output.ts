@@ -6,7 +6,7 @@ import type { Outpoint } from './claim.ts';
  * An output has one of these meanings for this node (BOLT 5, "Commitment Transaction"):
  * - `to_local`, `second_stage`: it is ours after a delay, on our own commitment or on our own HTLC transaction;
  * - `to_remote`: it is ours, on the peer's commitment;
- * - `anchor`: it is our anchor, on either commitment;
+ * - `anchor`: it is our anchor or the shared one, on either commitment;
  * - `htlc`: it is an HTLC of either direction;
  * - `no_output`: an HTLC has no output, because it was too small or not in the confirmed commitment;
  * - `revoked_to_local`, `revoked_htlc`, `revoked_second_stage`: it would be the peer's, but the peer had revoked the
@@ -64,6 +64,7 @@ export interface OutputRow {
    * commitment.
    */
   readonly amountSat: Sat;
+  /** This is the last item of the witness, which need not be a script: see `scriptPubkeyOf`. */
   readonly witnessScript: Uint8Array;
   /** The script demands this many confirmations before we may spend the output; 0 means none. */
   readonly csvDelay: number;
@@ -76,6 +77,9 @@ export interface OutputRow {
   readonly parent: Outpoint | undefined;
   readonly spend: OutputSpend | undefined;
 }
+
+export const isSharedAnchor = ({ kind, witnessScript }: OutputRow): boolean =>
+  kind === 'anchor' && witnessScript.length === 0;
 
 export type OutputEvent =
   | { readonly type: 'blockConnected'; readonly height: number }

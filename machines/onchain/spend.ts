@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { Side } from '../htlc/htlc-states.ts';
-import type { OutputRow } from './output.ts';
+import { isSharedAnchor, type OutputRow } from './output.ts';
 
 type Witness = readonly Uint8Array[];
 
@@ -10,7 +10,8 @@ type Witness = readonly Uint8Array[];
  * Tells whose transaction spends a watched output. The witness shows which path through the script it takes, and only
  * one side could take that path (BOLT 3, "Commitment Transaction Outputs"). `owner` is the owner of the commitment.
  */
-export function spenderOf({ kind, htlc }: OutputRow, owner: Side, witness: Witness): 'us' | 'peer' {
+export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' | 'peer' {
+  const { kind, htlc } = row;
   switch (kind) {
     case 'to_remote':
       return 'us';
@@ -21,7 +22,8 @@ export function spenderOf({ kind, htlc }: OutputRow, owner: Side, witness: Witne
     case 'revoked_second_stage':
       return usesRevocationKey(witness) ? 'us' : 'peer';
     case 'anchor':
-      return isEmpty(witness[0]) ? 'peer' : 'us';
+      // The shared anchor takes no signature, so only the wallet can tell a child of ours: see `withOwnChild`.
+      return isSharedAnchor(row) || isEmpty(witness[0]) ? 'peer' : 'us';
     case 'revoked_htlc':
       // The witness is `<sig> <revocation pubkey>`. Only the revocation path takes a public key.
       return witness.length === 3 && witness[1]?.length === 33 ? 'us' : 'peer';

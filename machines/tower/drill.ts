@@ -1,9 +1,9 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import type { Sat } from '../../protocols/units.ts';
-import { FORMAT } from '../channel/commitments/balances.ts';
 import type { NegotiatedChannel } from '../channel/data.ts';
 import { basepointsOf } from '../channel/ending/spending.ts';
+import { formatOf } from '../channel/opening/channel-type.ts';
 import { obscureCommitmentNumber } from '../commitment/commitment-number.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { p2wsh, toLocalScript } from '../commitment/scripts.ts';
@@ -21,7 +21,7 @@ export function madeUpCommitment(channel: NegotiatedChannel, commitmentNumber: n
   const secret = lookupSecret(remoteSecrets, secretIndex(commitmentNumber));
   if (funding === undefined || secret === undefined)
     throw new RangeError(`the peer has not revoked commitment ${commitmentNumber}`);
-  const keys = deriveCommitmentKeys(FORMAT, secp256k1.publicKey(secret), remote, local);
+  const keys = deriveCommitmentKeys(formatOf(channel), secp256k1.publicKey(secret), remote, local);
   const { locktime, sequence } = obscureCommitmentNumber(basepointsOf(channel), commitmentNumber);
   const transaction = new Transaction();
   transaction.version = 2;

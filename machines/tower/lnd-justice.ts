@@ -3,9 +3,8 @@
  * both must compute the same transaction as lnd does, to the satoshi (lnd's `watchtower/wtclient/backup_task.go` and
  * `watchtower/lookout/justice_descriptor.go`).
  */
-import { opcodes, script, Transaction } from 'bitcoinjs-lib';
+import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
-import { hash160 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import { RunnelError } from '../../protocols/errors.ts';
@@ -15,7 +14,7 @@ import { sumOf, type Sat, type Txid } from '../../protocols/units.ts';
 import type { JusticeKit } from '../../protocols/watchtower/lnd-blob.ts';
 import { BLOB_TYPES, type BlobType } from '../../protocols/watchtower/lnd-messages.ts';
 import { feeOfWeight } from '../commitment/fees.ts';
-import { p2wpkh, p2wsh, toLocalScript, toRemoteAnchorsScript } from '../commitment/scripts.ts';
+import { p2wpkh, p2wsh, scriptCodeOf, toLocalScript, toRemoteAnchorsScript } from '../commitment/scripts.ts';
 import { witnessSighash } from '../commitment/transaction-hash.ts';
 import { outputWeight } from '../onchain/claim-transaction.ts';
 import type { Outpoint } from '../onchain/claim.ts';
@@ -180,8 +179,7 @@ function toRemoteSpend(blobType: BlobType, { pubkey, signature }: NonNullable<Ju
     const scriptCode = toRemoteAnchorsScript(pubkey);
     return { outputScript: p2wsh(scriptCode), scriptCode, sequence: 1, witnessAfterSignature: [scriptCode], ...signed };
   }
-  const { OP_DUP, OP_HASH160, OP_EQUALVERIFY, OP_CHECKSIG } = opcodes;
-  const scriptCode = script.compile([OP_DUP, OP_HASH160, hash160(pubkey), OP_EQUALVERIFY, OP_CHECKSIG]);
+  const scriptCode = scriptCodeOf(pubkey);
   return { outputScript: p2wpkh(pubkey), scriptCode, sequence: 0, witnessAfterSignature: [pubkey], ...signed };
 }
 

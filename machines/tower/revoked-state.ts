@@ -1,15 +1,16 @@
-/**
- * A tower of somebody else gets a signed penalty for each revoked commitment. These functions say what a node must keep
- * of a commitment to sign that later, and at which feerate.
- */
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { sumOf, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
 import type { JusticeKit } from '../../protocols/watchtower/lnd-blob.ts';
 import { BLOB_TYPES } from '../../protocols/watchtower/lnd-messages.ts';
-import { commitmentSpec, FORMAT } from '../channel/commitments/balances.ts';
+import { commitmentSpec } from '../channel/commitments/balances.ts';
 import { previousRemoteCommitment } from '../channel/commitments/requests.ts';
 import { isAwaitingRevocation, negotiated } from '../channel/context.ts';
 import type { ChannelData, NegotiatedChannel } from '../channel/data.ts';
+/**
+ * A tower of somebody else gets a signed penalty for each revoked commitment. These functions say what a node must keep
+ * of a commitment to sign that later, and at which feerate.
+ */
+import { formatOf } from '../channel/opening/channel-type.ts';
 import { buildCommitment } from '../commitment/commitment-transaction.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { toLocalScript } from '../commitment/scripts.ts';
@@ -100,7 +101,7 @@ export function signedKit(
   const { local, remote, remoteSecrets } = negotiated(data);
   const secret = lookupSecret(remoteSecrets, secretIndex(state.commitmentNumber));
   if (secret === undefined) throw new Error(`expected the secret of the revoked commitment ${state.commitmentNumber}`);
-  const keys = deriveCommitmentKeys(FORMAT, secp256k1.publicKey(secret), remote, local);
+  const keys = deriveCommitmentKeys(formatOf(data), secp256k1.publicKey(secret), remote, local);
   const { toSelfDelay } = local;
   const toLocal = { witnessScript: toLocalScript(keys, toSelfDelay), ...state };
   const { sighash } = justiceToSign(policyAt(state.feeratePerKw), toLocal, payoutScript);

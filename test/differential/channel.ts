@@ -212,6 +212,8 @@ export class TestChannel {
         return this.#delayedClaims(built, owner, coin, script);
       case 'to_remote':
         return [claim('to_remote', 1, (sign) => [sign(remote.payment)])];
+      case 'shared_anchor':
+        return [];
       case 'local_anchor':
       case 'remote_anchor': {
         const key = output.kind === 'local_anchor' ? local : remote;

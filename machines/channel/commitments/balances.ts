@@ -6,10 +6,8 @@ import { HtlcTable, type HtlcRows } from '../../htlc/htlc-table.ts';
 import { HtlcTally, type StateSums } from '../../htlc/htlc-tally.ts';
 import type { HtlcState } from '../../htlc/htlc.machine.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import { formatOf } from '../opening/channel-type.ts';
 import { onEachFunding } from '../splice/fundings.ts';
-
-/** All channels have this format (see `channelTypeViolation`). */
-export const FORMAT = 'anchors';
 
 /**
  * A side's commitment has these versions:
@@ -178,7 +176,7 @@ export function affordability(
   return {
     localMsat: offerer === 'local' ? localMsat - addedMsat : localMsat,
     remoteMsat: offerer === 'remote' ? remoteMsat - addedMsat : remoteMsat,
-    openerCostMsat: toMsat(openerCost(FORMAT, feeratePerKw, untrimmed)),
+    openerCostMsat: toMsat(openerCost(formatOf(channel), feeratePerKw, untrimmed)),
     offeredCount,
     offeredMsat,
     dustMsat,

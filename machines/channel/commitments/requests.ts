@@ -7,8 +7,9 @@ import type { Side } from '../../htlc/htlc-states.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import { fundingOf, type PerCommitmentPoint } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import { formatOf } from '../opening/channel-type.ts';
 import { ChannelViolation } from '../violation.ts';
-import { commitmentSpec, FORMAT, type Version } from './balances.ts';
+import { commitmentSpec, type Version } from './balances.ts';
 
 /**
  * A request holds all that building one commitment transaction needs, as plain data. The machine verifies the peer's
@@ -60,16 +61,16 @@ export function localCommitment(
 export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint): void {
   const { local, remote } = channel;
   if (remote === undefined) return;
-  keysAt(localPoint(channel.localCommitmentNumber + 1), local, remote);
+  keysAt(channel, localPoint(channel.localCommitmentNumber + 1), local, remote);
   // The next `revoke_and_ack` carries this point.
   localPoint(channel.localCommitmentNumber + 2);
-  if (channel.remoteNextPoint !== undefined) keysAt(channel.remoteNextPoint, remote, local);
+  if (channel.remoteNextPoint !== undefined) keysAt(channel, channel.remoteNextPoint, remote, local);
 }
 
 /** The keys of a commitment are kept for as long as its point is. */
 const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basepoints; keys: CommitmentKeys }>();
 
-function keysAt(point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
+function keysAt(channel: ChannelData, point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
   const known = derived.get(point);
   // The fundings of a channel have parameters of their own, and share the basepoints in them.
   if (
@@ -77,7 +78,7 @@ function keysAt(point: Uint8Array, owner: Basepoints, counterparty: Basepoints):
     known.counterparty.htlcBasepoint === counterparty.htlcBasepoint
   )
     return known.keys;
-  const keys = deriveCommitmentKeys(FORMAT, point, owner, counterparty);
+  const keys = deriveCommitmentKeys(formatOf(channel), point, owner, counterparty);
   derived.set(point, { owner, counterparty, keys });
   return keys;
 }
@@ -96,7 +97,7 @@ function request(
   const funding = fundingOf(channel);
   return {
     parameters: {
-      format: FORMAT,
+      format: formatOf(channel),
       fundingTxid: funding.txid,
       fundingOutputIndex: funding.outputIndex,
       fundingSatoshis: channel.fundingSatoshis,
@@ -111,7 +112,7 @@ function request(
     },
     commitmentNumber,
     perCommitmentPoint,
-    keys: keysAt(perCommitmentPoint, mine, theirs),
+    keys: keysAt(channel, perCommitmentPoint, mine, theirs),
     spec: commitmentSpec(channel, htlcs, owner, version),
   };
 }

@@ -1,6 +1,7 @@
 import { newChannelData } from '../channel.ts';
 import type { ChannelData, ChannelFailure, Funding, SideParameters } from '../data.ts';
 import { channelIdOfFunding } from '../opening/channel-id.ts';
+import { formatOf, variedType } from '../opening/channel-type.ts';
 import type { ChannelPolicy } from '../policy.ts';
 import { onFirstFunding } from '../splice/fundings.ts';
 
@@ -15,6 +16,7 @@ export interface StaticChannel extends Pick<
   | 'openedAtHeight'
   | 'remoteNodeId'
   | 'announce'
+  | 'channelType'
   | 'fundingSatoshis'
   | 'shortChannelId'
   | 'local'
@@ -35,6 +37,8 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     openedAtHeight: data.openedAtHeight,
     remoteNodeId: data.remoteNodeId,
     announce: data.announce,
+    // Only the format matters for a restore, and earlier versions refuse a backup with a field that they do not know.
+    ...variedType([], formatOf(data)),
     fundingSatoshis: data.fundingSatoshis,
     shortChannelId: data.shortChannelId,
     local: data.local,

@@ -8,11 +8,12 @@ import { secondStage } from '../../onchain/ending-outputs.ts';
 import type { OutputEffect, OutputEvent, OutputRow } from '../../onchain/output.ts';
 import { resolve } from '../../onchain/resolver.ts';
 import { inputSpending, isOpenOffer, preimageIn, spenderOf } from '../../onchain/spend.ts';
-import { FORMAT, stageIn } from '../commitments/balances.ts';
+import { stageIn } from '../commitments/balances.ts';
 import { negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, EndingCommitment } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import type { BlockConnected, FundingSpent } from '../events.ts';
+import { formatOf } from '../opening/channel-type.ts';
 import { endingOf } from './spending.ts';
 
 /**
@@ -156,7 +157,7 @@ function withSecondStage(
   if ((!isOurs && !isCheaters) || ending?.perCommitmentPoint === undefined) return outputs;
   const { local, remote } = negotiated(context.data);
   const [owner, other] = isOurs ? [local, remote] : [remote, local];
-  const keys = deriveCommitmentKeys(FORMAT, ending.perCommitmentPoint, owner, other);
+  const keys = deriveCommitmentKeys(formatOf(context.data), ending.perCommitmentPoint, owner, other);
   const delay = other.toSelfDelay;
   const made = secondStage(row, transaction, inputIndex, toLocalScript(keys, delay), isOurs ? delay : 0, blockHeight);
   if (made === undefined) return outputs;

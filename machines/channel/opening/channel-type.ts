@@ -1,17 +1,26 @@
-import { channelTypeAnchors, combineFeatures, encodeFeatures, hasFeature } from '../../../protocols/wire/features.ts';
+import { channelTypeAnchors, encodeFeatures, hasFeature, type FeatureName } from '../../../protocols/wire/features.ts';
+import { FORMATS, type FormatRules } from '../../commitment/formats.ts';
+import type { CommitmentFormat } from '../../commitment/spec.ts';
 import type { ChannelData } from '../data.ts';
+
+/** This node has channels of these basic types, each named by its format (BOLT 2, "Defined Channel Types"). */
+const BASIC_TYPES = {
+  anchors: ['option_static_remotekey', 'option_anchors'],
+  zero_fee: ['zero_fee_commitments'],
+} as const satisfies Partial<Record<CommitmentFormat, readonly FeatureName[]>>;
+export type ChannelFormat = keyof typeof BASIC_TYPES;
 
 /** These features vary a basic channel type (BOLT 2, "Defined Channel Types"). */
 export const variations = ['option_scid_alias', 'option_zeroconf'] as const;
 export type Variation = (typeof variations)[number];
 
-type Typed = Pick<ChannelData, 'channelType'>;
+export type Typed = Pick<ChannelData, 'channelType'>;
 
-/** Returns the type of an anchor channel with these variations, as a channel's data has it: absent if there is none. */
-export function variedType(chosen: readonly Variation[]): Typed {
-  if (chosen.length === 0) return {};
-  const bits = encodeFeatures(Object.fromEntries(chosen.map((name) => [name, 'required'])));
-  return { channelType: combineFeatures(channelTypeAnchors, bits) };
+/** Returns a channel's type as its data has it: absent for anchors without a variation. */
+export function variedType(chosen: readonly Variation[], format: ChannelFormat = 'anchors'): Typed {
+  if (chosen.length === 0 && format === 'anchors') return {};
+  const names = [...BASIC_TYPES[format], ...chosen];
+  return { channelType: encodeFeatures(Object.fromEntries(names.map((name) => [name, 'required']))) };
 }
 
 /** Returns the `channel_type` as open_channel and accept_channel have it. */
@@ -19,3 +28,15 @@ export const channelTypeOf = ({ channelType }: Typed): Uint8Array => channelType
 
 export const hasVariation = ({ channelType }: Typed, name: Variation): boolean =>
   channelType !== undefined && hasFeature(channelType, name);
+
+/** Returns the format of a channel's commitments. */
+export const formatOf = ({ channelType }: Typed): ChannelFormat =>
+  channelType !== undefined && hasFeature(channelType, 'zero_fee_commitments') ? 'zero_fee' : 'anchors';
+
+export const formatRulesOf = (typed: Typed): FormatRules => FORMATS[formatOf(typed)];
+
+/** Names the features of a channel's type. */
+export const typeNames = (typed: Typed): FeatureName[] => [
+  ...BASIC_TYPES[formatOf(typed)],
+  ...variations.filter((name) => hasVariation(typed, name)),
+];

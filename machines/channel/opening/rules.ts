@@ -5,7 +5,6 @@ import { toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../pro
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { isValidShutdownScript } from '../../commitment/closing-transaction.ts';
 import { openerCost } from '../../commitment/fees.ts';
-import { FORMAT } from '../commitments/balances.ts';
 import { localCommitment } from '../commitments/requests.ts';
 import { signatureViolation } from '../commitments/rules.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
@@ -16,18 +15,13 @@ import type { Guards, Rules } from '../stepping.ts';
 import { feeShareViolation, highestFeerate } from '../updates/fee-exposure.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
 import { channelIdOfFunding } from './channel-id.ts';
-import { channelTypeOf, hasVariation, variations } from './channel-type.ts';
+import { channelTypeOf, formatOf, formatRulesOf, hasVariation, typeNames } from './channel-type.ts';
 
 type OpenChannel = MessageOf<'open_channel'>;
 type AcceptChannel = MessageOf<'accept_channel'>;
 
 /** This is the highest of Bitcoin Core's dust thresholds for segwit outputs (BOLT 3, "Dust Limits"). */
 const MIN_DUST_LIMIT_SATOSHIS = 354n;
-/**
- * With at most this many HTLCs a commitment_signed fits into a message, and a penalty into a transaction (BOLT 2, "The
- * open_channel Message").
- */
-const MAX_ACCEPTED_HTLCS = 483;
 
 /**
  * Checks what the accepter must or may refuse. Every broken rule ends the opening with an `error` (BOLT 2, "The
@@ -57,18 +51,22 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
         message.fundingSatoshis,
         'error',
       ),
-    () => feerateViolation(policy, highestFeerate(data, policy), message.feeratePerKw),
-    () => sideViolation(policy, message, message.fundingSatoshis, asksNoReserve),
+    () => firstFeerateViolation(data, policy, message.feeratePerKw),
+    () => sideViolation(data, policy, message, message.fundingSatoshis, asksNoReserve),
     () => (asksNoReserve ? undefined : reserveViolation(data, message, 'open_reserve_below_our_dust')),
-    () => beginningViolation(message),
-    () => (asksNoReserve ? openersReserveViolation(policy, message) : undefined),
+    () => beginningViolation(data, message),
+    () => (asksNoReserve ? openersReserveViolation(data, policy, message) : undefined),
   );
 }
 
 /** Checks that the opener begins with the reserve that this node asks of it. */
-function openersReserveViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat, feeratePerKw }: Terms): Verdict {
+function openersReserveViolation(
+  data: ChannelData,
+  policy: ChannelPolicy,
+  { fundingSatoshis, pushMsat, feeratePerKw }: Terms,
+): Verdict {
   const reserveSat = channelReserve(fundingSatoshis, policy);
-  const openerSat = fundingSatoshis - toSatCeil(pushMsat) - openerCost(FORMAT, feeratePerKw, 0);
+  const openerSat = fundingSatoshis - toSatCeil(pushMsat) - openerCost(formatOf(data), feeratePerKw, 0);
   return must(
     openerSat >= reserveSat,
     'open_below_reserve',
@@ -85,10 +83,10 @@ export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pu
   return firstViolation(
     () => fundsViolation(policy, terms, 'this node'),
     () => featureViolation(data),
-    () => feerateViolation(policy, highestFeerate(data, policy), feeratePerKw),
-    () => beginningViolation(terms),
+    () => firstFeerateViolation(data, policy, feeratePerKw),
+    () => beginningViolation(data, terms),
     () => {
-      const costMsat = toMsat(openerCost(FORMAT, feeratePerKw, 0));
+      const costMsat = toMsat(openerCost(formatOf(data), feeratePerKw, 0));
       return feeShareViolation(policy, feeratePerKw, costMsat, toMsat(fundingSatoshis) - pushMsat);
     },
   );
@@ -138,8 +136,11 @@ function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Te
  * Checks the first commitment. The opener must be able to pay its fee, and at least one side must have more than the
  * reserve.
  */
-function beginningViolation({ fundingSatoshis, pushMsat, feeratePerKw, channelReserveSatoshis }: Terms): Verdict {
-  const costSat = openerCost(FORMAT, feeratePerKw, 0);
+function beginningViolation(
+  data: ChannelData,
+  { fundingSatoshis, pushMsat, feeratePerKw, channelReserveSatoshis }: Terms,
+): Verdict {
+  const costSat = openerCost(formatOf(data), feeratePerKw, 0);
   const openerSat = fundingSatoshis - toSatCeil(pushMsat);
   return firstViolation(
     () =>
@@ -194,24 +195,32 @@ function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, messag
         message.dustLimitSatoshis,
         'error',
       ),
-    () => sideViolation(policy, message, data.fundingSatoshis),
+    () => sideViolation(data, policy, message, data.fundingSatoshis),
   );
 }
 
-/**
- * This node opens and accepts only channels with option_anchors and option_static_remotekey (BOLT 2, "Defined Channel
- * Types"). Their variations are decided when the channel is made.
- */
+/** The type is decided when the channel is made, as one that this node has (BOLT 2, "Defined Channel Types"). */
 function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undefined): Verdict {
-  const names = ['option_static_remotekey', 'option_anchors', ...variations.filter((name) => hasVariation(data, name))];
   return must(
     channelType !== undefined && equals(channelType, channelTypeOf(data)),
     'channel_type',
-    `channel_type ${hexOf(channelTypeOf(data))} (${names.join(' and ')})`,
+    `channel_type ${hexOf(channelTypeOf(data))} (${typeNames(data).join(' and ')})`,
     channelType === undefined ? 'none' : hexOf(channelType),
     'error',
   );
 }
+
+/** Checks the feerate of the first commitment. */
+const firstFeerateViolation = (data: ChannelData, policy: ChannelPolicy, feeratePerKw: number): Verdict =>
+  formatRulesOf(data).hasFeerate
+    ? feerateViolation(policy, highestFeerate(data, policy), feeratePerKw)
+    : must(
+        feeratePerKw === 0,
+        'feerate_out_of_bounds',
+        'feerate_per_kw of 0 for this channel_type',
+        feeratePerKw,
+        'error',
+      );
 
 /**
  * The feerate must be neither too small for timely processing nor unreasonably large (BOLT 2, "The open_channel
@@ -234,11 +243,13 @@ export function feerateViolation(
 
 /** Checks the fields that open_channel and accept_channel share, since the same requirements hold for both. */
 function sideViolation(
+  data: ChannelData,
   policy: ChannelPolicy,
   message: OpenChannel | AcceptChannel,
   fundingSatoshis: Sat,
   asksNoReserve = false,
 ): Verdict {
+  const { maxAcceptedHtlcs } = formatRulesOf(data);
   const bound = (holds: boolean, code: string, expected: string, got: bigint | number): Verdict =>
     must(holds, code, expected, got, 'error');
   return firstViolation(
@@ -251,9 +262,9 @@ function sideViolation(
       ),
     () =>
       bound(
-        message.maxAcceptedHtlcs <= MAX_ACCEPTED_HTLCS && message.maxAcceptedHtlcs > 0,
+        message.maxAcceptedHtlcs <= maxAcceptedHtlcs && message.maxAcceptedHtlcs > 0,
         'max_accepted_htlcs',
-        `max_accepted_htlcs of 1 to ${MAX_ACCEPTED_HTLCS}`,
+        `max_accepted_htlcs of 1 to ${maxAcceptedHtlcs}`,
         message.maxAcceptedHtlcs,
       ),
     () =>

@@ -3,8 +3,9 @@ import { isTrimmed } from '../../commitment/fees.ts';
 import { stageOf, type Side } from '../../htlc/htlc-states.ts';
 import type { HtlcTable } from '../../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../htlc/htlc.machine.ts';
-import { feerateOf, FORMAT, htlcSums } from '../commitments/balances.ts';
+import { feerateOf, htlcSums } from '../commitments/balances.ts';
 import type { NegotiatedChannel } from '../data.ts';
+import { formatOf } from '../opening/channel-type.ts';
 
 /**
  * Tells whether a received HTLC is too small for an output in a commitment whose small HTLCs add up to more than
@@ -40,6 +41,6 @@ function dustIn(
   const { dustLimitSatoshis } = channel[side];
   return ({ direction, amountMsat }) => {
     const seen = (direction === 'offered') === (side === 'local') ? 'offered' : 'received';
-    return isTrimmed(FORMAT, feeratePerKw, dustLimitSatoshis, { direction: seen, amountMsat });
+    return isTrimmed(formatOf(channel), feeratePerKw, dustLimitSatoshis, { direction: seen, amountMsat });
   };
 }

@@ -1,14 +1,15 @@
+import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { commitmentFee } from '../../commitment/fees.ts';
+import type { HtlcRows } from '../../htlc/htlc-table.ts';
+import { htlcSums, stageIn } from '../commitments/balances.ts';
+import type { ChannelData, NegotiatedChannel } from '../data.ts';
 /**
  * Bounds what a commitment of the peer gives to miners: its fee, and the HTLCs that are too small for an output. No
  * penalty reaches that money. A peer can keep such a commitment, pay us its balance, and then broadcast it, so the bound
  * must hold before we sign. See BOLT 2, "Updating Fees: update_fee", and "Bounding exposure to trimmed in-flight HTLCs:
  * max_dust_htlc_exposure_msat".
  */
-import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
-import { commitmentFee } from '../../commitment/fees.ts';
-import type { HtlcRows } from '../../htlc/htlc-table.ts';
-import { FORMAT, htlcSums, stageIn } from '../commitments/balances.ts';
-import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import { formatOf } from '../opening/channel-type.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
 
@@ -60,9 +61,12 @@ export const standingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData): numb
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
   Math.max(feeratePerKw, LEAST_ESTIMATE_PER_KW, Math.min(estimateOf(data), standingFeerate(data)));
 
-/** Returns the most that a commitment of the peer may give to miners: what a full one does at the ordinary feerate. */
+/**
+ * Returns the most that a commitment of the peer may give to miners: what a full one with anchors does at the ordinary
+ * feerate. A zero-fee commitment gives them only its dust, and has too few HTLCs to reach this.
+ */
 export const exposureLimitMsat = (data: Estimated, policy: DustLimit): Msat =>
-  toMsat(commitmentFee(FORMAT, ordinaryFeerate(data), MOST_HTLCS)) + policy.maxDustHtlcExposureMsat;
+  toMsat(commitmentFee('anchors', ordinaryFeerate(data), MOST_HTLCS)) + policy.maxDustHtlcExposureMsat;
 
 /** An update adds an HTLC of this amount, or sets this feerate. */
 export interface Update {
@@ -81,7 +85,7 @@ function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Updat
     outputs += sums.count - sums.dustCount;
     dustMsat += sums.dustMsat;
   }
-  return toMsat(commitmentFee(FORMAT, feeratePerKw, outputs)) + dustMsat;
+  return toMsat(commitmentFee(formatOf(channel), feeratePerKw, outputs)) + dustMsat;
 }
 
 /**

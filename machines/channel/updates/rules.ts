@@ -9,6 +9,7 @@ import { affordability, feerateOf } from '../commitments/balances.ts';
 import { negotiated } from '../context.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import type { AddHtlcCommand } from '../events.ts';
+import { formatRulesOf } from '../opening/channel-type.ts';
 import { feerateViolation } from '../opening/rules.ts';
 import type { ChannelPolicy } from '../policy.ts';
 import { onEachFunding, violationOnAnyFunding } from '../splice/fundings.ts';
@@ -85,7 +86,7 @@ function offerViolationOn(
         const keepMsat = toMsat(channel.local.channelReserveSatoshis) + costMsat;
         const leftMsat = minOf(theirs.remoteMsat, ours.remoteMsat);
         return must(
-          leftMsat >= keepMsat,
+          costMsat === 0n || leftMsat >= keepMsat,
           'htlc_opener_unaffordable',
           `the opener to keep at least ${keepMsat} msat`,
           leftMsat,
@@ -260,6 +261,8 @@ function newFeerateViolation(
   by: Side,
   feeratePerKw: number,
 ): Verdict {
+  if (!formatRulesOf(channel).hasFeerate)
+    return new ChannelViolation('fee_not_allowed', 'expected no update_fee, since the commitments have no fee');
   if (feeratePerKw <= standingFeerate(channel))
     return feerateViolation(policy, policy.maxFeeratePerKw, feeratePerKw, 'warning');
   return (

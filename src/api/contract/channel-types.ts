@@ -123,7 +123,15 @@ const commitmentOutput = z
   .object({
     index: count.meta({ description: 'Index of the output in the transaction' }),
     kind: z
-      .enum(['to_local', 'to_remote', 'local_anchor', 'remote_anchor', 'offered_htlc', 'received_htlc'])
+      .enum([
+        'to_local',
+        'to_remote',
+        'local_anchor',
+        'remote_anchor',
+        'shared_anchor',
+        'offered_htlc',
+        'received_htlc',
+      ])
       .meta({ description: 'Kind of output as BOLT 3 names it; local is the side that can broadcast this commitment' }),
     amountSat: sat,
     words: z.string().meta({ description: 'Who can spend the output, and when' }),

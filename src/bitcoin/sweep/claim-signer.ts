@@ -25,13 +25,15 @@ export function claimSignerOf(signer: Signer): ClaimSigner {
       case 'stream_refund':
       case 'stream_return':
         return signer.streams.signRefund(sighash, channelIndex);
+      case 'shared_anchor':
+        return new Uint8Array();
       default:
         return signOutput(keysOf(channelIndex), witness, sighash);
     }
   };
 }
 
-type ChannelWitness = Exclude<ClaimWitness, { readonly kind: `stream_${string}` }>;
+type ChannelWitness = Exclude<ClaimWitness, { readonly kind: `stream_${string}` | 'shared_anchor' }>;
 
 function signOutput(signer: OutputSigner, witness: ChannelWitness, sighash: Uint8Array): Uint8Array {
   switch (witness.kind) {

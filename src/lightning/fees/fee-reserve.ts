@@ -1,4 +1,4 @@
-import { FORMAT, htlcSums } from '../../../machines/channel/commitments/balances.ts';
+import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
 import type { StateSums } from '../../../machines/htlc/htlc-tally.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
@@ -26,10 +26,10 @@ const COIN_AND_CHANGE_WEIGHT = 396;
 
 /** Returns the weight that the wallet pays for to enforce so many HTLCs of one channel. */
 const weightOf = (numHtlcs: number): number =>
-  commitmentWeight(FORMAT, numHtlcs) +
+  commitmentWeight('anchors', numHtlcs) +
   CHILD_WEIGHT +
   COIN_AND_CHANGE_WEIGHT +
-  numHtlcs * htlcTransactionWeight(FORMAT, 'received');
+  numHtlcs * htlcTransactionWeight('anchors', 'received');
 
 /** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no coins. */
 const LEAST_OUTPUT_MSAT: Msat = 354_000n;

@@ -1,6 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { FORMAT } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { deriveCommitmentKeys } from '../../../machines/commitment/keys.ts';
@@ -137,7 +136,7 @@ export const randomStates = ({ random }: Mesh, count: number): State[] =>
 function toLocalOf({ channel }: Guarded, commitment: Transaction) {
   const { local, remote, remoteSecrets } = negotiated(channel.data);
   const secret = lookupSecret(remoteSecrets, secretIndex(revokedNumberOf(channel.data, commitment)!))!;
-  const keys = deriveCommitmentKeys(FORMAT, secp256k1.publicKey(secret), remote, local);
+  const keys = deriveCommitmentKeys('anchors', secp256k1.publicKey(secret), remote, local);
   const witnessScript = toLocalScript(keys, local.toSelfDelay);
   const outputIndex = commitment.outs.findIndex(({ script }) => equals(script, p2wsh(witnessScript)));
   const amountSat = commitment.outs[outputIndex]!.value;

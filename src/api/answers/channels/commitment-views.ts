@@ -10,6 +10,7 @@ import {
   type CommitmentOutput,
   type CommitmentParameters,
 } from '../../../../machines/commitment/commitment-transaction.ts';
+import { FORMATS } from '../../../../machines/commitment/formats.ts';
 import type { CommitmentHtlc } from '../../../../machines/commitment/spec.ts';
 import type { Side } from '../../../../machines/htlc/htlc-states.ts';
 import type { HtlcRows } from '../../../../machines/htlc/htlc-table.ts';
@@ -72,7 +73,7 @@ const parties: Readonly<Record<Side, Party>> = {
 };
 
 /** Explains an output's script from this node's point of view: BOLT 3, "Commitment Transaction Outputs". */
-function wordsOf(output: CommitmentOutput, side: Side, { toSelfDelay }: CommitmentParameters): string {
+function wordsOf(output: CommitmentOutput, side: Side, { format, toSelfDelay }: CommitmentParameters): string {
   const owner = parties[side];
   const other = parties[side === 'local' ? 'remote' : 'local'];
   const byRevocation = `with the revocation secret ${other.name} can at once`;
@@ -80,11 +81,13 @@ function wordsOf(output: CommitmentOutput, side: Side, { toSelfDelay }: Commitme
     case 'to_local':
       return `${owner.whose}: ${owner.name} can spend it after ${blocks(toSelfDelay)}; ${byRevocation}`;
     case 'to_remote':
-      return `${other.whose}: ${other.name} can spend it after 1 block`;
+      return `${other.whose}: ${other.name} can spend it ${FORMATS[format].outputDelay === 0 ? 'at once' : 'after 1 block'}`;
     case 'local_anchor':
       return `${owner.whose}, to raise the fee with: ${owner.name} can spend it at once, anybody after 16 blocks`;
     case 'remote_anchor':
       return `${other.whose}, to raise the fee with: ${other.name} can spend it at once, anybody after 16 blocks`;
+    case 'shared_anchor':
+      return 'shared, to pay the fee with: anybody can spend it at once';
     case 'htlc':
       return `${htlcWords(output.htlc, owner, other, toSelfDelay)}; ${byRevocation}`;
   }

@@ -1,7 +1,7 @@
-import { FORMAT } from '../../../../machines/channel/commitments/balances.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { lifecycleOf, takesUpdates } from '../../../../machines/channel/lifecycle.ts';
+import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { openerCost } from '../../../../machines/commitment/fees.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
@@ -170,7 +170,7 @@ export function ownCommitment({ data, htlcs, keys }: LiveChannel): BuiltCommitme
  * anchors.
  */
 export function forcedCost({ data }: LiveChannel, own: BuiltCommitment): { delayBlocks: number; feeSat: Sat } {
-  const feeSat = data.isOpener ? openerCost(FORMAT, data.feeratePerKw, own.htlcs.length) : 0n;
+  const feeSat = data.isOpener ? openerCost(formatOf(data), data.feeratePerKw, own.htlcs.length) : 0n;
   return { delayBlocks: own.parameters.toSelfDelay, feeSat };
 }
 

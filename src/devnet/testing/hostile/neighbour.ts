@@ -1,7 +1,3 @@
-/**
- * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
- * of a node, does nothing by itself, and keeps every commitment that it ever had.
- */
 import type { Transaction } from 'bitcoinjs-lib';
 import {
   channelAt,
@@ -10,13 +6,18 @@ import {
   type ChannelSnapshot,
   type ChannelStateValue,
 } from '../../../../machines/channel/channel.ts';
-import { affordableMsat, FORMAT } from '../../../../machines/channel/commitments/balances.ts';
+import { affordableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
 import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
+/**
+ * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
+ * of a node, does nothing by itself, and keeps every commitment that it ever had.
+ */
+import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
@@ -189,7 +190,7 @@ export class Neighbour {
   /** Proposes this feerate, or the highest that the neighbour can pay. Tells whether it has sent another than the present one. */
   setFeerate(wantedPerKw: number): boolean {
     const { data, htlcs } = this.context;
-    const weight = commitmentWeight(FORMAT, htlcs.size);
+    const weight = commitmentWeight(formatOf(this.context.data), htlcs.size);
     const feeratePerKw = Math.min(
       wantedPerKw,
       Math.max(data.feeratePerKw, Math.floor(Number(this.spendableMsat) / weight)),

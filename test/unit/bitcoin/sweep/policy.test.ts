@@ -125,6 +125,7 @@ const WITNESSES: Record<ClaimWitness['kind'], ClaimWitness> = {
   delayed: { kind: 'delayed', perCommitmentPoint: new Uint8Array() },
   to_remote: { kind: 'to_remote' },
   anchor: { kind: 'anchor' },
+  shared_anchor: { kind: 'shared_anchor' },
   htlc_timeout: { kind: 'htlc_timeout', perCommitmentPoint: new Uint8Array() },
   htlc_success: { kind: 'htlc_success', perCommitmentPoint: new Uint8Array(), paymentPreimage: new Uint8Array(32) },
   htlc_transaction: {
