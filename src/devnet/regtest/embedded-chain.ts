@@ -192,19 +192,18 @@ export class EmbeddedChain {
 
   /**
    * Accepts the transactions that `dumpMempool` returned in an earlier run, as far as they are still valid. Returns how
-   * many were accepted.
+   * many were accepted. As in bitcoind, each is judged alone, so a parent without a fee is lost with its child.
    */
   loadMempool(transactions: Iterable<Uint8Array>): number {
-    let loaded = 0;
+    return [...transactions].filter((raw) => this.#accepts(decodeTransaction(raw))).length;
+  }
+
+  /** Does the same for a snapshot, which also keeps what has entered only with a child or by a reorg. */
+  restoreMempool(transactions: Iterable<Uint8Array>): void {
     for (const raw of transactions) {
-      try {
-        this.accept(decodeTransaction(raw));
-        loaded++;
-      } catch (error) {
-        if (!(error instanceof RejectedError)) throw error;
-      }
+      const transaction = decodeTransaction(raw);
+      if (!this.#accepts(transaction)) this.#accepts(transaction, { mode: 'restore' });
     }
-    return loaded;
   }
 
   /** Tells the listeners of the change that had this result. */
@@ -269,14 +268,14 @@ export class EmbeddedChain {
   #readmit(node: BlockNode, readmits: boolean): void {
     for (const transaction of node.block.transactions) {
       if (this.state.locate(transaction.txid) !== undefined) continue;
-      const isBack = readmits && !transaction.isCoinbase && this.#acceptsAgain(transaction);
+      const isBack = readmits && !transaction.isCoinbase && this.#accepts(transaction, { mode: 'reorg' });
       if (!isBack) this.mempool.removeWithDescendants(this.mempool.children(transaction));
     }
   }
 
-  #acceptsAgain(transaction: ChainTransaction): boolean {
+  #accepts(transaction: ChainTransaction, options?: AcceptOptions): boolean {
     try {
-      this.accept(transaction, { mode: 'reorg' });
+      this.accept(transaction, options);
       return true;
     } catch (error) {
       if (error instanceof RejectedError) return false;

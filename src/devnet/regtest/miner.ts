@@ -26,9 +26,10 @@ export interface BlockContent {
 /**
  * Chooses the mempool's transactions that pay a miner most. Each step takes the transaction whose feerate together with
  * its unconfirmed ancestors is the highest, and puts those ancestors before it. It ends when that feerate is below
- * `leastFeerate` (sat per 1,000 vbytes).
+ * `leastFeerate` (sat per 1,000 vbytes) or the relay fee. So a parent without a fee waits until a child pays for it.
  */
-export function selectTransactions(pool: Mempool, leastFeerate = MIN_RELAY_FEERATE_SAT_PER_KVB): BlockContent {
+export function selectTransactions(pool: Mempool, leastFeerate = 0n): BlockContent {
+  const asked = leastFeerate > MIN_RELAY_FEERATE_SAT_PER_KVB ? leastFeerate : MIN_RELAY_FEERATE_SAT_PER_KVB;
   const chosen = new Set<MempoolEntry>();
   const queue = new FeerateQueue([...pool.entries()].map((entry) => withAncestors(pool, entry, chosen)));
   let weight = RESERVED_WEIGHT;
@@ -39,7 +40,7 @@ export function selectTransactions(pool: Mempool, leastFeerate = MIN_RELAY_FEERA
     // An entry is added to the queue again each time that one of its ancestors was chosen. Older places in the queue
     // are skipped.
     if (chosen.has(entry) || missing.some((ancestor) => chosen.has(ancestor))) continue;
-    if (feeSat < feeAtRateSat(leastFeerate, vsize)) break;
+    if (feeSat < feeAtRateSat(asked, vsize)) break;
     const newWeight = weight + missing.reduce((sum, { transaction }) => sum + transaction.weight, 0);
     const newSigops = sigops + missing.reduce((sum, { sigopsCost }) => sum + sigopsCost, 0);
     if (newWeight > MAX_BLOCK_WEIGHT || newSigops > MAX_BLOCK_SIGOPS_COST) continue;

@@ -38,6 +38,11 @@ export class RejectedError extends RunnelError {
   }
 }
 
+/** Returns the ids of a transaction in the form of bitcoind's messages. */
+export function idsOf({ txid, wtxid }: { readonly txid: string; readonly wtxid: string }): string {
+  return `${txid} (wtxid=${wtxid})`;
+}
+
 /** Returns an amount in BTC in the form of bitcoind's messages, with at least two decimals. */
 export function btcText(amountSat: Sat): string {
   const digits = amountSat.toString().padStart(9, '0');

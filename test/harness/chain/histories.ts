@@ -23,7 +23,7 @@ export interface History {
 let histories: Map<EmbeddedChain, Omit<History, 'hasUsualMempool'>> | undefined;
 const prototype = EmbeddedChain.prototype;
 const { accept, submitPackage, generate, generateBlock, submitBlock, invalidate, reconsider, setFloor } = prototype;
-/** A floor that a test has set has dropped transactions from these chains' mempools, which bitcoind keeps. */
+/** These chains' mempools differ from bitcoind's, mostly since a floor that a test has set has dropped transactions. */
 let haveEvicted = new WeakSet<EmbeddedChain>();
 
 export function startRecording(): void {
@@ -69,6 +69,8 @@ function isOfFullMempool(refusal: unknown): boolean {
 }
 
 prototype.accept = function (transaction, options) {
+  // No call gives bitcoind what only a snapshot can bring back.
+  if (options?.mode === 'restore') haveEvicted.add(this);
   // What the chain does by itself after a reorg, bitcoind does too.
   if (options?.mode !== undefined) return accept.call(this, transaction, options);
   // A Bitcoin peer may judge an orphan that the mempool has by now. bitcoind's RPC, which replays it, does not refuse that.

@@ -5,13 +5,15 @@ import { isFinal, sequenceLocksMet } from '../consensus/locks.ts';
 import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
 import type { ScriptChecker } from '../consensus/script-checker.ts';
 import { checkTransaction, sigopsCost, type ChainTransaction } from '../consensus/transaction.ts';
-import { RejectedError } from '../rejection.ts';
+import { RejectedError, type RejectionKind } from '../rejection.ts';
+import { checkDustSpent, checkDustWithoutFee } from './ephemeral-dust.ts';
 import { feeAtRateSat, feerateSatPerKvb } from './feerate.ts';
 import { MIN_RELAY_FEERATE_SAT_PER_KVB, type MempoolFloor } from './floor.ts';
 import { type ChainLimits, DEFAULT_LIMITS, ancestorsWithCarveOut, ancestorsWithin } from './limits.ts';
 import type { Mempool, MempoolEntry } from './pool.ts';
 import { checkReplacement } from './replacement.ts';
-import { checkDustWithoutFee, checkStandard, checkStandardInputs } from './standard.ts';
+import { checkStandard, checkStandardInputs } from './standard.ts';
+import { type Newcomer, checkTruc, isTruc } from './truc.ts';
 
 const MAX_STANDARD_SIGOPS_COST = 16_000;
 const BYTES_PER_SIGOP = 20;
@@ -20,19 +22,18 @@ const BYTES_PER_SIGOP = 20;
  * Says how a transaction arrives.
  *
  * - `single`: from a call
- * - `reorg`: back from a disconnected block, so its fee is not checked again
+ * - `reorg`: back from a disconnected block, so its fee and its topology are not checked again
+ * - `restore`: from a snapshot of this mempool, so it may also leave its parent's dust unspent
  * - `package`: in a package
  * - `test_package`: in a package that is only tested, so it replaces nothing
  */
-export type AcceptMode = 'single' | 'reorg' | 'package' | 'test_package';
+export type AcceptMode = 'single' | 'reorg' | 'restore' | 'package' | 'test_package';
 
 /** Describes a transaction that passed every check except that of its scripts. */
-export interface Candidate {
-  readonly entry: MempoolEntry;
+export interface Candidate extends Newcomer {
   readonly coins: readonly Coin[];
-  readonly ancestors: ReadonlySet<MempoolEntry>;
-  /** The mempool's transactions that spend the same outputs. */
-  readonly conflicts: ReadonlySet<MempoolEntry>;
+  /** The other child of its version 3 parent, which it must replace. */
+  readonly sibling: MempoolEntry | undefined;
 }
 
 export interface Accepted {
@@ -65,12 +66,13 @@ export class MempoolAcceptance {
     { mode = 'single', testOnly = false, maxFeerateSatPerKvb }: AcceptOptions = {},
   ): Accepted {
     const candidate = this.check(transaction, nowS, mode);
-    const { entry, coins, conflicts } = candidate;
+    const { entry, coins, conflicts, sibling } = candidate;
     if (maxFeerateSatPerKvb !== undefined) checkMaxFeerate(entry, maxFeerateSatPerKvb);
+    if (mode !== 'restore') checkDustSpent(this.#pool, transaction);
     const replaced =
-      conflicts.size === 0
+      conflicts.size === 0 && sibling === undefined
         ? new Set<MempoolEntry>()
-        : checkReplacement(this.#pool, transaction, entry.feeSat, entry.vsize, conflicts);
+        : checkReplacement(this.#pool, entry, conflicts, sibling);
     this.checkScripts(transaction, coins);
     if (testOnly) return { entry, replaced: [...replaced] };
 
@@ -84,7 +86,7 @@ export class MempoolAcceptance {
   }
 
   /**
-   * Makes every check except replacement and scripts. `packageCoins` are the outputs of earlier transactions in the
+   * Makes every check except the spending of dust, replacement and scripts. `packageCoins` are the outputs of earlier transactions in the
    * same package. Throws `RejectedError`.
    */
   check(
@@ -123,17 +125,20 @@ export class MempoolAcceptance {
     if (sigops > MAX_STANDARD_SIGOPS_COST) throw new RejectedError('policy', 'bad-txns-too-many-sigops', `${sigops}`);
     checkDustWithoutFee(transaction, feeSat);
     const vsize = Math.ceil(Math.max(transaction.weight, sigops * BYTES_PER_SIGOP) / WITNESS_SCALE_FACTOR);
-    if (mode !== 'reorg') this.#checkFee(feeSat, vsize, nowS, mode);
+    const height = this.#chain.tip.height;
+    const entry: MempoolEntry = { transaction, feeSat, vsize, sigopsCost: sigops, timeS: nowS, height };
+    if (!isReturning(mode)) this.#checkFee(entry, nowS, mode);
 
     const ancestors = this.#ancestors(transaction, vsize, conflicts, mode);
+    const sibling = isReturning(mode)
+      ? undefined
+      : checkTruc(this.#pool, { entry, ancestors, conflicts }, mode === 'single');
     const own = [...conflicts].find((conflict) => ancestors.has(conflict));
     if (own !== undefined) {
       const debug = `${transaction.txid} spends conflicting transaction ${own.transaction.txid}`;
       throw new RejectedError('consensus', 'bad-txns-spends-conflicting-tx', debug);
     }
-    const height = this.#chain.tip.height;
-    const entry: MempoolEntry = { transaction, feeSat, vsize, sigopsCost: sigops, timeS: nowS, height };
-    return { entry, coins, ancestors, conflicts };
+    return { entry, coins, ancestors, conflicts, sibling };
   }
 
   /** Checks the transaction's scripts by the rules of the mempool and of blocks. Throws `RejectedError`. */
@@ -142,14 +147,15 @@ export class MempoolAcceptance {
   }
 
   /**
-   * Throws `RejectedError` if the fee is below the mempool's own floor. While the mempool has room, that floor is 0 and
-   * only the relay fee applies.
+   * Throws `RejectedError` if the fee of a transaction or a package is below the mempool's own floor or the relay fee.
+   * While the mempool has room, its floor is 0.
    */
-  checkFloor(feeSat: Sat, vsize: number, nowS: number): void {
+  checkFeerate(feeSat: Sat, vsize: number, nowS: number): void {
     const leastSat = feeAtRateSat(this.#floor.feerate(nowS), vsize);
     if (feeSat < leastSat) {
       throw new RejectedError('reconsiderable', 'mempool min fee not met', `${feeSat} < ${leastSat}`);
     }
+    checkRelayFee(feeSat, vsize, 'reconsiderable');
   }
 
   #checkUnknown({ txid, wtxid }: ChainTransaction): void {
@@ -170,11 +176,11 @@ export class MempoolAcceptance {
     }
   }
 
-  #checkFee(feeSat: Sat, vsize: number, nowS: number, mode: AcceptMode): void {
-    // This also applies in packages. A child that pays for its parent may be dropped later, and its parent would stay.
-    const relayFeeSat = feeAtRateSat(MIN_RELAY_FEERATE_SAT_PER_KVB, vsize);
-    if (feeSat < relayFeeSat) throw new RejectedError('policy', 'min relay fee not met', `${feeSat} < ${relayFeeSat}`);
-    if (mode !== 'package') this.checkFloor(feeSat, vsize, nowS);
+  #checkFee({ transaction, feeSat, vsize }: MempoolEntry, nowS: number, mode: AcceptMode): void {
+    // A child that pays for its parent may be dropped later, and its parent would stay. So a package can make up for
+    // the relay fee only in version 3.
+    if (!isTruc(transaction)) checkRelayFee(feeSat, vsize, 'policy');
+    if (mode !== 'package') this.checkFeerate(feeSat, vsize, nowS);
   }
 
   #ancestors(
@@ -196,6 +202,15 @@ export class MempoolAcceptance {
     }
     return ancestorsWithCarveOut(this.#pool, transaction, vsize, limits);
   }
+}
+
+function isReturning(mode: AcceptMode): boolean {
+  return mode === 'reorg' || mode === 'restore';
+}
+
+function checkRelayFee(feeSat: Sat, vsize: number, kind: RejectionKind): void {
+  const relayFeeSat = feeAtRateSat(MIN_RELAY_FEERATE_SAT_PER_KVB, vsize);
+  if (feeSat < relayFeeSat) throw new RejectedError(kind, 'min relay fee not met', `${feeSat} < ${relayFeeSat}`);
 }
 
 export interface AcceptOptions {

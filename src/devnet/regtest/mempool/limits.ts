@@ -1,6 +1,7 @@
 import type { ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError } from '../rejection.ts';
 import { type Mempool, type MempoolEntry, totals } from './pool.ts';
+import { isTruc } from './truc.ts';
 
 /**
  * Limits how many unconfirmed transactions may depend on each other, and their total size. The transaction in question
@@ -55,7 +56,7 @@ export function ancestorsWithin(
 /**
  * Checks the same with the CPFP carve-out, which protects channels. Each side has an anchor on the commitment
  * transaction. One side could attach the most transactions allowed to it, and must not keep the other from spending its
- * anchor.
+ * anchor. Version 3 has no carve-out, since it allows no second child.
  */
 export function ancestorsWithCarveOut(
   pool: Mempool,
@@ -66,7 +67,7 @@ export function ancestorsWithCarveOut(
   try {
     return ancestorsWithin(pool, transaction, vsize, limits);
   } catch (error) {
-    if (vsize > CARVE_OUT_VSIZE) throw error;
+    if (vsize > CARVE_OUT_VSIZE || isTruc(transaction)) throw error;
     try {
       return ancestorsWithin(pool, transaction, vsize, {
         ...limits,

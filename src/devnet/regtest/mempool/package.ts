@@ -2,11 +2,13 @@ import { type Coin, type CoinView, coinsOf } from '../consensus/coins.ts';
 import type { ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError } from '../rejection.ts';
 import { type Candidate, type MempoolAcceptance, checkMaxFeerate } from './acceptance.ts';
+import { checkDustSpent } from './ephemeral-dust.ts';
 import { feerateSatPerKvb } from './feerate.ts';
 import type { MempoolFloor } from './floor.ts';
 import { DEFAULT_LIMITS } from './limits.ts';
 import { checkPackageReplacement } from './package-replacement.ts';
 import { type Mempool, type MempoolEntry, entryFeerate, totals } from './pool.ts';
+import { checkPackageTruc } from './truc.ts';
 
 export const MAX_PACKAGE_COUNT = 25;
 const MAX_PACKAGE_WEIGHT = 404_000;
@@ -36,7 +38,7 @@ export interface PackageResult {
 
 /**
  * Accepts packages, in which a child may pay the mempool's own floor for its parents. As in bitcoind, each transaction
- * must still pay the relay fee itself.
+ * must still pay the relay fee itself, unless it is of version 3.
  */
 export class PackageAcceptance {
   readonly #pool: Mempool;
@@ -138,12 +140,19 @@ export class PackageAcceptance {
       });
       if (!passed) return;
     }
+    checkPackageTruc(this.#pool, candidates);
     const { feeSat, vsize } = totals(candidates.map(({ entry }) => entry));
     const includes = transactions.map(({ wtxid }) => wtxid);
-    if (!testOnly && !passes(includes.at(-1) ?? '', () => this.#acceptance.checkFloor(feeSat, vsize, nowS))) return;
+    if (!testOnly && !passes(includes.at(-1) ?? '', () => this.#acceptance.checkFeerate(feeSat, vsize, nowS))) return;
     this.#checkLimits(candidates);
     const hasConflicts = candidates.some(({ conflicts }) => conflicts.size > 0);
     const replaced = hasConflicts ? checkPackageReplacement(this.#pool, candidates) : new Set<MempoolEntry>();
+    for (const transaction of transactions) {
+      if (passes(transaction.wtxid, () => checkDustSpent(this.#pool, transaction, transactions))) continue;
+      // Only `submitpackage` names this as a fault of the package too.
+      if (testOnly) return;
+      throw new RejectedError('policy', 'unspent-dust');
+    }
     for (const { entry, coins } of candidates) {
       const { transaction } = entry;
       if (!passes(transaction.wtxid, () => this.#acceptance.checkScripts(transaction, coins))) return;

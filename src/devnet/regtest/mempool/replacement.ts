@@ -1,25 +1,27 @@
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
-import type { ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError, btcText } from '../rejection.ts';
 import { feeAtRateSat, feerateSatPerKvb, feerateText } from './feerate.ts';
 import { INCREMENTAL_FEERATE_SAT_PER_KVB } from './floor.ts';
-import { type Mempool, type MempoolEntry, entryFeerate, totals } from './pool.ts';
+import { type Mempool, type MempoolEntry, entryFeerate, inHashOrder, totals } from './pool.ts';
 
 export const MAX_REPLACED = 100;
 
 /**
- * Checks that `transaction` may replace the transactions that it conflicts with, and returns all that would be
+ * Checks that a transaction may replace the transactions that it conflicts with, and returns all that would be
  * replaced. The rules are those of BIP 125 without the signal, which bitcoind no longer requires, and bitcoind's newer
- * rule that the feerate must rise. Throws `RejectedError`.
+ * rule that the feerate must rise. A `sibling` that it evicts (BIP 431) counts as a conflict. Throws `RejectedError`.
  */
 export function checkReplacement(
   pool: Mempool,
-  transaction: ChainTransaction,
-  feeSat: Sat,
-  vsize: number,
-  conflicts: ReadonlySet<MempoolEntry>,
+  { transaction, feeSat, vsize }: MempoolEntry,
+  doubleSpends: ReadonlySet<MempoolEntry>,
+  sibling: MempoolEntry | undefined,
 ): Set<MempoolEntry> {
   const { txid } = transaction;
+  const conflicts = inHashOrder(sibling === undefined ? doubleSpends : [...doubleSpends, sibling]);
+  const suffix = sibling === undefined ? '' : ' (including sibling eviction)';
+  const insufficient = (debug: string): RejectedError =>
+    new RejectedError('reconsiderable', `insufficient fee${suffix}`, debug);
   const feerate = feerateSatPerKvb(feeSat, vsize);
   for (const conflict of conflicts) {
     if (feerate <= entryFeerate(conflict)) {
@@ -36,10 +38,10 @@ export function checkReplacement(
     for (const each of descendants) replaced.add(each);
   }
   if (counted > MAX_REPLACED) {
-    throw new RejectedError('policy', 'too many potential replacements', tooMany(txid, counted));
+    throw new RejectedError('policy', `too many potential replacements${suffix}`, tooMany(txid, counted));
   }
 
-  const oldParents = new Set([...conflicts].flatMap((conflict) => [...pool.parents(conflict.transaction)]));
+  const oldParents = new Set(conflicts.flatMap((conflict) => [...pool.parents(conflict.transaction)]));
   for (const [index, key] of transaction.spends.entries()) {
     const parent = pool.get(key.slice(0, key.indexOf(':')));
     if (parent !== undefined && !oldParents.has(parent)) {
@@ -76,8 +78,4 @@ export function checkAdditionalFees(
 /** Returns the message for a replacement that would remove `count` transactions. */
 export function tooMany(txid: DisplayTxid, count: number): string {
   return `rejecting replacement ${txid}; too many potential replacements (${count} > ${MAX_REPLACED})`;
-}
-
-function insufficient(debug: string): RejectedError {
-  return new RejectedError('reconsiderable', 'insufficient fee', debug);
 }

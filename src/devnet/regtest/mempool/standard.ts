@@ -13,6 +13,7 @@ import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
 import { countSigops, type ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError } from '../rejection.ts';
 import { feeAtRateSat } from './feerate.ts';
+import { TRUC_VERSION } from './truc.ts';
 
 const MAX_STANDARD_WEIGHT = 400_000;
 const MAX_SCRIPT_SIG_SIZE = 1_650;
@@ -39,14 +40,10 @@ export function dustThresholdSat(script: Uint8Array): Sat {
   return feeAtRateSat(DUST_RELAY_FEERATE_SAT_PER_KVB, outputSize + 32 + 4 + 1 + scriptSigSize + 4);
 }
 
-/**
- * Checks a transaction by itself against the relay policy. Throws `RejectedError`.
- *
- * Only versions 1 and 2 are accepted, since this chain does not have the topology rules of version 3 (BIP 431).
- */
+/** Checks a transaction by itself against the relay policy. Throws `RejectedError`. */
 export function checkStandard({ transaction, weight, strippedSize }: ChainTransaction): void {
   const { version, ins, outs } = transaction;
-  if (version !== 1 && version !== 2) throw new RejectedError('policy', 'version');
+  if (version < 1 || version > TRUC_VERSION) throw new RejectedError('policy', 'version');
   if (weight > MAX_STANDARD_WEIGHT) throw new RejectedError('policy', 'tx-size');
   for (const { script } of ins) {
     if (script.length > MAX_SCRIPT_SIG_SIZE) throw new RejectedError('policy', 'scriptsig-size');
@@ -60,13 +57,6 @@ export function checkStandard({ transaction, weight, strippedSize }: ChainTransa
     throw new RejectedError('policy', 'multi-op-return');
   }
   if (strippedSize < MIN_STRIPPED_SIZE) throw new RejectedError('policy', 'tx-size-small');
-}
-
-/** Throws `RejectedError` if a transaction has dust and pays a fee. A miner must have no reason to mine dust. */
-export function checkDustWithoutFee({ transaction }: ChainTransaction, feeSat: Sat): void {
-  if (feeSat !== 0n && transaction.outs.some(isDust)) {
-    throw new RejectedError('policy', 'dust', 'tx with dust output must be 0-fee');
-  }
 }
 
 /**
@@ -93,7 +83,7 @@ export function checkStandardInputs({ transaction }: ChainTransaction, coins: re
   }
 }
 
-function isDust({ value, script }: TxOutput): boolean {
+export function isDust({ value, script }: TxOutput): boolean {
   return value < dustThresholdSat(script);
 }
 

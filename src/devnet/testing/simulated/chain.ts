@@ -71,7 +71,7 @@ export class MeshChain {
     this.rpc = { call: (method, params) => this.#estimating(rpc, method, params) };
     if (image === undefined) return;
     this.#fundedHeight = image.fundedHeight;
-    this.#chain.loadMempool(image.mempool);
+    this.#chain.restoreMempool(image.mempool);
     this.#chain.setFloor(image.floorSatPerKvb);
     this.#chain.feeEstimateSatPerKvb = image.estimateSatPerKvb;
   }

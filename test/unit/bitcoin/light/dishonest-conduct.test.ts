@@ -5,6 +5,7 @@ import { INVENTORY, type BitcoinMessage, type Command } from '../../../../protoc
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
+import { anchorChild, feelessParent } from '../../../harness/chain/feeless.ts';
 import { output, spend } from '../../../harness/chain/fixtures.ts';
 import { frameOf, LightWorld, type TestPeer } from '../../../harness/chain/light-world.ts';
 
@@ -309,5 +310,22 @@ describe('a broadcast', () => {
     await world.outcome(world.light.submitPackage([parent, child]));
     expect(await world.outcome(world.light.light.fateOf(child.getId()))).toBe('relayed');
     expect(world.truth.mempool).toHaveLength(2);
+  });
+
+  it('brings a parent without a fee into the mempool with its child, and then a child that pays more', async () => {
+    const { world } = await atTip(4);
+    const { miner } = world.truth;
+    const payment = world.payment();
+    world.truth.send(payment);
+    world.truth.mine();
+    await world.expectTruth();
+    const parent = feelessParent(output(payment, 0, miner), 0n);
+    for (const feeSat of [1_000n, 2_000n]) {
+      const child = anchorChild(parent, miner, feeSat);
+      await world.outcome(world.light.submitPackage([parent, child]));
+      for (const each of [child, parent])
+        expect(await world.outcome(world.light.light.fateOf(each.getId()))).toBe('relayed');
+      expect(world.truth.mempool).toEqual([parent.getId(), child.getId()]);
+    }
   });
 });

@@ -129,11 +129,12 @@ describe('a transaction for the mempool', () => {
     expect(chain.verdict(spend([coin], { outputs: [{ script, value: thresholdSat }] }))).toBe('allowed');
   });
 
-  it('must be of version 1 or 2', () => {
+  it('must be of version 1, 2 or 3', () => {
     const chain = TestChain.funded();
     const coin = chain.fund();
-    expect([0, 1, 2, 3].map((version) => chain.verdict(spend([coin], { version })))).toEqual([
+    expect([0, 1, 2, 3, 4].map((version) => chain.verdict(spend([coin], { version })))).toEqual([
       'version',
+      'allowed',
       'allowed',
       'allowed',
       'version',
