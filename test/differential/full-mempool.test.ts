@@ -74,6 +74,23 @@ describe.skipIf(bitcoind === undefined)('with a full mempool, the embedded chain
     pair.expectSame(SEED);
   });
 
+  it('take a parent without a fee only if its child pays the floor for both', async () => {
+    const { pair, miner } = world;
+    const coin = world.takeCoin();
+    const parent = signed({ ...world.paying('no fee', [], [coin], [], 0n), version: 3 });
+    const childOf = (feeSat: bigint) => {
+      const outputs = [{ script: miner.script, value: coin.amountSat - feeSat }];
+      return signed({ ...world.plan('child', [miner.input(coinOf(parent, 0))], outputs), version: 3 });
+    };
+    const leastSat = (floorSatPerKvb * BigInt(2 * parent.virtualSize())) / 1_000n;
+    await pair.same('no fee', 'sendrawtransaction', parent.toHex(), 0);
+    for (const feeSat of [leastSat - 10n, leastSat + 10n]) {
+      await pair.same('no fee', 'submitpackage', [parent.toHex(), childOf(feeSat).toHex()], 0);
+      expect(pair.chain.mempool.get(parent.getId()) !== undefined).toBe(feeSat > leastSat);
+    }
+    pair.expectSame(SEED);
+  });
+
   it('lower the floor again after blocks', { timeout: 120_000 }, async () => {
     const { pair } = world;
     while (pair.chain.mempool.size > 0) await world.mine();

@@ -35,6 +35,11 @@ export function withoutExtraFields(method: string, answer: unknown): unknown {
   );
 }
 
+/** Knots has a reason for each rule of version 3, where Core has one for all. The details after it are the same. */
+export function withCoreReasons(answer: Answer): Answer {
+  return JSON.parse(JSON.stringify(answer).replace(/"truc-[a-z-]+/g, '"TRUC-violation')) as Answer;
+}
+
 /** A difference that is meant, or Knots': its heading in docs/internals/embedded-chain.md, and how the two answers show it. */
 interface Known {
   readonly name: string;

@@ -12,7 +12,8 @@ import { BITCOIN_NETWORKS } from '../../src/bitcoin/light/networks.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { P2pNode } from '../../src/devnet/regtest/p2p/p2p-node.ts';
 import { startP2pServer, type P2pServer } from '../../src/devnet/regtest/p2p/tcp-server.ts';
-import { Bitcoind, bitcoind, usualPolicy } from '../harness/chain/bitcoind.ts';
+import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
+import { anchorChild, feelessParent } from '../harness/chain/feeless.ts';
 import { Key, output, spend, TestChain } from '../harness/chain/fixtures.ts';
 import { getheaders, messagesIn, VERSION } from '../harness/chain/p2p-messages.ts';
 
@@ -63,7 +64,7 @@ describe.skipIf(bitcoind === undefined)("Bitcoin's P2P protocol", () => {
     const [port = 0] = await freePorts(1);
     const listening = ['-listen=1', `-bind=127.0.0.1:${port}`, '-listenonion=0', '-discover=0', '-natpmp=0', '-upnp=0'];
     const args = [...listening, '-blockfilterindex', '-peerblockfilters', `-mocktime=${chain.chain.nowS}`];
-    daemon = await Bitcoind.start({ args: [...args, ...usualPolicy] });
+    daemon = await Bitcoind.start({ args });
     for (let height = 1; height <= chain.height; height++)
       await daemon.rpc.call('submitblock', [chain.blockHex(height)]);
     const indexed = { 'basic block filter index': { synced: true, best_block_height: chain.height } };
@@ -121,6 +122,20 @@ describe.skipIf(bitcoind === undefined)("Bitcoin's P2P protocol", () => {
       await expect.poll(() => each.say()).toContainEqual(getdata(INVENTORY.witnessTx, parent.getId()));
     await Promise.all(both.map((each) => each.say(tx(parent))));
     for (const txids of await mempools()) expect(txids.toSorted()).toEqual([parent.getId(), child.getId()].toSorted());
+  });
+
+  it.each([
+    ['version 3', 3, 0n, ['parent', 'child', 'parent'], true],
+    ['version 3, after its child', 3, 239n, ['child', 'parent'], true],
+    ['version 3, alone', 3, 240n, ['parent', 'parent'], false],
+    ['version 2', 2, 240n, ['parent', 'child', 'parent'], false],
+  ] as const)('does the same with a parent without a fee: %s', async (_, version, anchorSat, order, isTaken) => {
+    const parent = feelessParent(chain.fund(), anchorSat, version);
+    const sent = { parent, child: anchorChild(parent, chain.miner, 2_000n) };
+    const messages = order.map((name): BitcoinMessage => ({ command: 'tx', bytes: sent[name].toBuffer() }));
+    await Promise.all(ports.map((port) => new Conversation(port).say(...messages)));
+    for (const txids of [chain.mempool, (await daemon.rpc.call('getrawmempool')) as string[]])
+      expect(Object.values(sent).map((each) => txids.includes(each.getId()))).toEqual([isTaken, isTaken]);
   });
 
   it('announces new blocks in the same way', async () => {

@@ -4,15 +4,12 @@ import { EmbeddedChain } from '../../src/devnet/regtest/embedded-chain.ts';
 import { embeddedRpc } from '../../src/devnet/regtest/in-process.ts';
 import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 import { Bitcoind } from '../harness/chain/bitcoind.ts';
-import { isKnown, withoutExtraFields } from './known.ts';
+import { isKnown, withCoreReasons, withoutExtraFields } from './known.ts';
 
 export const START_S = 1_700_000_000;
 const BLOCK_INTERVAL_S = 600;
 /** How many calls bitcoind is asked at once. */
 const AT_ONCE = 8;
-
-/** bitcoind's defaults up to 29.0, which Knots raises and 29.1 lowers: docs/internals/embedded-chain.md, "Policy". */
-const POLICY = ['-corepolicy', '-mempooltruc=reject', '-minrelaytxfee=0.00001', '-incrementalrelayfee=0.00001'];
 
 /** What one side answered to a call. */
 export type Answer = { readonly result: unknown } | { readonly error: { code: number; message: string } };
@@ -48,7 +45,7 @@ export class ChainPair {
 
   static async start({ args = [], maxMempoolBytes }: { args?: readonly string[]; maxMempoolBytes?: number } = {}) {
     const clock = new VirtualClock(START_S * 1_000);
-    const daemon = await Bitcoind.start({ args: ['-txindex', ...POLICY, `-mocktime=${START_S}`, ...args] });
+    const daemon = await Bitcoind.start({ args: ['-txindex', `-mocktime=${START_S}`, ...args] });
     const chain = new EmbeddedChain({ clock, ...(maxMempoolBytes === undefined ? {} : { maxMempoolBytes }) });
     return new ChainPair(daemon, chain, clock);
   }
@@ -91,7 +88,7 @@ export class ChainPair {
   note(difference: Difference): boolean {
     this.compared++;
     const { embedded, bitcoind, method } = difference;
-    if (equal(embedded, bitcoind)) return false;
+    if (equal(embedded, bitcoind) || equal(embedded, withCoreReasons(bitcoind))) return false;
     const name = isKnown(method, embedded, bitcoind);
     if (name === undefined) {
       this.differences.push(difference);

@@ -11,6 +11,7 @@ import { systemClock } from '../../src/common/runtime/clock.ts';
 import { chainCompliance } from '../compliance/chain.ts';
 import { startBitcoinPeers } from '../harness/chain/bitcoin-peers.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
+import { anchorChild, feelessParent } from '../harness/chain/feeless.ts';
 import { Key, output, spend } from '../harness/chain/fixtures.ts';
 import { noteLog } from '../harness/node/node-parts.ts';
 
@@ -134,5 +135,14 @@ describe.skipIf(bitcoind === undefined)('the light chain with two bitcoinds', { 
     await call('sendrawtransaction', transaction.toHex());
     const seen = async () => (await made.chain.mempoolSpends(outputs)).map((each) => each.toHex());
     await until(async () => expect(await seen()).toEqual([transaction.toHex()]));
+  });
+
+  it('brings a parent without a fee into both mempools with its child', async () => {
+    const parent = feelessParent(await coinAt(3), 0n);
+    const child = anchorChild(parent, miner, 2_000n);
+    await made.chain.submitPackage([parent, child]);
+    const txids = [parent.getId(), child.getId()];
+    for (const { rpc } of made.nodes)
+      await until(async () => expect(await rpc.call('getrawmempool')).toEqual(expect.arrayContaining(txids)));
   });
 });

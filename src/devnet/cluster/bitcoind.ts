@@ -1,4 +1,5 @@
 /** Finds the machine's bitcoind, for a cluster's chain and for tests. */
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { findNamedOrInstalled } from '../installed-programs.ts';
@@ -22,6 +23,20 @@ export function findBitcoind(environment: NodeJS.ProcessEnv = process.env): stri
   return findNamedOrInstalled('RUNNEL_BITCOIND', 'bitcoind', environment);
 }
 
+/** These are the defaults of Bitcoin Core up to 29.0, and the embedded chain's. Later versions take less. */
+const LEAST_FEERATES = ['-minrelaytxfee=0.00001', '-incrementalrelayfee=0.00001', '-blockmintxfee=0.00001'];
+/** By default, Knots does not enforce the rules of version 3 (BIP 431), and refuses most ephemeral dust. */
+const CORE_POLICY_FOR_KNOTS = ['-corepolicy', '-mempooltruc=enforce', '-permitephemeral=anchor,send,dust'];
+
+let knots: boolean | undefined;
+
+/** Bitcoin Core does not start with an option that only Knots has. */
+function isKnots(): boolean {
+  const program = findBitcoind();
+  if (program === undefined) return false;
+  return (knots ??= /Knots/.test(spawnSync(program, ['-version'], { encoding: 'utf8' }).stdout));
+}
+
 export interface RegtestOptions {
   readonly folder: string;
   readonly rpcPort: number;
@@ -31,7 +46,7 @@ export interface RegtestOptions {
 
 /**
  * Returns the arguments for a bitcoind on a regtest chain of its own: no peers, no wallet, the rules of the real
- * networks.
+ * networks, and the policy of Bitcoin Core.
  */
 export function regtestArguments({ folder, rpcPort, zmqPort }: RegtestOptions): string[] {
   return [
@@ -44,6 +59,8 @@ export function regtestArguments({ folder, rpcPort, zmqPort }: RegtestOptions): 
     '-disablewallet',
     // By default, regtest accepts transactions that no other network relays.
     '-acceptnonstdtxn=0',
+    ...LEAST_FEERATES,
+    ...(isKnots() ? CORE_POLICY_FOR_KNOTS : []),
     '-par=1',
     '-printtoconsole=1',
     '-debuglogfile=0',

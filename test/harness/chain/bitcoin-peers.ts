@@ -1,5 +1,5 @@
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
-import { Bitcoind, usualPolicy } from './bitcoind.ts';
+import { Bitcoind } from './bitcoind.ts';
 
 /** Starts bitcoinds that serve blocks and filters on loopback. Each is connected to the first. */
 export async function startBitcoinPeers(count: number) {
@@ -13,7 +13,7 @@ export async function startBitcoinPeers(count: number) {
       '-blockfilterindex',
       '-peerblockfilters',
     ];
-    const node = await Bitcoind.start({ args: [...usualPolicy, ...serving] });
+    const node = await Bitcoind.start({ args: serving });
     if (nodes.push(node) > 1) await node.rpc.call('addnode', [`127.0.0.1:${ports[0]}`, 'onetry']);
   }
   return { nodes, addresses: ports.map((port) => ({ host: '127.0.0.1', port })) };

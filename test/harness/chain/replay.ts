@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeTransaction } from '../../../src/devnet/regtest/consensus/transaction.ts';
-import { Bitcoind, usualPolicy } from './bitcoind.ts';
+import { Bitcoind } from './bitcoind.ts';
 import type { History, Step } from './histories.ts';
 
 interface Answer {
@@ -36,7 +36,7 @@ export function replay(history: History): Promise<string | undefined> {
 }
 
 async function firstDifference(calls: Call[]): Promise<string | undefined> {
-  const daemon = await Bitcoind.start({ args: ['-persistmempool=0', '-maxsigcachesize=1', ...usualPolicy] });
+  const daemon = await Bitcoind.start({ args: ['-persistmempool=0', '-maxsigcachesize=1'] });
   try {
     while (calls.length > 0) {
       const requests: string[] = [];

@@ -9,7 +9,6 @@ import { describeChain, sharingArguments } from '../../../src/devnet/cluster/for
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
-import { usualPolicy } from '../chain/bitcoind.ts';
 import { FeeRelay } from './fee-relay.ts';
 
 const START_TIMEOUT_MS = 240_000;
@@ -32,7 +31,6 @@ export async function startSharedBitcoind(group: ProcessGroup, folder: string): 
   const program = findBitcoind()!;
   const args = [
     ...regtestArguments({ folder: dataDir, rpcPort: port }),
-    ...usualPolicy,
     ...sharingArguments(zmqBlockPort, zmqTransactionPort),
   ];
   mkdirSync(dataDir, { recursive: true });

@@ -10,7 +10,7 @@ import { HttpChainRpc } from '../../../src/adapters/bitcoind/rpc.ts';
 import { regtestArguments, regtestCookieFile } from '../../../src/devnet/cluster/bitcoind.ts';
 import { endWithParentUrl, programPath } from '../../../src/devnet/cluster/programs.ts';
 import { createClient, findApi, type Client, type Output } from '../../../src/sdk/client/client.ts';
-import { bitcoind, usualPolicy } from '../chain/bitcoind.ts';
+import { bitcoind } from '../chain/bitcoind.ts';
 import type { Host } from './internet.ts';
 
 export const PATIENCE = { timeout: 120_000, interval: 200 };
@@ -39,7 +39,7 @@ export interface HostedBitcoind {
 export async function bitcoindOn(host: Host): Promise<HostedBitcoind> {
   const [folder, port] = [newFolder(), await host.expose()];
   const serving = ['-listen=1', '-blockfilterindex', '-peerblockfilters', '-rpcbind=0.0.0.0', '-rpcallowip=0.0.0.0/0'];
-  const args = [...regtestArguments({ folder, rpcPort: port }), ...usualPolicy, ...serving, '-printtoconsole=0'];
+  const args = [...regtestArguments({ folder, rpcPort: port }), ...serving, '-printtoconsole=0'];
   host.spawn(bitcoind ?? 'bitcoind', ...args);
   const cookieFile = regtestCookieFile(folder);
   const rpc = new HttpChainRpc({ host: '127.0.0.1', port, credentials: { cookieFile } });
