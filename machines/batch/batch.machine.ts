@@ -83,6 +83,8 @@ export const batchMachine = setup({
           { guard: 'isLastToAccept', target: 'signing', actions: ['noteRequest', 'fund'] },
           { actions: 'noteRequest' },
         ],
+        // A dual-funded channel is alone, and builds its transaction itself.
+        opened: 'opened',
         timedOut: { actions: 'timeOutSilent' },
         ended,
       },

@@ -55,6 +55,8 @@ export const channelMachine = channelSetup.createMachine({
           actions: 'abandon',
         },
         fundingDoubleSpent: { guard: 'isUnconfirmed', target: '.abandoned', actions: ['sendError', 'abandon'] },
+        fundingUnavailable: { guard: and(['hasAttempt', 'isUnconfirmed']), actions: 'failUnfunded' },
+        openingAborted: { target: '.abandoned', actions: 'abandonAborted' },
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
         // lnd does not close a channel for an error. It closes it for the first message of the next connection (see
         // `askToClose`), so this node hangs up to connect again soon.

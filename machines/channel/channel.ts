@@ -6,6 +6,7 @@ import { channelMachine } from './channel.machine.ts';
 import type { ChannelEnvironment } from './context.ts';
 import type { ChannelData, SideParameters } from './data.ts';
 import { hasNegotiated } from './features.ts';
+import { channelIdOfBasepoints } from './opening/channel-id.ts';
 import { formatRulesOf } from './opening/channel-type.ts';
 import { channelReserve, minimumDepthFor, type ChannelPolicy } from './policy.ts';
 
@@ -121,13 +122,18 @@ export interface NewChannel extends Pick<
   readonly shutdownScript: Uint8Array;
   /** The peer is told that a mutual close may pay us to `shutdownScript` only. */
   readonly isScriptPromised?: boolean;
+  /** Both sides may put money in. The opener's temporary id then follows from its keys. */
+  readonly isDualFunded?: boolean;
   readonly policy: ChannelPolicy;
 }
 
-/** No splice can raise this limit, so a channel that may be spliced has none unless the policy sets one. */
-function limitInFlight(channel: Pick<NewChannel, 'fundingSatoshis' | 'features'>, policy: ChannelPolicy): Msat {
+/** This limit never changes, so a channel whose capacity may grow has none unless the policy sets one. */
+function limitInFlight(
+  channel: Pick<ChannelData, 'fundingSatoshis' | 'features' | 'dualFunding'>,
+  policy: ChannelPolicy,
+): Msat {
   const { maxHtlcValueInFlightPpm: ppm } = policy;
-  return ppm >= 1_000_000n && hasNegotiated(channel, 'option_splice')
+  return ppm >= 1_000_000n && (hasNegotiated(channel, 'option_splice') || channel.dualFunding !== undefined)
     ? MAX_MSAT
     : (channel.fundingSatoshis * ppm) / 1000n;
 }
@@ -141,8 +147,17 @@ export function newChannelData({
   policy,
   shutdownScript,
   isScriptPromised,
-  ...channel
+  isDualFunded,
+  ...terms
 }: NewChannel): ChannelData {
+  const channel = {
+    ...terms,
+    ...(isDualFunded === true && {
+      dualFunding: { localContributionSat: 0n, localFeeSat: 0n },
+      openingAttempts: [],
+      ...(terms.isOpener && { temporaryChannelId: channelIdOfBasepoints(publicKeys.revocationBasepoint) }),
+    }),
+  };
   const { hasFeerate, maxAcceptedHtlcs } = formatRulesOf(channel);
   return {
     ...channel,

@@ -5,7 +5,7 @@ import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRemoval, HtlcState } from '../htlc/htlc.machine.ts';
 import type { OutputRow } from '../onchain/output.ts';
 import type { ChannelFeature } from './features.ts';
-import type { SpliceData } from './splice/splice-data.ts';
+import type { Splice, SpliceData } from './splice/splice-data.ts';
 
 /**
  * A side declares these values in open_channel or accept_channel: limits for the other side, and its own public keys
@@ -102,6 +102,12 @@ export interface AnnouncementSignatures {
   readonly bitcoinSignature: Uint8Array;
 }
 
+/** This node has put this amount into the transaction that opened a dual-funded channel, and paid this part of its fee. */
+export interface DualFunding {
+  readonly localContributionSat: Sat;
+  readonly localFeeSat: Sat;
+}
+
 /** The user and the audit read here why a channel failed. */
 export interface ChannelFailure {
   readonly code: string;
@@ -138,6 +144,10 @@ export interface ChannelData extends SpliceData {
   readonly isZeroConf?: true;
   /** A provider opened the channel for a just-in-time invoice, so its HTLCs may name a deduction (bLIP 52). */
   readonly isJit?: true;
+  /** Absent unless the channel was opened by the second protocol (BOLT 2, "Channel Establishment v2"). */
+  readonly dualFunding?: DualFunding | undefined;
+  /** Any one of these may open such a channel. Each replaces those before it. Absent once the channel has settled on one. */
+  readonly openingAttempts?: readonly Splice[] | undefined;
   readonly fundingSatoshis: Sat;
   readonly openingFeeratePerKw: number;
   readonly local: SideParameters;

@@ -4,7 +4,7 @@ import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../onchain/output.ts';
 import type { ChannelFailure, FoundSplice, Funding } from './data.ts';
 import type { ChannelFeature } from './features.ts';
-import type { SpliceCheck, SpliceRequest } from './splice/splice-data.ts';
+import type { OwnPart, SpliceCheck, SpliceRequest } from './splice/splice-data.ts';
 
 /**
  * These events come to a channel from outside. Its journal holds them and no others, since the rest follows from them.
@@ -47,10 +47,12 @@ export type ExternalChannelEvent =
       readonly outputIndex: number;
     }
   /**
-   * No transaction will fund this channel: the wallet lacks coins, or another channel of the same batch came to
-   * nothing.
+   * No transaction will fund this channel: the wallet lacks coins, another channel of the same batch came to nothing,
+   * or the node refuses a dual funding or has seen its coins spent otherwise.
    */
   | { readonly type: 'fundingUnavailable'; readonly reason: string }
+  /** A block holds this one of the transactions that may open a dual-funded channel. Its `fundingDepth` follows. */
+  | { readonly type: 'attemptConfirmed'; readonly txid: Txid }
   | FundingDepth
   | FundingSpent
   | SpliceFound
@@ -69,8 +71,11 @@ export type ExternalChannelEvent =
   /** The channel has been paused for a minute. */
   | { readonly type: 'quiescenceTimedOut' }
   | SpliceCommand
-  /** The node has compared the peer's splice with its settings and with the chain, and has found nothing against it. */
-  | ({ readonly type: 'spliceApproved' } & SpliceCheck)
+  /**
+   * The node has compared the peer's splice with its settings and with the chain, and has found nothing against it. It
+   * approves the terms of a dual funding together with the `part` that it contributes.
+   */
+  | ({ readonly type: 'spliceApproved'; readonly part?: OwnPart | undefined } & SpliceCheck)
   /** The node gives up the attempt to splice, if it has not signed the transaction yet. */
   | { readonly type: 'abortSplice'; readonly reason: string }
   /** The wallet has freed the coins of our splice, since the peer has not signed for too long. */
@@ -197,6 +202,10 @@ export type InternalChannelEvent =
   | { readonly type: 'resumed' }
   /** A channel that is ending has another funding now, since a block holds its splice or a reorg has removed it. */
   | { readonly type: 'fundingChanged' }
+  /** Both sides have named their terms for a dual-funded channel. */
+  | { readonly type: 'termsAgreed' }
+  /** The first funding of a dual-funded channel is given up before this node has signed it. */
+  | { readonly type: 'openingAborted' }
   | { readonly type: 'revocationSent' };
 
 export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message;
@@ -212,6 +221,7 @@ export const promptAnswers = [
   'shutdown',
   'closing_complete',
   'closing_sig',
+  'tx_abort',
 ] as const;
 export type PromptAnswer = (typeof promptAnswers)[number];
 

@@ -13,14 +13,19 @@ export const FORCED = 'force_close';
 /** A channel that made room for another one has this failure code. */
 const PLACE_NEEDED = 'place_needed';
 
+/** A dual-funded channel that ended before this node signed its funding has this failure code. */
+export const ABORTED = 'opening_aborted';
+
 /** Tells whether nothing of an abandoned channel is to be remembered. */
-export const isForgotten = ({ failure }: ChannelData): boolean => failure?.code === PLACE_NEEDED;
+export const isForgotten = ({ failure }: ChannelData): boolean =>
+  failure?.code === PLACE_NEEDED || failure?.code === ABORTED;
 
 export function failureOf(event: ChannelEvent): ChannelFailure {
   if (event.type === 'fail' || event.type === 'fallBehind') return event.failure;
   if (event.type === 'outdated')
     return { code: 'fallen_behind', reason: 'this node has lost state: its tower knows a later one', by: 'local' };
-  if (event.type === 'error') return { code: 'peer_error', reason: printableText(event.data), by: 'remote' };
+  if (event.type === 'error' || event.type === 'tx_abort')
+    return { code: 'peer_error', reason: printableText(event.data), by: 'remote' };
   if (event.type === 'fundingUnavailable') return { code: 'funding_unavailable', reason: event.reason, by: 'local' };
   if (event.type === 'answerOverdue')
     return { code: 'answer_overdue', reason: `the peer has not sent ${event.message} in time`, by: 'remote' };

@@ -5,6 +5,7 @@ import type { Transition } from '../stepping/configuration.ts';
 import { transitionId } from '../stepping/transition-ids.ts';
 import { isAwaitingRevocation } from './context.ts';
 import type { ChannelData } from './data.ts';
+import { isOpeningTogether } from './splice/attempts.ts';
 
 /** XState's combinators are functions with their operands. Each kind has a `check` of its own. */
 interface Combined {
@@ -23,8 +24,15 @@ const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlocked
 /** These events only come, and these guards only hold, with such data, whatever the event's fields are. */
 const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   open: ({ isOpener }) => isOpener,
-  open_channel: ({ isOpener }) => !isOpener,
-  fundingChanged: (data) => hasSplice(data) || hasUnlockedSplice(data),
+  open_channel: (data) => !data.isOpener && !isOpeningTogether(data),
+  open_channel2: (data) => !data.isOpener && isOpeningTogether(data),
+  accept_channel2: isOpeningTogether,
+  termsAgreed: isOpeningTogether,
+  openingAborted: isOpeningTogether,
+  isOpeningTogether,
+  isOpeningDecided: isOpeningTogether,
+  hasNoAttemptLeft: isOpeningTogether,
+  fundingChanged: (data) => hasSplice(data) || hasUnlockedSplice(data) || isOpeningTogether(data),
   spendsSplice: hasSplice,
   spendsFormerFunding: ({ confirmation, formerFundings }) => confirmation === undefined && formerFundings !== undefined,
   replacesMutualClose: ({ fundingSpend }) => fundingSpend === undefined,

@@ -6,6 +6,7 @@ import { cooperativeCloseRules } from './closing/rules.ts';
 import { commitmentRules } from './commitments/rules.ts';
 import { connectionRules } from './connection/rules.ts';
 import { channelIdOf, type ChannelContext } from './context.ts';
+import { dualFundingRules } from './dual-funding/rules.ts';
 import { isPeerMessage, type ChannelEvent } from './events.ts';
 import { openingRules } from './opening/rules.ts';
 import { quiescenceRules } from './quiescence/rules.ts';
@@ -24,6 +25,7 @@ import { must, type ChannelViolation, type Verdict } from './violation.ts';
 const rules: Rules = {
   ...connectionRules,
   ...openingRules,
+  ...dualFundingRules,
   ...announcementRules,
   ...updateRules,
   ...commitmentRules,

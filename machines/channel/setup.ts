@@ -10,6 +10,8 @@ import { connectionGuards } from './connection/rules.ts';
 import { connectionActions } from './connection/steps.ts';
 import type { ChannelContext, ChannelEnvironment } from './context.ts';
 import type { ChannelData } from './data.ts';
+import { dualFundingGuards } from './dual-funding/rules.ts';
+import { dualFundingActions } from './dual-funding/steps.ts';
 import { endingGuards } from './ending/rules.ts';
 import { endingActions } from './ending/steps.ts';
 import type { ChannelEvent } from './events.ts';
@@ -50,6 +52,7 @@ export const channelSetup = setup({
   guards: {
     ...connectionGuards,
     ...openingGuards,
+    ...dualFundingGuards,
     ...confirmingGuards,
     ...announcementGuards,
     ...updateGuards,
@@ -95,6 +98,7 @@ export const channelSetup = setup({
     ...connectionActions,
     ...confirmingActions,
     ...openingActions,
+    ...dualFundingActions,
     ...announcementActions,
     ...updateActions,
     ...commitmentActions,

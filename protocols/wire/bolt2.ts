@@ -49,7 +49,26 @@ const requireConfirmedInputs = record(2, bytes(0));
 
 const replacementRecords = { fundingOutputContribution: record(0, signedSatoshis), requireConfirmedInputs };
 
-/** BOLT 2 has these messages for the life of a channel. Those that open a dual-funded channel are left out. */
+const dualOpeningRecords = { ...openingRecords, requireConfirmedInputs };
+
+/** Both messages that open a dual-funded channel have these fields, in this order. */
+const dualLimits = {
+  fundingSatoshis: satoshis,
+  dustLimitSatoshis: limitSatoshis,
+  maxHtlcValueInFlightMsat: limitMsat,
+  htlcMinimumMsat: limitMsat,
+};
+const dualKeys = {
+  fundingPubkey: curvePoint,
+  revocationBasepoint: curvePoint,
+  paymentBasepoint: curvePoint,
+  delayedPaymentBasepoint: curvePoint,
+  htlcBasepoint: curvePoint,
+  firstPerCommitmentPoint: curvePoint,
+  secondPerCommitmentPoint: curvePoint,
+};
+
+/** BOLT 2 has these messages for the life of a channel. */
 export const bolt2Messages = {
   open_channel: message(
     32,
@@ -122,6 +141,34 @@ export const bolt2Messages = {
   ),
   closing_complete: message(40, closeTerms, closeSignatures),
   closing_sig: message(41, closeTerms, closeSignatures),
+  open_channel2: message(
+    64,
+    {
+      chainHash: bytes32,
+      temporaryChannelId: bytes32,
+      fundingFeeratePerkw: u32,
+      commitmentFeeratePerkw: u32,
+      ...dualLimits,
+      toSelfDelay: u16,
+      maxAcceptedHtlcs: u16,
+      locktime: u32,
+      ...dualKeys,
+      channelFlags: u8,
+    },
+    dualOpeningRecords,
+  ),
+  accept_channel2: message(
+    65,
+    {
+      temporaryChannelId: bytes32,
+      ...dualLimits,
+      minimumDepth: u32,
+      toSelfDelay: u16,
+      maxAcceptedHtlcs: u16,
+      ...dualKeys,
+    },
+    dualOpeningRecords,
+  ),
   tx_add_input: message(
     66,
     { channelId: bytes32, serialId: u64, prevtx: u16Bytes, prevtxVout: u32, sequence: u32 },

@@ -12,6 +12,7 @@ import type { Backups } from '../lightning/backup/backups.ts';
 import type { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
+import type { DualFundings } from '../lightning/chain/dual-fundings.ts';
 import type { Endings } from '../lightning/chain/endings.ts';
 import type { Funding } from '../lightning/chain/funding.ts';
 import type { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
@@ -173,6 +174,7 @@ export interface CoreParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly signingDelay: SigningDelay;
   readonly splicer: Splicer;
   readonly spliceChecker: SpliceChecker;
+  readonly dualFundings: DualFundings;
   readonly spliceAlarms: SpliceAlarms;
   readonly messenger: Messenger;
   readonly lsps: LspsLink;

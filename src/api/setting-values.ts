@@ -1,6 +1,7 @@
 /** Checks the kinds of value that settings have. Each error says what was expected. */
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
+import { MAX_SATOSHIS } from '../../protocols/units.ts';
 import { isMultiaddr } from '../common/input/peer-address.ts';
 import { nodeId } from './fields.ts';
 
@@ -85,3 +86,15 @@ export const resolver = z.string().transform((text, context) => {
 export const file = z.string().min(1, { error: 'expected a path' });
 
 export const toggle = z.boolean({ error: 'expected true or false' }).default(false);
+
+/** Reads `<node id>=<amount>` or `any=<amount>`, and returns it with the amount in sat. */
+export const contribution = z.string({ error: 'expected <node id>=<sat>' }).transform((text, context) => {
+  const [who = '', rest = '', more] = text.split('=').map((part) => part.trim());
+  const peerId = who.toLowerCase() === 'any' ? 'any' : nodeId.safeParse(who).data;
+  const amountSat = amount(0n, MAX_SATOSHIS).safeParse(rest);
+  const isSplit = peerId !== undefined && rest !== '' && more === undefined;
+  if (isSplit && amountSat.success) return `${peerId}=${amountSat.data}`;
+  const message = (isSplit && amountSat.error?.issues[0]?.message) || 'expected <node id>=<sat>, or any=<sat>';
+  context.issues.push({ code: 'custom', input: text, message });
+  return z.NEVER;
+});

@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
 import { featureOptionsOf } from '../features/all/contract.ts';
 import type { NodeOptions } from '../features/all/node.ts';
+import type { ContributionRule } from '../lightning/channels/opening/contributions.ts';
 import { SIGNING_DELAY_MS } from '../lightning/channels/signing-delay.ts';
 import type { configSchema } from './config/schema.ts';
 
@@ -22,6 +23,8 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     opensPrivately: config.channel.private,
     zeroConfPeers: config.channel.zeroConfPeers,
     splicePeers: config.channel.splicePeers,
+    dualFunding: config.channel.dualFunding || config.channel.contribute.length > 0,
+    contributions: contributionRule(config),
     ...(config.stream.minDepth !== undefined && { streamMargins: { confirmations: config.stream.minDepth } }),
     ...featureOptionsOf(config),
     legacyClose: config.legacyClose,
@@ -42,6 +45,12 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     journalLimits: config.journal,
     signingDelayMs: SIGNING_DELAY_MS,
   } satisfies Partial<NodeOptions>;
+}
+
+function contributionRule({ channel }: Config): ContributionRule {
+  const entries = channel.contribute.map((text) => text.split('='));
+  const amountsSat = new Map(entries.map(([peer = '', amountSat = '']) => [peer, BigInt(amountSat)]));
+  return { amountsSat, totalSat: channel.contributeTotalSat };
 }
 
 function channelPolicy({ channel }: Config, isLight: boolean): ChannelPolicy {

@@ -13,6 +13,7 @@ import type { Database } from '../common/storage/database.ts';
 import type { BackupFile } from './backup/backup-writer.ts';
 import type { Recovery } from './backup/backups.ts';
 import type { JournalLimits } from './channels/journal.ts';
+import type { ContributionRule } from './channels/opening/contributions.ts';
 import type { PeerSources } from './discovery/peer-sources.ts';
 import type { AnnouncerTimes } from './gossip/announcer-times.ts';
 import type { SignatureChecker } from './gossip/verify/signature-checker.ts';
@@ -73,6 +74,10 @@ export interface LightningOptions extends FeatureTerms {
   readonly opensPrivately?: boolean;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
+  /** The node offers option_dual_fund (default: no). */
+  readonly dualFunding?: boolean;
+  /** The node adds this to the dual-funded channels that peers open (default: nothing). */
+  readonly contributions?: ContributionRule | undefined;
   /** Only these peers may begin a splice (default: all). */
   readonly splicePeers?: readonly NodeId[] | undefined;
   /** The secrets that providers demand of this node (default: none). */

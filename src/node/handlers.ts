@@ -4,6 +4,7 @@
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
+import { isOpeningTogether } from '../../machines/channel/splice/attempts.ts';
 import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
@@ -68,8 +69,14 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
     broadcastEnding: (transaction) => funding.broadcastEnding(transaction),
     broadcastSplice: (transaction, splice) => funding.broadcastSplice(transaction, splice),
+    broadcastDualFunding: (transaction, attempt) => funding.broadcastDualFunding(transaction, attempt),
     spliceFailed(channel, reason) {
-      parts.peerLog(channel.nodeId)?.info({ peer: channel.nodeId }, `a splice has failed: ${reason}`);
+      parts
+        .peerLog(channel.nodeId)
+        ?.info(
+          { peer: channel.nodeId },
+          `a ${isOpeningTogether(channel.data) ? 'replacement' : 'splice'} has failed: ${reason}`,
+        );
       parts.splicer.failed(channel, reason);
     },
     fundChannel: (channelIndex, request) => opener.fund(channelIndex, request),
@@ -107,6 +114,7 @@ function channelChanged(
   accepter.changed(channel);
   parts.splicer.changed(channel, before);
   parts.spliceChecker.changed(channel);
+  parts.dualFundings.changed(channel, before);
   if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
   parts.doubts.changed(channel);
   endings.changed(channel);
@@ -215,6 +223,9 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
       reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'the fee reserve was not looked at'));
       funding.watch(feed.height);
       parts.spliceAlarms.watch(feed.height);
+      parts.dualFundings
+        .watch(feed.height)
+        .catch((error: unknown) => logger.warn({ err: error }, 'the dual fundings were not looked at'));
       parts.trustedFundings
         .watch(feed.height)
         .catch((error: unknown) =>

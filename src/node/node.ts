@@ -6,9 +6,11 @@ import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
 import { Tasks } from '../common/runtime/tasks.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
+import { DualFundings } from '../lightning/chain/dual-fundings.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import { Doubts } from '../lightning/channels/doubts.ts';
 import { HangUps } from '../lightning/channels/hang-ups.ts';
+import { Contributions } from '../lightning/channels/opening/contributions.ts';
 import { SigningDelay } from '../lightning/channels/signing-delay.ts';
 import { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
 import { Splicer } from '../lightning/channels/splicing/splicer.ts';
@@ -96,6 +98,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     chain: options.chain,
     policy: options.channelPolicy,
   });
+  const ownParts = new Contributions({ ...options, ...channels, ...chain, peerLog: network.peerLog });
   const doubts = new Doubts(options, { dispatcher, ...channels, ...chain });
   const parts: NodeParts = {
     options,
@@ -108,7 +111,15 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     risk,
     doubts,
     splicer,
-    spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk }),
+    spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk, ownParts }),
+    dualFundings: new DualFundings({
+      ...options,
+      ...channels,
+      ...chain,
+      tasks: tasks.child(),
+      irrevocableDepth: options.channelPolicy.irrevocableDepth,
+      submit: (channelIndex, event) => dispatcher.submit({ to: 'channel', channelIndex, event }),
+    }),
     signingDelay: new SigningDelay({ delayMs: options.signingDelayMs ?? 0, clock: options.clock, tasks, dispatcher }),
     hangUps: new HangUps({
       ...channels,

@@ -1,4 +1,5 @@
 /** The world around the two ends: what they have signed and broadcast, and the one transaction that a block may hold. */
+import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { confirmedSplice, spliceNamed } from '../../machines/channel/splice/fundings.ts';
@@ -8,7 +9,7 @@ import type { Name } from '../model/commands.ts';
 import type { Bounds } from './worlds.ts';
 
 export interface Published {
-  readonly kind: 'funding' | 'splice' | 'close';
+  readonly kind: 'funding' | 'dual funding' | 'splice' | 'close';
   readonly txid: Uint8Array;
   /** Only a close needs its bytes. */
   readonly transaction?: Uint8Array;
@@ -57,7 +58,7 @@ export function chainSteps(chain: Chain, bounds: Bounds): ChainStep[] {
   });
   if (block === undefined) return chain.deeds.flatMap((deed) => (deed.kind === 'signed' ? [] : mined(deed, 1)));
   const deeper = depthsOf(block, bounds).find((depth) => depth > block.depth);
-  // A funding may also leave the chain after channel_ready. No node can survive that with a splice that both have locked.
+  // A funding may also leave the chain after channel_ready. No node can survive that with one that has a replacement.
   const mayGo = chain.reorgs < (bounds.reorgs ?? 0) && block.depth < (block.kind === 'funding' ? ANNOUNCED : DEEP);
   const reorg = { ...chain, block: undefined, reorgs: chain.reorgs + 1 };
   return [
@@ -88,6 +89,8 @@ export function nextSight(data: ChannelData, chain: Chain, bounds: Bounds): Exte
     return data.fundingSpend
       ? undefined
       : { type: 'fundingSpent', transaction: block.transaction!, blockHeight, depth: 1 };
+  if (block.kind === 'dual funding' && !equals(block.txid, data.funding!.txid))
+    return { type: 'attemptConfirmed', txid: block.txid };
   const pending = spliceNamed(data, block.txid);
   const seen = (pending ?? data).confirmation?.depth ?? 0;
   const depth = depthsOf(block, bounds).find((each) => seen < each && each <= block.depth);
@@ -100,7 +103,7 @@ export function nextSight(data: ChannelData, chain: Chain, bounds: Bounds): Exte
 
 /** Returns the fundings on which an end needs a commitment. `first` is the one that the world began with, if it had one. */
 export function fundingsAtStake({ deeds, block }: Chain, name: Name, first: Uint8Array | undefined): Uint8Array[] {
-  if (block?.kind === 'splice' && block.depth >= DEEP) return [block.txid];
+  if ((block?.kind === 'splice' || block?.kind === 'dual funding') && block.depth >= DEEP) return [block.txid];
   // The peer can complete a splice as soon as this end has signed it.
   const counts = (deed: Deed): boolean => (deed.kind === 'signed' ? deed.by === name : deed.kind !== 'close');
   return [...(first === undefined ? [] : [first]), ...deeds.filter(counts).map(({ txid }) => txid)];

@@ -6,11 +6,13 @@ import type { ChannelActor, ChannelSnapshot } from '../../machines/channel/chann
 import { commitmentSpec } from '../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
+import { onAttempt, signedOpenings } from '../../machines/channel/dual-funding/fundings.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { hasCommitments, lifecycleOf } from '../../machines/channel/lifecycle.ts';
 import { areSameTerms } from '../../machines/channel/simple-close/rules.ts';
-import { onEachFunding, spliceNamed } from '../../machines/channel/splice/fundings.ts';
+import { attemptWithTxid } from '../../machines/channel/splice/attempts.ts';
+import { onEachFunding } from '../../machines/channel/splice/fundings.ts';
 import type { CommitmentSpec } from '../../machines/commitment/spec.ts';
 import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
 import { sumOf } from '../../protocols/units.ts';
@@ -46,7 +48,8 @@ export class Commitments {
     const values = this.#values;
     const { htlcs, environment } = actor.getSnapshot().context;
     const idOf = (spec: CommitmentSpec): number => values.idOf(inOrder(spec));
-    const held = onEachFunding(negotiated(snapshot.data)).map((data): Held => {
+    const attempts = signedOpenings(snapshot.data).map((each) => onAttempt(snapshot.data, each));
+    const held = [...onEachFunding(negotiated(snapshot.data)), ...attempts].map((data): Held => {
       const { toLocalMsat, toRemoteMsat, fundingSatoshis, feeratePerKw, feeUpdates, localSignatures } = data;
       const key = values.idOf([snapshot.htlcs, toLocalMsat, toRemoteMsat, fundingSatoshis, feeratePerKw, feeUpdates]);
       let contents = this.#contents.get(key);
@@ -138,7 +141,9 @@ function isOnDisk(effect: ChannelEffect, before: ChannelSnapshot, after: Channel
   const isWritten = lifecycleOf(after.value) !== 'opening';
   // One channel_reestablish can make an end repeat its signatures, and then leave the old funding by a lock.
   const isKnown = (txid: Uint8Array): boolean =>
-    [data, before.data].some((each) => spliceNamed(each, txid) ?? equals(each.funding?.txid ?? Uint8Array.of(), txid));
+    [data, before.data].some(
+      (each) => attemptWithTxid(each, txid) ?? equals(each.funding?.txid ?? Uint8Array.of(), txid),
+    );
   switch (effect.type) {
     case 'sendSigned': {
       if (effect.message === 'funding_created') return true;

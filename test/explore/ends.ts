@@ -134,7 +134,7 @@ export class Ends {
       case 'sendSpliceSignatures':
         return { kind: 'signed', txid: effect.signing.splice.funding.txid, by: name };
       case 'broadcastSplice':
-        return { kind: 'splice', txid: effect.signing.splice.funding.txid };
+        return { kind: effect.signing.spent ? 'splice' : 'dual funding', txid: effect.signing.splice.funding.txid };
       case 'broadcastClosing':
       case 'broadcastSimpleClose': {
         const close =

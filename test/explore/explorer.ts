@@ -35,8 +35,15 @@ export class Violation extends Error {
 
 /** Returns the pair with which a world begins. `prepare` sees it before its first event. */
 export function firstPair(bounds: Bounds, prepare?: (pair: ChannelPair) => void): ChannelPair {
-  const { announces: announce = false, isZeroConf } = bounds;
-  const pair = new ChannelPair({ features: featuresOf(bounds), feeratePerKw: FIRST_FEERATE, announce, isZeroConf });
+  const { announces: announce = false, isZeroConf, contribution } = bounds;
+  const contributionSat = contribution === undefined ? undefined : BigInt(contribution);
+  const pair = new ChannelPair({
+    features: featuresOf(bounds),
+    feeratePerKw: FIRST_FEERATE,
+    announce,
+    isZeroConf,
+    contributionSat,
+  });
   prepare?.(pair);
   if (bounds.opens !== true) reachNormal(pair, { pushMsat: PUSH_MSAT, depth: 6 });
   return pair;
@@ -250,9 +257,9 @@ export class Explorer {
     return steps;
   }
 
-  /** The opener has forgotten an opening that was interrupted before its funding could leave. */
+  /** An end has forgotten an opening that was interrupted before its funding could leave. */
   #isGivenUp(state: number): boolean {
-    const isAbandoned = this.#end(state, 0).snapshot.value.lifecycle === 'abandoned';
+    const isAbandoned = [0, 1].some((side) => this.#end(state, side).snapshot.value.lifecycle === 'abandoned');
     return isAbandoned && this.#values.at<Chain>(this.#states.get(state, CHAIN)).deeds.length === 0;
   }
 

@@ -3,8 +3,8 @@ import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { isOpen, lifecycleOf } from '../../machines/channel/lifecycle.ts';
-import { dueCheck } from '../../machines/channel/splice/confirmable.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
+import { approvalOf, bumpCommand } from '../harness/channel/approvals.ts';
 import { FUNDING_TXID, preimageOf, type Party } from '../harness/channel/pair.ts';
 import { replacementCommand, spliceCommand, SPLICING } from '../harness/channel/splices.ts';
 import { nextSight, type Chain } from './chain.ts';
@@ -14,6 +14,8 @@ export interface Bounds {
   readonly opens?: boolean;
   readonly announces?: boolean;
   readonly isZeroConf?: boolean;
+  /** The opening is dual-funded, and Bob adds so many sat. `splices` then counts the replacements of its funding. */
+  readonly contribution?: number;
   /** Alice, who has opened the channel, and Bob each offer so many HTLCs. A withdrawn one may be offered again. */
   readonly htlcs: readonly [number, number];
   readonly feeUpdates?: number;
@@ -49,7 +51,7 @@ export interface Command {
 export function commandsFor(party: Party, snapshot: ChannelSnapshot, chain: Chain, bounds: Bounds): Command[] {
   const sight = nextSight(snapshot.data, chain, bounds);
   return [
-    ...[...answers(snapshot), ...(sight ? [sight] : [])].map((event) => ({ event, isOptional: false })),
+    ...[...answers(party, snapshot), ...(sight ? [sight] : [])].map((event) => ({ event, isOptional: false })),
     ...wishes(party, snapshot, chain, bounds).map((event) => ({ event, isOptional: true })),
   ];
 }
@@ -60,13 +62,13 @@ function htlcOf(isOpener: boolean, id: bigint) {
   return { amountMsat: (id % 2n === 0n ? 1_000_001n : 1_001n) << BigInt(seed), paymentPreimage: preimageOf(seed) };
 }
 
-function* answers({ value, data, htlcs }: ChannelSnapshot): Generator<ExternalChannelEvent> {
+function* answers(party: Party, { value, data, htlcs }: ChannelSnapshot): Generator<ExternalChannelEvent> {
   const step = typeof value.lifecycle === 'object' && 'opening' in value.lifecycle && value.lifecycle.opening;
-  if (step === 'idle' && data.isOpener) yield { type: 'open', pushMsat: PUSH_MSAT };
+  if (step === 'idle' && data.isOpener) yield { type: 'open', pushMsat: data.dualFunding ? 0n : PUSH_MSAT };
   if (step === 'fundingTransaction')
     yield { type: 'fundingReady', transaction: Uint8Array.of(1), txid: FUNDING_TXID, outputIndex: 1 };
   const funding = typeof value.funding === 'object' && 'negotiating' in value.funding && value.funding.negotiating;
-  if (funding === 'checking') yield { type: 'spliceApproved', ...dueCheck(data)! };
+  if (funding === 'checking') yield approvalOf(party, data);
   for (const { details, state } of htlcs) {
     const { id } = details;
     if (state !== 'RCVD_ADD_ACK_REVOCATION' || data.heldRemovals?.some((held) => held.id === id)) continue;
@@ -91,7 +93,10 @@ function wishes(party: Party, { value, data }: ChannelSnapshot, chain: Chain, bo
   const hasAsked = data.closing.isChosen === true || data.fundingSpend !== undefined;
   if (bounds.close !== undefined && (isOpen(lifecycleOf(value)) || !hasAsked))
     events.push({ type: 'close', scriptpubkey: undefined, feeratePerKw: isOpener ? 1_500 : 2_000, isChosen: true });
-  if (chain.splicesAsked < (bounds.splices ?? 0) && data.formerFundings === undefined) {
+  const mayAsk = chain.splicesAsked < (bounds.splices ?? 0);
+  const attempt = data.openingAttempts?.at(-1);
+  if (mayAsk && attempt && party.contributionSat > 0n) events.push(bumpCommand(party, attempt.feeratePerKw + 300));
+  if (mayAsk && data.formerFundings === undefined && data.dualFunding === undefined) {
     const last = data.splices?.at(-1);
     if (last === undefined) events.push(spliceCommand(party, isOpener ? 200_000n : -50_000n));
     else if (last.isInitiator) events.push(replacementCommand(party, last.contribution, last.feeratePerKw + 300));
@@ -124,6 +129,10 @@ export const worlds: Readonly<Record<string, Readonly<Record<'small' | 'full', B
   opening: {
     small: { opens: true, announces: true, htlcs: [0, 0], reorgs: 1, interruptions: Infinity },
     full: { opens: true, announces: true, htlcs: [1, 1], reorgs: 2, interruptions: Infinity },
+  },
+  'dual-funding': {
+    small: { opens: true, contribution: 500_000, htlcs: [0, 0], splices: 2, reorgs: 1, interruptions: 1 },
+    full: { opens: true, contribution: 500_000, htlcs: [1, 1], splices: 3, reorgs: 1, interruptions: Infinity },
   },
   'zero-conf': {
     small: { opens: true, isZeroConf: true, announces: true, htlcs: [0, 0], reorgs: 1, interruptions: Infinity },

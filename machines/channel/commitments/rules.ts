@@ -7,8 +7,10 @@ import { verifyCommitmentSignatures } from '../../commitment/signatures.ts';
 import { isUncommitted, isUnsigned } from '../../htlc/htlc-states.ts';
 import { isAwaitingRevocation, negotiated, type ChannelContext } from '../context.ts';
 import type { NegotiatedChannel } from '../data.ts';
+import { onAttempt } from '../dual-funding/fundings.ts';
 import { isFirstEdition } from '../policy.ts';
-import { hasDeferredLock, lockedSplice, onSplice, violationOnAnyFunding } from '../splice/fundings.ts';
+import { attemptsOf, isOpeningTogether } from '../splice/attempts.ts';
+import { hasDeferredLock, lockedSplice, violationOnAnyFunding } from '../splice/fundings.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, firstViolation, must, refused, type Verdict } from '../violation.ts';
 import { batchViolation, isBatchIncomplete, signaturesFor, startsBatch } from './batches.ts';
@@ -19,17 +21,19 @@ function commitmentViolation(
   { data, htlcs, environment }: ChannelContext,
   message: MessageOf<'commitment_signed'>,
 ): Verdict {
-  if (data.remoteNextPoint === undefined) {
+  const attempt = attemptsOf(data).at(-1);
+  const isFirst = attempt !== undefined && attempt.localSignatures === undefined;
+  // After an update, this node would have no commitment on the other transactions that may open the channel.
+  if (isOpeningTogether(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
   // A splice that both have locked stays incomplete only while our tx_abort awaits its answer. A signature for it alone
   // would leave the other fundings in the row without valid ones. The end of the connection completes the splice.
   if (lockedSplice(data) !== undefined)
     return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
-  const splice = data.splices?.at(-1);
-  if (splice !== undefined && splice.localSignatures === undefined) {
-    // The first signature on a splice is for our present commitment (BOLT 2, "The commitment_signed Message").
-    const request = localCommitment(onSplice(data, splice), htlcs, environment.localPoint, 'latest');
+  if (isFirst) {
+    // The first signature on an attempt is for our present commitment (BOLT 2, "The commitment_signed Message").
+    const request = localCommitment(onAttempt(data, attempt), htlcs, environment.localPoint, 'latest');
     return signatureViolation(request, message.signature, message.htlcSignatures, 'warning');
   }
   if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)

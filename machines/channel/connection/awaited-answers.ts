@@ -10,7 +10,7 @@ import { closesOf } from '../simple-close/closes.ts';
  * same kind.
  */
 export function awaitedAnswers(
-  { connection, lifecycle, remoteCommitment, localCommitment }: ChannelStateValue,
+  { connection, lifecycle, remoteCommitment, localCommitment, funding }: ChannelStateValue,
   data: ChannelData,
   hasHtlcs: boolean,
 ): Partial<Record<PromptAnswer, number>> {
@@ -28,5 +28,6 @@ export function awaitedAnswers(
     ...(((isShutdownSent && !hasHtlcs) || signing === 'resuming') && { shutdown: 0 }),
     ...(signing === 'ready' && data.isOpener && data.simpleClose?.pays !== true && { closing_complete: 0 }),
     ...(isProposed && { closing_sig: closesOf(data, 'local').length }),
+    ...(funding === 'aborting' && { tx_abort: 0 }),
   };
 }

@@ -51,7 +51,11 @@ export const connection = channelSetup.createStateConfig({
       on: {
         connected: [
           { guard: 'isSettledTogether', target: 'silent', actions: 'noteFeatures' },
-          { guard: 'isFunded', target: 'reestablishing', actions: ['noteFeatures', 'sendReestablish'] },
+          {
+            guard: or(['isFunded', 'hasAttempt']),
+            target: 'reestablishing',
+            actions: ['noteFeatures', 'sendReestablish'],
+          },
         ],
         restored: { actions: ['rollBackUnsigned', 'repeatNotices'] },
         ...refusals,

@@ -7,6 +7,7 @@ import type { ChannelEffect } from '../effects.ts';
 import type { ChannelEvent } from '../events.ts';
 import { failureOf, warn } from '../failures.ts';
 import { violationIn } from '../rules.ts';
+import { isOpeningTogether } from '../splice/attempts.ts';
 import { fundingRecords, namesUnknownSplice } from '../splice/reestablishing.ts';
 import { always, step, tell } from '../stepping.ts';
 import { withoutRefusedFeerate } from '../updates/refused-feerate.ts';
@@ -70,7 +71,7 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
   message.nextCommitmentNumber === 1 &&
   data.splices === undefined &&
   data.formerFundings === undefined &&
-  !namesUnknownSplice(data, message);
+  (isOpeningTogether(data) || !namesUnknownSplice(data, message));
 
 /**
  * Repeats notices after a restart, since the actors that forward and get paid may not have heard them. To hear one

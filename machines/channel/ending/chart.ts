@@ -155,5 +155,5 @@ export const closed = channelSetup.createStateConfig({
 export const abandoned = channelSetup.createStateConfig({
   description:
     'No block holds a funding of the channel, and this node has given it up. (BOLT 2, "Channel Establishment v1")',
-  on: { fail: {}, fallBehind: {}, fundingSpent: {} },
+  on: { fail: {}, fallBehind: {}, fundingSpent: {}, openingAborted: {} },
 });

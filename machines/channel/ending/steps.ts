@@ -3,6 +3,7 @@ import { negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelFailure } from '../data.ts';
 import type { FundingSpent } from '../events.ts';
 import { errorMessage, failureOf, FORCED } from '../failures.ts';
+import { isOpeningTogether } from '../splice/attempts.ts';
 import { confirmedSplice } from '../splice/fundings.ts';
 import { always, step, tell } from '../stepping.ts';
 import { asEnding, forgetFoundSplice, noteFoundSplice, ruleOutOutput, SPLICED_UNSEEN } from './found-splices.ts';
@@ -12,10 +13,12 @@ import { kindOfSpend } from './spending.ts';
 
 /**
  * Broadcasts our latest commitment, if the peer ever signed one (BOLT 5, "Failing a Channel"). If a block holds a splice,
- * the region `funding` has to make it the channel's funding first.
+ * the region `funding` has to make it the channel's funding first. A dual funding has to confirm first: another attempt
+ * may win, and a child would make it dearer to take our coins back.
  */
 function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step {
   if (data.localSignatures === undefined || confirmedSplice(data) !== undefined) return {};
+  if (isOpeningTogether(data) && data.confirmation === undefined) return {};
   const commitment = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
   return { effects: [{ type: 'broadcastCommitment', commitment, remoteSignature: data.localSignatures.signature }] };
 }

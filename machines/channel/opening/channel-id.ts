@@ -1,3 +1,6 @@
+import { compare } from 'uint8arrays/compare';
+import { concat } from 'uint8arrays/concat';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { Txid } from '../../../protocols/units.ts';
 
 /**
@@ -10,3 +13,10 @@ export function channelIdOfFunding(txid: Txid, outputIndex: number): Uint8Array 
   id[31] = (id[31] ?? 0) ^ (outputIndex & 0xff);
   return id;
 }
+
+/**
+ * Returns the id of a dual-funded channel, from the revocation basepoints of its sides. Without the accepter's it is the
+ * temporary id (BOLT 2, "channel_id, v2").
+ */
+export const channelIdOfBasepoints = (one: Uint8Array, other: Uint8Array = new Uint8Array(33)): Uint8Array =>
+  sha256(concat([one, other].sort(compare)));

@@ -1,4 +1,4 @@
-import { and } from 'xstate';
+import { and, stateIn } from 'xstate';
 import { closingEstimate, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
@@ -29,7 +29,10 @@ export const wrongFunding = {
 const abandon = { target: '#channel.lifecycle.abandoned', actions: 'abandon' } as const;
 const abandonWithError = { target: '#channel.lifecycle.abandoned', actions: ['sendError', 'abandon'] } as const;
 
-/** The opening ends when both sides have a signature for their first commitment. */
+/** These messages belong to the region `funding`, and come only in their turn. */
+const constructing = { guard: stateIn({ funding: { negotiating: 'constructing' } }) } as const;
+
+/** The opening ends when a funding transaction may come to exist. Until then nothing of the channel is on disk. */
 export const opening = channelSetup.createStateConfig({
   description:
     'Both sides agree on a new channel. No money is at stake yet, so any fault ends the attempt. ' +
@@ -52,16 +55,41 @@ export const opening = channelSetup.createStateConfig({
       on: {
         open: [
           { guard: 'cannotOpen', target: '#channel.lifecycle.abandoned', actions: 'refuseToOpen' },
+          { guard: 'isOpeningTogether', target: 'awaitingAcceptance', actions: 'sendOpenChannel2' },
           { target: 'awaitingAcceptance', actions: 'sendOpenChannel' },
         ],
+        open_channel2: [refuse, { target: 'fundingTogether', actions: ['noteOpenChannel2', 'tellTermsAgreed'] }],
         open_channel: [refuse, { target: 'awaitingFunding', actions: 'acceptChannel' }],
         recover: '#channel.lifecycle.fallenBehind',
       },
     },
     awaitingAcceptance: {
       description:
-        'This node sent open_channel. The peer has to answer with accept_channel. (BOLT 2, "The open_channel Message")',
-      on: { accept_channel: [refuse, { target: 'fundingTransaction', actions: 'requestFunding' }] },
+        'This node sent open_channel or open_channel2. The peer has to accept. (BOLT 2, "The open_channel Message")',
+      on: {
+        accept_channel: [
+          { guard: 'isOpeningTogether', actions: 'failOnUnexpected' },
+          refuse,
+          { target: 'fundingTransaction', actions: 'requestFunding' },
+        ],
+        accept_channel2: [refuse, { target: 'fundingTogether', actions: ['noteAcceptChannel2', 'tellTermsAgreed'] }],
+        tx_abort: { ...abandon, actions: ['echoAbort', 'abandon'] },
+      },
+    },
+    fundingTogether: {
+      description:
+        'Both sides build the funding transaction, as they would a splice. The channel is stored with the first ' +
+        'signature. ' +
+        '(BOLT 2, "Channel Establishment v2")',
+      always: { guard: 'hasAttempt', target: '#channel.lifecycle.confirming' },
+      on: {
+        tx_add_input: constructing,
+        tx_add_output: constructing,
+        tx_remove_input: constructing,
+        tx_remove_output: constructing,
+        tx_complete: constructing,
+        tx_abort: {},
+      },
     },
     fundingTransaction: {
       description:
@@ -98,7 +126,10 @@ export const confirming = channelSetup.createStateConfig({
     'The funding transaction waits for confirmations. Each side sends channel_ready when it has seen enough. ' +
     '(BOLT 2, "The channel_ready Message")',
   type: 'parallel',
-  onDone: [{ guard: online, target: 'normal', actions: 'tellUsable' }, { target: 'normal' }],
+  onDone: [
+    { guard: online, target: 'normal', actions: ['settleOnFunding', 'tellUsable'] },
+    { target: 'normal', actions: 'settleOnFunding' },
+  ],
   on: {
     ...redundantReady,
     ...lateAlias,

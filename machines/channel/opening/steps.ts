@@ -14,13 +14,13 @@ import { channelTypeOf } from './channel-type.ts';
 import { ownOpeningViolation, withFunding } from './rules.ts';
 
 /** This is bit 0 of channel_flags (BOLT 2, "The open_channel Message"). */
-const ANNOUNCE_CHANNEL = 1;
+export const ANNOUNCE_CHANNEL = 1;
 
 export const wantsAnnouncement = ({ channelFlags }: MessageOf<'open_channel'>): boolean =>
   (channelFlags & ANNOUNCE_CHANNEL) !== 0;
 
 /** Takes the sender's parameters from either opening message, without a change. */
-function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_channel'>): SideParameters {
+export function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_channel'>): SideParameters {
   return {
     dustLimitSatoshis: message.dustLimitSatoshis,
     maxHtlcValueInFlightMsat: message.maxHtlcValueInFlightMsat,
@@ -153,7 +153,7 @@ function broadcastFunding({ data }: ChannelContext, message: MessageOf<'funding_
 }
 
 /** Ends a channel whose funding no block holds or will hold. Only a zero-conf channel can have HTLCs by then. */
-function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Step {
+export function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Step {
   const notices = [...htlcs.rows()].flatMap(voidedNotice);
   return {
     data: { failure },

@@ -4,23 +4,27 @@ import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelEvent } from '../events.ts';
 import { violationIn } from '../rules.ts';
 import { always } from '../stepping.ts';
+import { isOpeningDecided, isOpeningTogether } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
 import { constructionFault, proposalFault } from './rules.ts';
 import { abortMessage, dropNegotiation, dropUnsigned } from './steps.ts';
 
-const CONFIRMED = 'a block holds the pending splice already';
+const tooLate = ({ data }: ChannelContext): string =>
+  isOpeningTogether(data) ? 'the funding can no longer be replaced' : 'a block holds the pending splice already';
 
 /** Returns why this node ends an attempt at this event. */
 function ownReason(context: ChannelContext, event: ChannelEvent): string {
   if (event.type === 'abortSplice') return event.reason;
-  if (event.type === 'splice_init' || event.type === 'tx_init_rbf') return proposalFault(context, event) ?? CONFIRMED;
+  if (event.type === 'splice_init' || event.type === 'tx_init_rbf')
+    return proposalFault(context, event) ?? tooLate(context);
   if (event.type === 'commitment_signed' || event.type === 'tx_signatures')
-    return violationIn(context, event)?.message ?? CONFIRMED;
-  return constructionFault(context) ?? CONFIRMED;
+    return violationIn(context, event)?.message ?? tooLate(context);
+  return constructionFault(context) ?? tooLate(context);
 }
 
 /** Returns why an attempt ends without a tx_abort of this node. */
-function otherReason({ data }: ChannelContext, event: ChannelEvent): string {
+function otherReason(context: ChannelContext, event: ChannelEvent): string {
+  const { data } = context;
   if (event.type === 'abortSplice') return event.reason;
   if (event.type === 'tx_abort') return `the peer declined: “${printableText(event.data.subarray(0, 1_000))}”`;
   if (event.type === 'message' && event.message.type === 'channel_reestablish')
@@ -28,7 +32,7 @@ function otherReason({ data }: ChannelContext, event: ChannelEvent): string {
   if (event.type === 'stfu') return 'the peer asked for quiescence at the same time, and goes first';
   if (event.type === 'close' || event.type === 'shutdown' || data.failure !== undefined)
     return 'the channel is being closed';
-  return 'the connection to the peer ended';
+  return isOpeningDecided(data) ? tooLate(context) : 'the connection to the peer ended';
 }
 
 const aborting = (drop: (context: ChannelContext, reason: string) => Step) =>
@@ -40,13 +44,13 @@ const aborting = (drop: (context: ChannelContext, reason: string) => Step) =>
 
 export const abortingActions = {
   sendAbort: aborting(() => ({})),
-  abortNegotiation: aborting((_context, reason) => dropNegotiation(reason)),
+  abortNegotiation: aborting(({ data }, reason) => dropNegotiation(data, reason)),
   abortUnsigned: aborting(({ data }, reason) => dropUnsigned(data, reason)),
   echoAbort: always(({ data }) => ({ effects: [abortMessage(data, '')] })),
   noteEcho: always(({ environment }) => (checksSplices(environment.policy) ? { data: { hasEchoedAbort: true } } : {})),
   forgetEcho: always(({ data }) => (data.hasEchoedAbort === true ? { data: { hasEchoedAbort: undefined } } : {})),
-  dropNegotiation: always((context, event) => dropNegotiation(otherReason(context, event))),
+  dropNegotiation: always((context, event) => dropNegotiation(context.data, otherReason(context, event))),
   /** A spend on chain ends whatever was being negotiated. */
-  leaveAttempt: always(() => dropNegotiation('the channel is being closed')),
+  leaveAttempt: always(({ data }) => dropNegotiation(data, 'the channel is being closed')),
   dropUnsigned: always((context, event) => dropUnsigned(context.data, otherReason(context, event))),
 };

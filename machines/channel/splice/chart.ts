@@ -16,14 +16,33 @@ const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSp
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
+/** The funding of a dual-funded channel is built and replaced without quiescence, since no update is possible yet. */
+const isOpening = and([
+  'isOpeningTogether',
+  or([stateIn({ lifecycle: 'opening' }), stateIn({ lifecycle: 'confirming' })]),
+]);
+const isAtWork = or(['takesUpdates', 'hasAttempt']);
+const openingAborted = { guard: 'hasNoAttemptLeft', target: at('single'), actions: 'tellOpeningAborted' } as const;
+
 /** A replacement needs a pending splice, and a new splice needs that there is none: see `termsViolation`. */
 const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
+
+/** The peer repeats its signature for an attempt that this node has completed or given up since it asked for that. */
+const lateSignature = { guard: 'isOpeningTogether' } as const;
+const decline = { target: at('aborting'), actions: 'sendAbort' } as const;
+const check = { target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] } as const;
 
 /** The initiator of a quiescence may propose a splice or its replacement. */
 const proposal = [
   refuseProposal,
-  { guard: and([isResponder, 'declinesSplice']), target: at('aborting'), actions: 'sendAbort' },
-  { guard: isResponder, target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] },
+  { guard: and([isResponder, 'declinesSplice']), ...decline },
+  { guard: isResponder, ...check },
+] as const;
+
+/** Either side may replace a dual funding (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
+const replacementOfOpening = [
+  { guard: and([isOpening, not('declinesSplice')]), ...check },
+  { guard: 'isOpeningTogether', ...decline },
 ] as const;
 
 /**
@@ -32,17 +51,19 @@ const proposal = [
  */
 const echoOnce = [{ guard: not('hasEchoedAbort'), actions: ['echoAbort', 'noteEcho'] }, {}] as const;
 
+const requestSplice = {
+  guard: and([online, 'isNormal', not('isPaused'), 'isRequestSound']),
+  target: at('negotiating.requested'),
+  actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
+} as const;
+
 /** These events count while no attempt is under way. */
 const atRest = {
-  splice: {
-    guard: and([online, 'isNormal', not('isPaused'), 'isRequestSound']),
-    target: at('negotiating.requested'),
-    actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
-  },
+  splice: requestSplice,
   tx_abort: [
     { guard: and(['takesUpdates', or([isInitiator, isResponder])]), actions: ['echoAbort', 'endQuiescence'] },
-    { guard: and(['takesUpdates', not('hasEchoedAbort')]), actions: ['echoAbort', 'noteEcho'] },
-    { guard: 'takesUpdates' },
+    { guard: and([isAtWork, not('hasEchoedAbort')]), actions: ['echoAbort', 'noteEcho'] },
+    { guard: isAtWork },
   ],
   tx_signatures: [
     // A block came before them. They are needed if a reorg removes it.
@@ -51,7 +72,7 @@ const atRest = {
   ],
   // `resumeSplice` sends the tx_abort, since it must come before all that is sent again.
   channel_reestablish: {
-    guard: and([reestablishing, 'takesUpdates', 'namesUnknownSplice']),
+    guard: and([reestablishing, isAtWork, 'namesUnknownSplice']),
     target: at('aborting'),
   },
 } as const;
@@ -69,18 +90,25 @@ const acceptance = [refuse, { target: 'constructing', actions: 'beginConstructio
 const construct = { actions: 'construct' } as const;
 const abortNegotiation = { target: at('aborting'), actions: 'abortNegotiation' } as const;
 const abortUnsigned = { target: at('aborting'), actions: 'abortUnsigned' } as const;
-const abortIfFaulty = { guard: or(['isConstructionFaulty', 'isSpliceConfirmed']), ...abortNegotiation } as const;
+const abortIfFaulty = {
+  guard: or(['isConstructionFaulty', 'isSpliceConfirmed', 'isOpeningDecided']),
+  ...abortNegotiation,
+} as const;
 
 /**
  * This node may forget an attempt as long as it has not signed the transaction (BOLT 2, "The tx_abort Message"). It does
  * not abort if a block takes an earlier attempt now: the peer may have signed, and would stay paused until the lock.
+ * A channel that opens is not paused, and must abandon a replacement before it is ready.
  */
 const unsigned = {
-  always: { guard: isEnding, target: back, actions: 'dropUnsigned' },
+  always: [
+    { guard: and(['isOpeningDecided', online]), ...abortUnsigned },
+    { guard: or([isEnding, 'isOpeningDecided']), target: back, actions: 'dropUnsigned' },
+  ],
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
-    // Only journals of earlier versions have this event here. A peer that was away got the tx_abort when it named the
-    // attempt in channel_reestablish.
+    // A peer that is away gets the tx_abort when it names the attempt in channel_reestablish. For a splice, only journals
+    // of earlier versions have this event here.
     abortSplice: [
       { guard: online, ...abortUnsigned },
       { target: back, actions: 'dropUnsigned' },
@@ -96,7 +124,9 @@ const backToFormerFunding = {
 
 /** Rows and checkpoints leave this region out while it is `single`: see `storedValue`. */
 export const funding = channelSetup.createStateConfig({
-  description: 'Does the channel have one funding, or is a splice about to replace it? (BOLT 2, "Channel Splicing")',
+  description:
+    'Does the channel have one funding, or do both sides work on a splice or on a dual funding? ' +
+    '(BOLT 2, "Channel Splicing")',
   initial: 'single',
   on: {
     splice: { actions: 'refuseRequest' },
@@ -110,6 +140,11 @@ export const funding = channelSetup.createStateConfig({
       { guard: and(['isSpliceRemoved', not(isEnding)]), actions: ['noteSpliceDepth', 'broadcastSplice'] },
       { actions: 'noteSpliceDepth' },
     ],
+    attemptConfirmed: { guard: and(['isOpeningTogether', 'isUnconfirmed']), actions: 'takeUpAttempt' },
+    fundingDepth: [
+      { guard: and(['hasAttempt', isEnding, 'isUnconfirmed']), actions: 'tellFundingChanged' },
+      { guard: and(['hasAttempt', not(isEnding), 'isUnfunded']), actions: 'broadcastSplice' },
+    ],
     restored: { guard: and([not('hasNoSplice'), not(isEnding)]), actions: 'broadcastSplice' },
     fundingSpent: [
       { guard: 'spendsSplice', target: '.single', actions: ['leaveAttempt', 'takeUpSplice', 'repeatSpend'] },
@@ -122,6 +157,7 @@ export const funding = channelSetup.createStateConfig({
       description: 'The channel has one funding. (BOLT 2, "Channel Splicing")',
       on: {
         ...atRest,
+        termsAgreed: 'negotiating.checking',
         splice_init: proposal,
         tx_init_rbf: refuseProposal,
         fundingDepth: {
@@ -133,10 +169,15 @@ export const funding = channelSetup.createStateConfig({
     },
     negotiating: {
       description:
-        'Both sides agree on a splice or on its replacement. Nothing is signed, so a lost connection ends the attempt. ' +
+        'Both sides agree on a splice, on a dual funding, or on a replacement. Nothing is signed, so a lost connection ' +
+        'ends the attempt. ' +
         '(BOLT 2, "Channel Splicing")',
       initial: 'requested',
-      always: { guard: or([not(online), not('isNormal')]), target: 'pending', actions: 'dropNegotiation' },
+      always: {
+        guard: or([not(online), not(or(['isNormal', isOpening]))]),
+        target: 'pending',
+        actions: 'dropNegotiation',
+      },
       on: { tx_abort: { target: 'pending', actions: ['echoAbort', 'dropNegotiation', 'endQuiescence'] } },
       states: {
         requested: {
@@ -159,16 +200,28 @@ export const funding = channelSetup.createStateConfig({
           description:
             'This node sent splice_init or tx_init_rbf. The peer has to accept or to abort. ' +
             '(BOLT 2, "The splice_ack Message")',
-          on: { splice_ack: acceptance, tx_ack_rbf: acceptance },
+          always: { guard: 'isOpeningDecided', ...abortNegotiation },
+          on: {
+            splice_ack: acceptance,
+            tx_ack_rbf: acceptance,
+            // Without quiescence both sides may ask at once. Each then takes the other's tx_abort as its answer.
+            tx_init_rbf: { guard: 'isOpeningTogether', ...abortNegotiation },
+            abortSplice: { guard: 'isOpeningTogether', ...abortNegotiation },
+            commitment_signed: lateSignature,
+            tx_signatures: lateSignature,
+          },
         },
         checking: {
           description:
-            'The peer has proposed a splice, or added a coin to it. The node has to compare that with its settings and ' +
-            'with the chain before it answers. ' +
+            'The peer has named its terms, or added a coin. The node has to compare that with its settings and with ' +
+            'the chain before it answers, and to choose its coins for a dual funding. ' +
             '(BOLT 2, "The splice_ack Message")',
           always: [{ guard: not('checksSplices'), target: 'constructing', actions: 'answerChecked' }, abortIfFaulty],
           on: {
-            spliceApproved: { guard: 'isApprovalDue', target: 'constructing', actions: 'answerChecked' },
+            spliceApproved: [
+              { guard: and(['isApprovalDue', 'awaitsOwnPart']), target: 'constructing', actions: 'contribute' },
+              { guard: 'isApprovalDue', target: 'constructing', actions: 'answerChecked' },
+            ],
             abortSplice: abortNegotiation,
           },
         },
@@ -253,11 +306,17 @@ export const funding = channelSetup.createStateConfig({
             '(BOLT 2, "The tx_abort Message")',
           always: [
             { guard: isEnding, target: back },
-            { guard: or(['isLastSpliceConfirmed', isLockedInTime]), target: back, actions: 'endQuiescence' },
+            {
+              guard: or(['isLastSpliceConfirmed', isLockedInTime, 'isOpeningDecided']),
+              target: back,
+              actions: 'endQuiescence',
+            },
             ...lockWhenDeep,
           ],
           on: {
             tx_abort: echoOnce,
+            // The peer has given this attempt up, which this node cannot. It declines the next one.
+            tx_init_rbf: { guard: 'isOpeningTogether', actions: ['sendAbort', 'noteEcho'] },
             tx_signatures: [
               refuse,
               { target: back, actions: ['receiveSpliceSignatures', 'broadcastSplice', 'endQuiescence'] },
@@ -270,9 +329,11 @@ export const funding = channelSetup.createStateConfig({
       description:
         'This node sent tx_abort. Until the peer answers with its own, it ignores what was under way for the attempt. ' +
         '(BOLT 2, "The tx_abort Message")',
-      always: { guard: isDisconnected, target: 'pending' },
+      always: [openingAborted, { guard: isDisconnected, target: 'pending' }],
       on: {
         tx_abort: { target: 'pending', actions: 'endQuiescence' },
+        tx_init_rbf: { guard: 'isOpeningTogether' },
+        tx_ack_rbf: { guard: 'isOpeningTogether' },
         tx_add_input: {},
         tx_add_output: {},
         tx_remove_input: {},
@@ -285,9 +346,12 @@ export const funding = channelSetup.createStateConfig({
     pending: {
       description:
         'A signed splice waits for confirmations. Payments go on, and each commitment is signed for every funding. ' +
-        'Each side sends splice_locked when it has seen enough. ' +
+        'Each side sends splice_locked when it has seen enough. A dual funding waits here until the channel is ready. ' +
         '(BOLT 2, "Splice Completion")',
       always: [
+        openingAborted,
+        // A channel that is ending never becomes ready.
+        { guard: and(['isOpeningTogether', not(isOpening), 'isFundingDeep']), actions: 'settleOnFunding' },
         { guard: 'hasNoSplice', target: 'single' },
         {
           guard: and([isEnding, 'isSpliceConfirmed']),
@@ -297,7 +361,20 @@ export const funding = channelSetup.createStateConfig({
         { guard: and(['isLockedByBoth', not(isEnding)]), target: 'locked' },
         ...lockWhenDeep,
       ],
-      on: { ...atRest, splice_init: refuseProposal, tx_init_rbf: proposal },
+      on: {
+        ...atRest,
+        splice: [
+          requestSplice,
+          {
+            guard: and([online, isOpening, 'isRequestSound']),
+            target: 'negotiating.proposed',
+            actions: ['forgetEcho', 'noteRequest', 'proposeSplice'],
+          },
+        ],
+        splice_init: refuseProposal,
+        tx_init_rbf: [...proposal, ...replacementOfOpening],
+        commitment_signed: lateSignature,
+      },
     },
     locked: {
       description:

@@ -31,8 +31,13 @@ const RELATIVE_LOCK_MASK = 0x0040_ffff;
 export const checksSplices = (policy: ChannelPolicy): boolean => !isBeforeEdition(4, policy);
 
 /** Returns what speaks against the transaction as far as it is built. */
-export const transactionFault = (built: Construction): Fault =>
-  built.isInitiator ? additionFault(built) : (sizeFault(built) ?? relativeLockFault(built));
+export function transactionFault(built: Construction): Fault {
+  if (built.isInitiator && built.sharedInput !== undefined) return additionFault(built);
+  const theirs = addedBy(built, 'remote');
+  return sizeFault(theirs, built.sharedInput === undefined ? 'contribution' : 'splice') ?? relativeLockFault(theirs);
+}
+
+type Part = Pick<Construction, 'inputs' | 'outputs'>;
 
 /** With an input the peer could keep our splice out of every block, and with an output it could pin it. */
 function additionFault(built: Construction): Fault {
@@ -41,10 +46,10 @@ function additionFault(built: Construction): Fault {
   return 'expected no input and no output of yours in a splice of this node: begin one of your own afterwards';
 }
 
-function sizeFault({ inputs, outputs }: Construction): Fault {
+function sizeFault({ inputs, outputs }: Part, name: string): Fault {
   const weight = [...inputs.map(signedWeight), ...outputs.map(outputWeight)].reduce((a, b) => a + b, COMMON_WEIGHT);
   if (weight <= MAX_PEER_SPLICE_WEIGHT) return undefined;
-  return `expected a splice of at most ${MAX_PEER_SPLICE_WEIGHT / 4} vB with its witnesses: use fewer inputs and outputs`;
+  return `expected a ${name} of at most ${MAX_PEER_SPLICE_WEIGHT / 4} vB with its witnesses: use fewer inputs and outputs`;
 }
 
 /** An input that spends a script counts as much as the one that spends the funding output. */
@@ -55,7 +60,7 @@ const signedWeight = ({ script }: AddedInput): number =>
  * A lock of one block delays no confirmed input. Core Lightning gives the shared input the sequence 0, and a coin from
  * the peer's commitment the sequence 1.
  */
-function relativeLockFault({ inputs }: Construction): Fault {
+function relativeLockFault({ inputs }: Part): Fault {
   const locked = inputs.find(({ sequence }) => sequence < NO_RELATIVE_LOCK && (sequence & RELATIVE_LOCK_MASK) > 1);
   return locked && `expected no relative lock time, got an input with the sequence ${locked.sequence}`;
 }
@@ -74,7 +79,7 @@ export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: Chain
   const least = Math.max(chain.floorFeeratePerKw, Math.floor((chain.estimatePerKw ?? 0) * PLAUSIBLE_PART));
   if (feeratePerKw >= least) return undefined;
   // Owners name feerates in sat/vB, and one of these is 250 sat/kw.
-  const advice = `the splice might never confirm, so offer ${Math.ceil(least / 250)} sat/vB or more`;
+  const advice = `the transaction might never confirm, so offer ${Math.ceil(least / 250)} sat/vB or more`;
   return `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}: ${advice}`;
 }
 

@@ -11,6 +11,7 @@ import { fundingOf, negotiated } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
 import type { Verdict } from '../violation.ts';
+import { attemptWithTxid, capacityBefore, isOpeningTogether } from './attempts.ts';
 import type { Contribution, FormerFunding, Splice } from './splice-data.ts';
 
 export const splicesOf = ({ splices = [] }: Pick<ChannelData, 'splices'>): readonly Splice[] => splices;
@@ -21,10 +22,10 @@ export const spliceNamed = (data: ChannelData, txid: Txid): Splice | undefined =
 export const confirmedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ confirmation }) => confirmation !== undefined);
 
-/** Tells whether the splice is pending, and no block has spent the funding yet. */
+/** Tells whether the attempt is pending, and no block has decided on it yet. */
 export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
-  spliceNamed(data, funding.txid) !== undefined &&
-  confirmedSplice(data) === undefined &&
+  attemptWithTxid(data, funding.txid) !== undefined &&
+  (isOpeningTogether(data) ? data.confirmation : confirmedSplice(data)) === undefined &&
   data.fundingSpend === undefined;
 
 /** Returns the splice that both sides have locked (BOLT 2, "The splice_locked Message"). */
@@ -35,11 +36,6 @@ export const lockedSplice = (data: ChannelData): Splice | undefined =>
 export const hasDeferredLock = ({ splices }: ChannelData): boolean =>
   splices?.some(({ isLockDeferred }) => isLockDeferred) === true;
 
-/** Returns the change of a row in which one splice has these fields. */
-export const withSplice = (data: ChannelData, splice: Splice, fields: Partial<Splice>): Partial<ChannelData> => ({
-  splices: splicesOf(data).map((each) => (each === splice ? { ...each, ...fields } : each)),
-});
-
 /** Tells whether the peer knows of splicing. One that has spliced does, whatever its last `init` said. */
 export const knowsSplicing = (data: ChannelData): boolean =>
   hasNegotiated(data, 'option_splice') || data.splices !== undefined || data.formerFundings !== undefined;
@@ -48,7 +44,7 @@ export const feeOf = ({ amountSat, inputs, outputs }: Contribution): Sat =>
   totalSat(inputs) - totalSat(outputs) - amountSat;
 
 export const capacityAfter = (data: ChannelData, { contribution, remoteContributionSat }: Splice): Sat =>
-  data.fundingSatoshis + contribution.amountSat + remoteContributionSat;
+  capacityBefore(data) + contribution.amountSat + remoteContributionSat;
 
 /** Returns the reserve that matches a capacity: 1%, and no less than the dust limits. */
 export const reserveFor = (capacitySat: Sat, { local, remote }: NegotiatedChannel): Sat =>

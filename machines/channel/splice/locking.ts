@@ -10,6 +10,7 @@ import type { FundingSpent, SpliceDepth, SpliceFound } from '../events.ts';
 import { minimumDepthFor } from '../policy.ts';
 import { always, step, tell, type Guards, type Rules } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
+import { withAttempt } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
 import {
   beforeLastSplice,
@@ -21,7 +22,6 @@ import {
   shortChannelIdOf,
   spliceNamed,
   splicesOf,
-  withSplice,
 } from './fundings.ts';
 import { noteRivalDepth } from './rivals.ts';
 import type { Splice } from './splice-data.ts';
@@ -37,7 +37,7 @@ function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
   const placed = { ...splice, confirmation: depth === 0 ? undefined : confirmation };
   const isLockDue = splice.isLockDeferred === true && isDeep(context, placed);
   const lock = isLockDue && ({ isLockDeferred: undefined, isLockedRemotely: true } as const);
-  return { data: withSplice(data, splice, { ...placed, ...lock }) };
+  return { data: withAttempt(data, splice, { ...placed, ...lock }) };
 }
 
 /**
@@ -142,7 +142,7 @@ function deferAnnouncement({ data }: ChannelContext, message: MessageOf<'announc
   const { shortChannelId, nodeSignature, bitcoinSignature } = message;
   const splice = splicesOf(data).find((each) => shortChannelIdOf(each) === shortChannelId);
   const remoteAnnouncement = { shortChannelId, nodeSignature, bitcoinSignature };
-  return splice === undefined ? {} : { data: withSplice(data, splice, { remoteAnnouncement }) };
+  return splice === undefined ? {} : { data: withAttempt(data, splice, { remoteAnnouncement }) };
 }
 
 export const lockingRules = {

@@ -6,6 +6,7 @@ import type { ChannelData } from '../data.ts';
 import type { ChannelEvent } from '../events.ts';
 import { step, type Guards } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
+import { attemptWithTxid, attemptsOf, hasSigned, isOpeningDecided } from './attempts.ts';
 import { knowsSplicing, spliceNamed, splicesOf } from './fundings.ts';
 import { receiveLock } from './locking.ts';
 import { signedOnSplice, spliceSignatures } from './signing.ts';
@@ -18,14 +19,14 @@ type Reestablish = MessageOf<'channel_reestablish'>;
 const RETRANSMIT = 1;
 
 /** Returns the splice for which this node has signed a commitment, and still waits for the peer's tx_signatures. */
-function unfinishedSplice({ splices }: ChannelData): Splice | undefined {
-  const last = splices?.at(-1);
+function unfinishedSplice(data: ChannelData): Splice | undefined {
+  const last = isOpeningDecided(data) ? undefined : attemptsOf(data).at(-1);
   return last?.remoteSignatures === undefined && last?.confirmation === undefined ? last : undefined;
 }
 
 /** Returns the records of our channel_reestablish that say which fundings this node has. */
 export function fundingRecords(data: ChannelData): Pick<Reestablish, 'nextFunding' | 'myCurrentFundingLocked'> {
-  if (!knowsSplicing(data) || data.isRecovered) return {};
+  if (data.isRecovered) return {};
   const next = unfinishedSplice(data);
   const { funding, remoteAnnouncement } = splicesOf(data).find(({ isLockedLocally }) => isLockedLocally) ?? data;
   const retransmitFlags = data.announce && remoteAnnouncement === undefined ? RETRANSMIT : 0;
@@ -33,7 +34,8 @@ export function fundingRecords(data: ChannelData): Pick<Reestablish, 'nextFundin
     ...(next && {
       nextFunding: { nextFundingTxid: next.funding.txid, retransmitFlags: next.localSignatures ? 0 : RETRANSMIT },
     }),
-    ...(data.localReady &&
+    ...(knowsSplicing(data) &&
+      data.localReady &&
       funding && { myCurrentFundingLocked: { myCurrentFundingLockedTxid: funding.txid, retransmitFlags } }),
   };
 }
@@ -48,9 +50,10 @@ export function nextFundingViolation(data: ChannelData, { nextFunding }: Reestab
 
 /** Tells whether the peer waits for the signatures of a splice that this node has forgotten, or never completed. */
 export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestablish): boolean {
-  if (nextFunding === undefined || !knowsSplicing(data) || data.funding === undefined) return false;
+  if (nextFunding === undefined || data.funding === undefined) return false;
+  if (!knowsSplicing(data) && data.dualFunding === undefined) return false;
   const { nextFundingTxid: txid } = nextFunding;
-  return spliceNamed(data, txid) === undefined && !equals(data.funding.txid, txid);
+  return attemptWithTxid(data, txid) === undefined && !equals(data.funding.txid, txid);
 }
 
 /** Tells whether the peer asks for our commitment_signed on the last attempt, without which it cannot have signed. */
@@ -75,18 +78,19 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   const { data, htlcs } = context;
   const { nextFunding, myCurrentFundingLocked: locked } = message;
   const lock = locked === undefined ? {} : receiveLock(context, locked.myCurrentFundingLockedTxid);
-  const splice = nextFunding && spliceNamed(data, nextFunding.nextFundingTxid);
+  const splice = nextFunding && attemptWithTxid(data, nextFunding.nextFundingTxid);
   if (namesUnknownSplice(data, message))
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
   if (nextFunding === undefined || splice === undefined) return lock;
-  const lacksCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0 && splice === unfinishedSplice(data);
-  const hasSigned =
-    splice.remoteSignatures !== undefined || (splice.signsFirst && splice.localSignatures !== undefined);
+  const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
+  // The peer gives the attempt up when it sees the block too. It may be ready by the time that our answer would arrive.
+  if (asksForCommitment && isOpeningDecided(data)) return lock;
+  const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {
     ...lock,
     effects: [
       ...(lacksCommitment ? [signedOnSplice(data, htlcs, splice)] : []),
-      ...(hasSigned ? [spliceSignatures(data, splice)] : []),
+      ...(hasSigned(splice) ? [spliceSignatures(data, splice)] : []),
     ],
   };
 }

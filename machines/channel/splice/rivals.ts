@@ -6,15 +6,16 @@ import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { RivalDepth } from '../events.ts';
 import { minimumDepthFor } from '../policy.ts';
-import { capacityAfter, spliceNamed, splicesOf, withSplice } from './fundings.ts';
+import { attemptWithTxid, withAttempt } from './attempts.ts';
+import { capacityAfter, splicesOf } from './fundings.ts';
 
 /** Notes the depth of a splice's first rival, which must be as deep as the splice would have to be for a lock. */
 export function noteRivalDepth({ data, environment: { policy } }: ChannelContext, event: RivalDepth): Step {
   const { txid, depth, blockHeight } = event;
-  const splice = spliceNamed(data, txid);
+  const splice = attemptWithTxid(data, txid);
   if (splice === undefined || (splice.rival?.blockHeight ?? blockHeight) < blockHeight) return {};
   const isDeep = depth >= minimumDepthFor(capacityAfter(data, splice), policy);
-  return { data: withSplice(data, splice, { rival: depth === 0 ? undefined : { blockHeight, isDeep } }) };
+  return { data: withAttempt(data, splice, { rival: depth === 0 ? undefined : { blockHeight, isDeep } }) };
 }
 
 /** Tells whether the channel has an attempt that a block can still take. */

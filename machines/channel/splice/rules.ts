@@ -11,12 +11,21 @@ import type { Fault } from '../../interactive/rules.ts';
 import { affordability, balancesBeside, feerateOf } from '../commitments/balances.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
+import { amountsFault, conflictFault } from '../dual-funding/faults.ts';
 import { hasNegotiated } from '../features.ts';
 import { LARGE_CHANNEL_SATOSHIS } from '../policy.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
+import {
+  attemptName,
+  attemptWithTxid,
+  attemptsOf,
+  capacityBefore,
+  isOpeningDecided,
+  isOpeningTogether,
+} from './attempts.ts';
 import { checksSplices, isDue, transactionFault } from './confirmable.ts';
-import { confirmedSplice, knowsSplicing, reserveFor, spliceNamed, splicesOf } from './fundings.ts';
+import { confirmedSplice, knowsSplicing, reserveFor, splicesOf } from './fundings.ts';
 import type { SpliceRequest } from './splice-data.ts';
 
 /** The rules need this of a channel. The API asks them too, before it reserves coins. */
@@ -50,6 +59,7 @@ export const leastReplacementFeerate = (feeratePerKw: number): number =>
 /** BOLT 2, "The splice_init Message", "The splice_ack Message", "The tx_init_rbf Message", "The tx_ack_rbf Message". */
 function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acceptance): Verdict {
   const isReplacement = message.type === 'tx_init_rbf' || message.type === 'tx_ack_rbf';
+  if (isOpeningTogether(data)) return must(isReplacement, 'splice_out_of_order', 'an open channel', message.type);
   const splices = splicesOf(data);
   const { remoteMsat } = balancesBeside(data, htlcs);
   const amountSat = contributionIn(message);
@@ -75,8 +85,16 @@ export function proposalFault(channel: SplicedChannel, message: Proposal): Fault
     return 'the pending splice was begun by this node, which replaces it itself';
   // With such a lock time, the peer could make a restored node or a tower take the splice for a commitment.
   if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
+  const { data } = channel;
+  if (data.spliceRequest !== undefined) return 'both sides have asked for a replacement at once: try again';
+  const amounts = {
+    local: data.openingAttempts?.at(-1)?.contribution.amountSat ?? 0n,
+    remote: contributionIn(message),
+  };
   return (
-    attemptFault(channel, feerateIn(message)) ?? capacityFault(channel, { local: 0n, remote: contributionIn(message) })
+    attemptFault(channel, feerateIn(message)) ??
+    capacityFault(channel, amounts) ??
+    (isOpeningTogether(data) ? amountsFault(data, amounts) : undefined)
   );
 }
 
@@ -86,7 +104,8 @@ export function requestFault(
   { contribution: { amountSat, outputs }, feeratePerKw }: Pick<SpliceRequest, 'contribution' | 'feeratePerKw'>,
 ): Fault {
   const { data } = channel;
-  const amounts = { local: amountSat, remote: 0n };
+  const amounts = { local: amountSat, remote: data.openingAttempts?.at(-1)?.remoteContributionSat ?? 0n };
+  if (isOpeningTogether(data)) return attemptFault(channel, feeratePerKw) ?? amountsFault(data, amounts);
   if (!hasNegotiated(data, 'option_splice') || !hasNegotiated(data, 'option_quiesce'))
     return 'the peer does not offer splicing';
   if (data.splices !== undefined && data.isZeroConf === true)
@@ -99,26 +118,28 @@ export function requestFault(
 }
 
 function attemptFault({ data, environment: { policy } }: SplicedChannel, feeratePerKw: number): Fault {
-  const splices = splicesOf(data);
+  const splices = attemptsOf(data);
+  const name = attemptName(data);
   const last = splices.at(-1);
   const least = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
-  if (data.confirmation === undefined) return "no block holds the channel's funding yet";
+  if (isOpeningDecided(data)) return 'a block holds the funding already, or a side has sent channel_ready';
+  if (data.confirmation === undefined && !isOpeningTogether(data)) return "no block holds the channel's funding yet";
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'a block holds the pending splice already';
   // A reorg has removed a splice that a block showed first. With a further attempt, each side could name another one as
   // `next_funding`, which fails the channel (BOLT 2, "Message Retransmission").
   if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
-    return 'the signatures of the pending splice have not all arrived: reconnect first';
-  if (splices.length > MAX_REPLACEMENTS) return `a splice can be replaced at most ${MAX_REPLACEMENTS} times`;
+    return `the signatures of the pending ${name} have not all arrived: reconnect first`;
+  if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
   if ((data.abortedSplices?.length ?? 0) >= MAX_ABORTED_SPLICES)
-    return `${MAX_ABORTED_SPLICES} splices of this channel were aborted while they were signed, so it takes no more`;
+    return `${MAX_ABORTED_SPLICES} ${name}s of this channel were aborted while they were signed, so it takes no more`;
   return feeratePerKw < least ? `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}` : undefined;
 }
 
-type Amounts = Readonly<Record<Side, Sat>>;
+export type Amounts = Readonly<Record<Side, Sat>>;
 
-function capacityFault({ data, environment: { policy } }: SplicedChannel, { local, remote }: Amounts): Fault {
-  const capacitySat = data.fundingSatoshis + local + remote;
+export function capacityFault({ data, environment: { policy } }: SplicedChannel, { local, remote }: Amounts): Fault {
+  const capacitySat = capacityBefore(data) + local + remote;
   const isLargeRefused = capacitySat >= LARGE_CHANNEL_SATOSHIS && !hasNegotiated(data, 'option_support_large_channel');
   const mostSat = maxOf(isLargeRefused ? LARGE_CHANNEL_SATOSHIS - 1n : policy.maxFundingSatoshis, data.fundingSatoshis);
   return capacitySat > mostSat ? `expected a capacity of at most ${mostSat} sat, got ${capacitySat}` : undefined;
@@ -170,7 +191,8 @@ export function withdrawableSat(channel: SplicedChannel): Sat {
 
 /** Returns why the transaction that both have built must not be signed. */
 export function constructionFault(channel: SplicedChannel): Fault {
-  const { spliceConstruction, spliceRequest, splices }: ChannelData = channel.data;
+  const { data } = channel;
+  const { spliceConstruction, spliceRequest } = data;
   if (spliceConstruction === undefined) return undefined;
   const { state, data: built } = spliceConstruction;
   const fault = built.failure ?? (checksSplices(channel.environment.policy) ? transactionFault(built) : undefined);
@@ -179,17 +201,20 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const hasOutputs = (side: Side): boolean =>
     addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
   // Only journals of earlier editions come here with an input of the peer in our splice.
-  const hasCoins = built.isInitiator && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
+  const hasCoins =
+    built.isInitiator && !isOpeningTogether(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
   if (hasCoins && addedBy(built, 'remote').inputs.length > 0)
     return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
   const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
-  const lastFeeSat = splices?.at(-1)?.feeSat ?? 0n;
+  const lastFeeSat = attemptsOf(data).at(-1)?.feeSat ?? 0n;
   if (feeSat < lastFeeSat) return `expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;
   return (
-    repetitionFault(channel.data, unsignedTransaction(built).getHash(), amounts.local) ??
+    repetitionFault(data, unsignedTransaction(built).getHash(), amounts.local) ??
     capacityFault(channel, amounts) ??
-    balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
-    balanceFault(channel, amounts, 'local', hasOutputs('local'))
+    (isOpeningTogether(data)
+      ? (amountsFault(data, amounts) ?? conflictFault(data, built))
+      : (balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
+        balanceFault(channel, amounts, 'local', hasOutputs('local'))))
   );
 }
 
@@ -203,7 +228,7 @@ function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sa
   const isSignedOtherwise =
     aborted !== undefined &&
     (aborted.commitmentNumber !== data.remoteCommitmentNumber || aborted.localContributionSat !== localContributionSat);
-  return isSignedOtherwise || spliceNamed(data, txid) !== undefined
+  return isSignedOtherwise || attemptWithTxid(data, txid) !== undefined
     ? 'an earlier attempt had the same transaction: try again after the next block, or with another feerate'
     : undefined;
 }
@@ -230,11 +255,12 @@ export const spliceGuards = {
   bringsCoin: ({ context: { data }, event }) =>
     event.type === 'tx_add_input' &&
     event.sharedInputTxid === undefined &&
-    data.spliceConstruction?.data.isInitiator === false,
+    (data.spliceConstruction?.data.isInitiator === false || isOpeningTogether(data)),
+  awaitsOwnPart: ({ context: { data } }) => isOpeningTogether(data) && data.spliceConstruction?.coin === undefined,
   isApprovalDue: ({ context, event }) => event.type === 'spliceApproved' && isDue(context.data, event),
   isConstructionFaulty: ({ context }) => constructionFault(context) !== undefined,
   isConstructed: ({ context }) => context.data.spliceConstruction?.state === 'complete',
   hasEchoedAbort: ({ context }) => context.data.hasEchoedAbort === true,
-  hasNoSplice: ({ context }) => context.data.splices === undefined,
+  hasNoSplice: ({ context }) => attemptsOf(context.data).length === 0,
   knowsSplicing: ({ context }) => knowsSplicing(context.data),
 } satisfies Guards;

@@ -7,16 +7,18 @@ import { decodeWitness, signsAll } from '../../interactive/witnesses.ts';
 import { remoteCommitment } from '../commitments/requests.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
+import { fundedBy, onAttempt } from '../dual-funding/fundings.ts';
 import type { ChannelEffect } from '../effects.ts';
 import { always, step, type Guards, type Rules } from '../stepping.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
-import { isUndecided, onSplice, spliceNamed, withSplice } from './fundings.ts';
+import { attemptWithTxid, attemptsOf, isOpeningTogether, withAttempt } from './attempts.ts';
+import { isUndecided } from './fundings.ts';
 import type { Splice } from './splice-data.ts';
 import { inputsOf, signingOf } from './transaction.ts';
 
 /** Returns the attempt whose signatures are being exchanged. */
-export function lastSplice({ splices }: ChannelData): Splice {
-  const last = splices?.at(-1);
+export function lastSplice(data: ChannelData): Splice {
+  const last = attemptsOf(data).at(-1);
   if (last === undefined) throw new RangeError('expected a splice');
   return last;
 }
@@ -25,7 +27,7 @@ export function lastSplice({ splices }: ChannelData): Splice {
 export const signedOnSplice = (data: ChannelData, htlcs: HtlcRows, splice: Splice): ChannelEffect => ({
   type: 'sendSigned',
   message: 'commitment_signed',
-  commitment: remoteCommitment(onSplice(data, splice), htlcs),
+  commitment: remoteCommitment(onAttempt(data, splice), htlcs),
 });
 
 export const spliceSignatures = (data: ChannelData, splice: Splice): ChannelEffect => ({
@@ -37,17 +39,26 @@ export const spliceSignatures = (data: ChannelData, splice: Splice): ChannelEffe
 const receiveSpliceCommitment = (
   { data }: ChannelContext,
   { signature, htlcSignatures }: MessageOf<'commitment_signed'>,
-): Step => ({ data: withSplice(data, lastSplice(data), { localSignatures: { signature, htlcSignatures } }) });
+): Step => ({ data: withAttempt(data, lastSplice(data), { localSignatures: { signature, htlcSignatures } }) });
 
 /** Takes the peer's tx_signatures, which a guard has checked. */
 function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Step {
   const { witnesses, sharedInputSignature: sharedInput = new Uint8Array() } = message;
-  return { data: withSplice(data, lastSplice(data), { remoteSignatures: { witnesses, sharedInput } }) };
+  return { data: withAttempt(data, lastSplice(data), { remoteSignatures: { witnesses, sharedInput } }) };
+}
+
+/** Sends our tx_signatures. A funding that opens the channel may confirm from now on, so the row describes it. */
+function signSplice({ data }: ChannelContext): Step {
+  const splice = lastSplice(data);
+  return {
+    ...(isOpeningTogether(data) && { data: fundedBy(data, splice) }),
+    effects: [spliceSignatures(data, splice)],
+  };
 }
 
 /** Broadcasts the latest splice that both sides have signed, unless a block has decided. */
 function broadcastSplice({ data }: ChannelContext): Step {
-  const splice = data.splices?.findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
+  const splice = attemptsOf(data).findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
   return splice === undefined || !isUndecided(data, splice)
     ? {}
     : { effects: [{ type: 'broadcastSplice', signing: signingOf(data, splice) }] };
@@ -55,10 +66,11 @@ function broadcastSplice({ data }: ChannelContext): Step {
 
 /**
  * Tells whether the peer signs again after a lost connection. The attempt may be pending or locked, or the lock of another
- * may have ended it since this node asked for the signatures.
+ * may have ended it since this node asked for the signatures. Those of a dual funding are ignored once the channel is
+ * ready (BOLT 2, "Sharing funding signatures: tx_signatures").
  */
 const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
-  spliceNamed(data, txid) !== undefined || data.formerFundings !== undefined;
+  attemptWithTxid(data, txid) !== undefined || data.formerFundings !== undefined || data.dualFunding !== undefined;
 
 /** Checks the witnesses of the peer's own inputs (BOLT 2, "The tx_signatures Message"). */
 function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_signatures'>): Fault {
@@ -77,7 +89,8 @@ function signaturesViolation({ data }: ChannelContext, message: MessageOf<'tx_si
   if (fault !== undefined) return new ChannelViolation('splice_witnesses', fault);
   const signing = signingOf(data, lastSplice(data));
   const { sharedInputSignature: signature } = message;
-  if (signature && secp256k1.verify(signature, inputsOf(signing).sharedSighash, signing.remoteFundingPubkey))
+  const { sharedSighash } = inputsOf(signing);
+  if (!sharedSighash || (signature && secp256k1.verify(signature, sharedSighash, signing.remoteFundingPubkey)))
     return undefined;
   return new ChannelViolation('splice_signature', 'expected a valid signature for the shared input', 'error');
 }
@@ -92,14 +105,14 @@ export const signingGuards = {
   hasFaultyWitnesses: ({ context, event }) =>
     event.type === 'tx_signatures' && witnessesFault(context.data, event) !== undefined,
   lacksSignatures: ({ context: { data } }) =>
-    data.splices !== undefined && lastSplice(data).remoteSignatures === undefined,
+    attemptsOf(data).length > 0 && lastSplice(data).remoteSignatures === undefined,
   repeatsSignatures: ({ context, event }) => event.type === 'tx_signatures' && repeatsSignatures(context.data, event),
   isLastSpliceConfirmed: ({ context }) => lastSplice(context.data).confirmation !== undefined,
 } satisfies Guards;
 
 export const signingActions = {
   receiveSpliceCommitment: step('commitment_signed', receiveSpliceCommitment),
-  signSplice: always(({ data }) => ({ effects: [spliceSignatures(data, lastSplice(data))] })),
+  signSplice: always(signSplice),
   receiveSpliceSignatures: step('tx_signatures', receiveSignatures),
   broadcastSplice: always(broadcastSplice),
 };

@@ -1,6 +1,6 @@
 import type { Sat, Txid } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
-import type { Construction, Output, SpentOutput } from '../../interactive/construction.ts';
+import type { Addition, Construction, Output, SpentOutput } from '../../interactive/construction.ts';
 import type { InteractiveState } from '../../interactive/interactive.machine.ts';
 import type { AnnouncementSignatures, CommitmentSignatures, Confirmation, Funding } from '../data.ts';
 
@@ -19,11 +19,14 @@ export interface Contribution {
   readonly isAll?: true | undefined;
 }
 
-/** The owner asks for a splice, or for the replacement of a pending one. */
-export interface SpliceRequest {
+/** This node brings a contribution together with the transactions that made its inputs, in their order. */
+export interface OwnPart {
   readonly contribution: Contribution;
-  /** These are the transactions that made the contribution's inputs, in their order. */
   readonly previousTransactions: readonly Uint8Array[];
+}
+
+/** The owner asks for a splice or for the replacement of an attempt, or this node takes part in a dual funding. */
+export interface SpliceRequest extends OwnPart {
   readonly feeratePerKw: number;
   readonly locktime: number;
 }
@@ -35,6 +38,8 @@ export interface SpliceConstruction {
   readonly data: Construction;
   /** The peer has just added this input, and the node has still to look it up. */
   readonly coin?: Funding | undefined;
+  /** Our answer to that input waits too. It is tx_complete unless this node has something to add. */
+  readonly answer?: Addition | undefined;
 }
 
 /** The node checks the terms of the peer's splice first, and then each coin as it is added. */
@@ -48,7 +53,10 @@ export interface SpliceSignatures {
   readonly sharedInput: Uint8Array;
 }
 
-/** This transaction spends the channel's funding output and makes a new one. It is not locked yet. */
+/**
+ * This transaction spends the channel's funding output and makes a new one. It is not locked yet. An attempt to open a
+ * dual-funded channel has the same form, but spends no funding, and has neither a confirmation nor locks of its own.
+ */
 export interface Splice {
   readonly funding: Funding;
   /** The transaction has no witnesses. */

@@ -1,6 +1,6 @@
 import { compare } from 'uint8arrays/compare';
 import { equals } from 'uint8arrays/equals';
-import { maxOf } from '../../../protocols/units.ts';
+import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
 import {
@@ -10,6 +10,7 @@ import {
   totalSat,
   unsignedTransaction,
   type Construction,
+  type ConstructionTerms,
   type SpentOutput,
 } from '../../interactive/construction.ts';
 import {
@@ -21,28 +22,29 @@ import {
 import { stepOnce } from '../../payment/stepping.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
+import { fundedBy } from '../dual-funding/fundings.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { printable } from '../failures.ts';
+import { ABORTED, printable } from '../failures.ts';
 import { always, step, tell } from '../stepping.ts';
 import { waitingRemovals } from '../updates/steps.ts';
+import { attemptsOf, capacityBefore, isOpeningTogether, withAttempts } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
-import { splicesOf } from './fundings.ts';
 import { contributionIn, feerateIn, requestFault, type Acceptance, type Proposal } from './rules.ts';
 import { lastSplice, signedOnSplice } from './signing.ts';
-import type { Contribution, Splice, SpliceConstruction, SpliceRequest } from './splice-data.ts';
+import type { OwnPart, Splice, SpliceConstruction, SpliceRequest } from './splice-data.ts';
 
 /** This node adds nothing to a splice that the peer begins. */
-const NOTHING: Contribution = { amountSat: 0n, inputs: [], outputs: [] };
+export const NO_PART: OwnPart = { contribution: { amountSat: 0n, inputs: [], outputs: [] }, previousTransactions: [] };
 const EMPTY = new Uint8Array();
 
-const send = (message: Message): ChannelEffect => ({ type: 'send', message });
+export const send = (message: Message): ChannelEffect => ({ type: 'send', message });
 
 function requestOf({ spliceRequest }: ChannelData): SpliceRequest {
   if (spliceRequest === undefined) throw new RangeError('expected the request for a splice');
   return spliceRequest;
 }
 
-function constructionOf({ spliceConstruction }: ChannelData): SpliceConstruction {
+export function constructionOf({ spliceConstruction }: ChannelData): SpliceConstruction {
   if (spliceConstruction === undefined) throw new RangeError('expected a splice under construction');
   return spliceConstruction;
 }
@@ -55,8 +57,9 @@ function propose({ data }: ChannelContext): Step {
   const { contribution, feeratePerKw, locktime } = requestOf(data);
   const channelId = channelIdOf(data);
   const { amountSat } = contribution;
+  const demand = isOpeningTogether(data) && { requireConfirmedInputs: EMPTY };
   const message: Proposal =
-    data.splices === undefined
+    attemptsOf(data).length === 0
       ? {
           type: 'splice_init',
           channelId,
@@ -65,67 +68,83 @@ function propose({ data }: ChannelContext): Step {
           locktime,
           fundingPubkey: data.local.fundingPubkey,
         }
-      : { type: 'tx_init_rbf', channelId, locktime, feerate: feeratePerKw, fundingOutputContribution: amountSat };
+      : {
+          type: 'tx_init_rbf',
+          channelId,
+          locktime,
+          feerate: feeratePerKw,
+          fundingOutputContribution: amountSat,
+          ...demand,
+        };
   return { effects: [send(message)] };
 }
 
 /** Notes the peer's proposal, and does not answer yet. */
 function noteProposal({ data }: ChannelContext, message: Proposal): Step {
-  const { locktime } = message;
-  const own = { contribution: NOTHING, previousTransactions: [], feeratePerKw: feerateIn(message), locktime };
-  return begin(data, own, message);
+  const own = { ...NO_PART, feeratePerKw: feerateIn(message), locktime: message.locktime };
+  return begin(agreedOn(data, own, termsIn(message)));
 }
 
 /** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
-function accept({ data, environment: { policy } }: ChannelContext): Step {
+export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
   const common = { channelId: channelIdOf(data), ...(checksSplices(policy) && { requireConfirmedInputs: EMPTY }) };
+  const { fundingPubkey } = data.local;
   // Core Lightning refuses a tx_ack_rbf without a contribution.
-  const answer: Acceptance =
-    data.splices === undefined
-      ? { type: 'splice_ack', fundingContributionSatoshis: 0n, fundingPubkey: data.local.fundingPubkey, ...common }
-      : { type: 'tx_ack_rbf', fundingOutputContribution: 0n, ...common };
-  return { effects: [send(answer)] };
+  return send(
+    attemptsOf(data).length === 0
+      ? { type: 'splice_ack', fundingContributionSatoshis: amountSat, fundingPubkey, ...common }
+      : { type: 'tx_ack_rbf', fundingOutputContribution: amountSat, ...common },
+  );
 }
 
-/** Takes an input of the peer, and holds the answer back. That is `tx_complete`, since this node adds nothing. */
+/** Takes an input of the peer, and holds the answer back. */
 function noteCoin(context: ChannelContext, message: MessageOf<'tx_add_input'>): Step {
-  const next = construct(context, message).data?.spliceConstruction;
-  const spent = next && spentBy(next.data, message);
+  const { construction, answers } = stepped(constructionOf(context.data), message);
+  const spent = spentBy(construction.data, message);
   const coin = spent && { txid: spent.txid, outputIndex: spent.outputIndex };
-  return { data: { spliceConstruction: next && { ...next, coin } } };
+  const answer = answers.find((each) => each.type !== 'tx_complete');
+  return { data: { spliceConstruction: { ...construction, coin, ...(answer && { answer }) } } };
 }
 
 /** Sends the answer that has waited for the node's check. */
 function answerChecked(context: ChannelContext): Step {
-  const { coin, ...spliceConstruction } = constructionOf(context.data);
-  if (coin === undefined) return accept(context);
-  const answer = send({ type: 'tx_complete', channelId: channelIdOf(context.data) });
-  return { data: { spliceConstruction }, effects: [answer] };
+  const { coin, answer, ...spliceConstruction } = constructionOf(context.data);
+  if (coin === undefined) return { effects: [acceptance(context, 0n)] };
+  const message = answer ?? { type: 'tx_complete', channelId: channelIdOf(context.data) };
+  return { data: { spliceConstruction }, effects: [send(message)] };
 }
 
 /** Begins to build the transaction, since the peer has accepted. */
 const beginConstruction = ({ data }: ChannelContext, message: Acceptance): Step =>
-  begin(data, requestOf(data), message);
+  begin(agreedOn(data, requestOf(data), termsIn(message)));
 
-function begin(data: ChannelData, own: SpliceRequest, message: Proposal | Acceptance): Step {
+/** The peer's message has settled these terms. Only a new splice may name a new key. */
+type PeerTerms = Pick<ConstructionTerms, 'isInitiator' | 'remoteContributionSat'> & {
+  readonly fundingPubkey?: Uint8Array;
+};
+
+const termsIn = (message: Proposal | Acceptance): PeerTerms => ({
+  isInitiator: message.type === 'splice_ack' || message.type === 'tx_ack_rbf',
+  remoteContributionSat: contributionIn(message),
+  ...('fundingPubkey' in message && { fundingPubkey: message.fundingPubkey }),
+});
+
+/** Returns a construction in which nothing has been sent. */
+export function agreedOn(data: ChannelData, own: SpliceRequest, peer: PeerTerms): SpliceConstruction {
   const { local, remote } = negotiated(data);
   const { contribution, previousTransactions, feeratePerKw, locktime } = own;
-  // A replacement names no keys, and has those of the attempt before it.
-  const remoteFundingPubkey =
-    'fundingPubkey' in message
-      ? message.fundingPubkey
-      : (data.splices?.at(-1)?.remoteFundingPubkey ?? remote.fundingPubkey);
-  const remoteContributionSat = contributionIn(message);
+  const { isInitiator, remoteContributionSat } = peer;
+  const remoteFundingPubkey = peer.fundingPubkey ?? data.splices?.at(-1)?.remoteFundingPubkey ?? remote.fundingPubkey;
   const terms = {
     channelId: channelIdOf(data),
-    isInitiator: data.spliceRequest !== undefined,
+    isInitiator,
     feeratePerKw,
     locktime,
     dustLimitSatoshis: local.dustLimitSatoshis,
-    sharedInput: fundingOutputOf(data),
+    sharedInput: isOpeningTogether(data) ? undefined : fundingOutputOf(data),
     sharedOutput: {
       script: fundingOutput(local.fundingPubkey, remoteFundingPubkey).scriptPubkey,
-      amountSat: maxOf(data.fundingSatoshis + contribution.amountSat + remoteContributionSat, 0n),
+      amountSat: maxOf(capacityBefore(data) + contribution.amountSat + remoteContributionSat, 0n),
     },
     remoteContributionSat,
   };
@@ -133,8 +152,7 @@ function begin(data: ChannelData, own: SpliceRequest, message: Proposal | Accept
     prevtx,
     outputIndex: contribution.inputs[place]?.outputIndex ?? 0,
   }));
-  const construction = newConstruction(terms, inputs, contribution.outputs);
-  return stepped({ remoteFundingPubkey, state: 'agreed', data: construction }, { type: 'begin' });
+  return { remoteFundingPubkey, state: 'agreed', data: newConstruction(terms, inputs, contribution.outputs) };
 }
 
 function fundingOutputOf(data: ChannelData): SpentOutput {
@@ -143,16 +161,20 @@ function fundingOutputOf(data: ChannelData): SpentOutput {
   return { ...fundingOf(channel), amountSat: channel.fundingSatoshis, script };
 }
 
-/** Gives a message of the peer to the chart of the interactive transaction, and sends its answer. */
-const construct = ({ data }: ChannelContext, event: InteractiveEvent): Step => stepped(constructionOf(data), event);
-
-function stepped({ remoteFundingPubkey, state, data }: SpliceConstruction, event: InteractiveEvent): Step {
+function stepped({ remoteFundingPubkey, state, data }: SpliceConstruction, event: InteractiveEvent) {
   const next = stepOnce<InteractiveState, Construction, InteractiveEffect>(interactiveMachine, state, data, event);
-  return {
-    data: { spliceConstruction: { remoteFundingPubkey, state: next.state, data: next.data } },
-    effects: next.effects.map(send),
-  };
+  return { construction: { remoteFundingPubkey, state: next.state, data: next.data }, answers: next.effects };
 }
+
+function advance(before: SpliceConstruction, event: InteractiveEvent): Step {
+  const { construction, answers } = stepped(before, event);
+  return { data: { spliceConstruction: construction }, effects: answers.map(send) };
+}
+
+export const begin = (construction: SpliceConstruction): Step => advance(construction, { type: 'begin' });
+
+/** Gives a message of the peer to the chart of the interactive transaction, and sends its answer. */
+const construct = ({ data }: ChannelContext, event: InteractiveEvent): Step => advance(constructionOf(data), event);
 
 /**
  * Remembers the complete transaction, and signs the peer's present commitment on its output (BOLT 2, "The
@@ -168,7 +190,7 @@ function commitToSplice({ data, htlcs }: ChannelContext): Step {
     isInitiator: built.isInitiator,
     feeratePerKw: built.feeratePerKw,
     feeSat: totalSat(built.inputs) - totalSat(built.outputs),
-    contribution: data.spliceRequest?.contribution ?? NOTHING,
+    contribution: (data.spliceRequest ?? NO_PART).contribution,
     remoteContributionSat: built.remoteContributionSat,
     remoteFundingPubkey,
     signsFirst: signsFirst(data, built),
@@ -176,8 +198,10 @@ function commitToSplice({ data, htlcs }: ChannelContext): Step {
     remoteSignatures: undefined,
     confirmation: undefined,
   };
+  const attempts = withAttempts(data, [...attemptsOf(data), splice]);
+  const first = data.funding === undefined && fundedBy(data, splice);
   return {
-    data: { spliceRequest: undefined, spliceConstruction: undefined, splices: [...splicesOf(data), splice] },
+    data: { spliceRequest: undefined, spliceConstruction: undefined, ...attempts, ...first },
     effects: [signedOnSplice(data, htlcs, splice)],
   };
 }
@@ -194,25 +218,27 @@ export const abortMessage = (data: ChannelData, reason: string): ChannelEffect =
   send({ type: 'tx_abort', channelId: channelIdOf(data), data: printable(reason) });
 
 /** Forgets the attempt that is being negotiated. */
-export const dropNegotiation = (reason: string): Step => ({
-  data: { spliceRequest: undefined, spliceConstruction: undefined },
-  effects: [{ type: 'spliceFailed', reason }],
-});
+export const dropNegotiation = (data: ChannelData, reason: string): Step =>
+  dropped(data, { spliceRequest: undefined, spliceConstruction: undefined }, reason);
+
+/** A dual-funded channel ends with its only attempt, for the same reason. */
+function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string): Step {
+  if ({ ...data, ...change }.openingAttempts?.length !== 0)
+    return { data: change, effects: [{ type: 'spliceFailed', reason }] };
+  return { data: { ...change, failure: data.failure ?? { code: ABORTED, reason, by: 'local' } } };
+}
 
 /**
  * Ends the last attempt. No block can hold it, since this node has not signed its transaction. `repetitionFault` says
  * why its txid is kept.
  */
 export function dropUnsigned(data: ChannelData, reason: string): Step {
-  const splices = splicesOf(data).slice(0, -1);
+  const attempts = withAttempts(data, attemptsOf(data).slice(0, -1));
   const { funding, contribution } = lastSplice(data);
   const { txid } = funding;
   const others = (data.abortedSplices ?? []).filter((each) => !equals(each.txid, txid));
   const aborted = { txid, commitmentNumber: data.remoteCommitmentNumber, localContributionSat: contribution.amountSat };
-  return {
-    data: { splices: splices.length === 0 ? undefined : splices, abortedSplices: [...others, aborted] },
-    effects: [{ type: 'spliceFailed', reason }],
-  };
+  return dropped(data, { ...attempts, abortedSplices: [...others, aborted] }, reason);
 }
 
 export const spliceActions = {

@@ -4,12 +4,13 @@ import { isSameOutpoint } from '../../interactive/construction.ts';
 import { inputSighashes } from '../../onchain/input-sighashes.ts';
 import { fundingOf, negotiated } from '../context.ts';
 import type { ChannelData, Funding } from '../data.ts';
+import { isOpeningTogether } from './attempts.ts';
 import type { OwnInput, Splice } from './splice-data.ts';
 
-/** The signer needs this to sign a splice: the splice itself, and the funding that it spends. */
+/** The signer needs this to sign a splice: the splice itself, and the funding that it spends, if any. */
 export interface SpliceSigning {
   readonly splice: Splice;
-  readonly spent: Funding;
+  readonly spent: Funding | undefined;
   readonly spentSatoshis: ChannelData['fundingSatoshis'];
   readonly localFundingPubkey: Uint8Array;
   readonly remoteFundingPubkey: Uint8Array;
@@ -19,7 +20,7 @@ export function signingOf(data: ChannelData, splice: Splice): SpliceSigning {
   const channel = negotiated(data);
   return {
     splice,
-    spent: fundingOf(channel),
+    spent: isOpeningTogether(data) ? undefined : fundingOf(channel),
     spentSatoshis: channel.fundingSatoshis,
     localFundingPubkey: channel.local.fundingPubkey,
     remoteFundingPubkey: channel.remote.fundingPubkey,
@@ -30,8 +31,8 @@ export function signingOf(data: ChannelData, splice: Splice): SpliceSigning {
 export interface SpliceInputs {
   readonly transaction: Transaction;
   readonly sharedIndex: number;
-  /** Both funding keys sign this. */
-  readonly sharedSighash: Uint8Array;
+  /** Both funding keys sign this. The transaction that opens a channel has no shared input. */
+  readonly sharedSighash: Uint8Array | undefined;
   /** Each input has our coin here, or undefined. */
   readonly coins: readonly (OwnInput | undefined)[];
   readonly remoteIndexes: readonly number[];
@@ -47,7 +48,7 @@ export function inputsOf(signing: SpliceSigning): SpliceInputs {
   return {
     transaction,
     sharedIndex,
-    sharedSighash: inputSighashes(transaction)(sharedIndex, script, spentSatoshis),
+    sharedSighash: spent && inputSighashes(transaction)(sharedIndex, script, spentSatoshis),
     coins,
     remoteIndexes: [...coins.keys()].filter((index) => index !== sharedIndex && coins[index] === undefined),
   };

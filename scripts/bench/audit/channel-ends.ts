@@ -150,6 +150,7 @@ export class ChannelEnd {
         }),
       broadcastFunding: nothing,
       broadcastEnding: nothing,
+      broadcastDualFunding: nothing,
       broadcastSplice: nothing,
       spliceFailed: nothing,
       releaseFunding: nothing,

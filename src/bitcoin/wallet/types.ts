@@ -148,3 +148,5 @@ export interface WalletOptions {
 export interface BlockMovement extends Movement {
   readonly outputs: readonly { readonly outpoint: string; readonly address: string; readonly amountSat: Sat }[];
 }
+
+export type Withdrawal = Pick<FundedTransaction, 'transaction' | 'txid' | 'changeIndex' | 'outputIndexes'>;

@@ -41,6 +41,7 @@ import type {
   WaitingPackage,
   WalletBalance,
   WalletOptions,
+  Withdrawal,
 } from './types.ts';
 
 export { WalletError, type WalletErrorCode } from './errors.ts';
@@ -157,7 +158,6 @@ export class Wallet implements SweepWallet {
     return this.#addresses.pathOf(script) !== undefined;
   }
 
-  /** Whether an output of the transaction pays to this wallet. */
   isPaidBy({ outs }: Transaction): boolean {
     return outs.some(({ script }) => this.owns(script));
   }
@@ -313,9 +313,9 @@ export class Wallet implements SweepWallet {
     this.#write(() => this.#ledger.addUnconfirmed(transaction));
   }
 
-  /** Records a payment to somebody's address, which may later be replaced by one with a higher fee. */
-  recordWithdrawal({ transaction, txid, changeIndex, outputIndexes }: FundedTransaction, sendsAll: boolean): void {
-    const replaceable: Replaceable = { feeOutput: sendsAll ? outputIndexes[0] : changeIndex, sendsAll };
+  /** Records a payment that may later be replaced by one with a higher fee. `isBump` says that it has a rival now. */
+  recordWithdrawal({ transaction, txid, changeIndex, outputIndexes }: Withdrawal, sendsAll: boolean, isBump = false) {
+    const replaceable: Replaceable = { feeOutput: sendsAll ? outputIndexes[0] : changeIndex, sendsAll, isBump };
     this.#write(() => {
       this.#ledger.addUnconfirmed(transaction);
       this.#bumps.setReplaceable(txid, replaceable);

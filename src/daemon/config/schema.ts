@@ -14,6 +14,7 @@ import { nodeId } from '../../api/fields.ts';
 import {
   integer,
   amount,
+  contribution,
   list,
   MESH_EXAMPLE,
   LIGHTNING_EXAMPLE,
@@ -269,6 +270,17 @@ export const configSchema = z.strictObject({
       splicePeers: list(nodeId, 256, '<node id>')
         .optional()
         .describe('Node ids of the peers that may begin a splice, or the word all or none (default: all)'),
+      dualFunding: toggle.describe(
+        'Open and accept channels that both sides can fund; channel.contribute turns this on',
+      ),
+      contribute: list(contribution, 256, '<node id>=<sat>')
+        .default([])
+        .describe(
+          'What this node adds to the channels that a peer opens, as <node id>=<sat>; any=<sat> holds for all other peers',
+        ),
+      contributeTotalSat: amount(0n, MAX_SATOSHIS)
+        .optional()
+        .describe('Most that this node adds to all open channels of peers, in sat (default: the sum of the amounts)'),
       // BOLT 2, "The open_channel Message": a dust_limit_satoshis below 354 is refused.
       dustLimitSat: amount(354n, 100_000n)
         .default(354n)

@@ -5,7 +5,7 @@ import type { JournalEntry, JournalEvent } from '../../lightning/channels/journa
 import { channelData, channelSnapshot, features, htlcRemoval, outputHtlc, policy, secretStore } from './data-schema.ts';
 import { AuditError } from './errors.ts';
 import { amount, bytes, count, message, object, script, text, timeMs, transaction } from './field-schema.ts';
-import { checkFields, foundSpliceFields, requestFields } from './splice-schema.ts';
+import { checkFields, ownPart, foundSpliceFields, requestFields } from './splice-schema.ts';
 
 type Type = JournalEvent['type'];
 type EventOf<T extends Type> = Extract<JournalEvent, { readonly type: T }>;
@@ -41,6 +41,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   recover: event('recover', {}),
   fundingReady: event('fundingReady', { transaction, txid: bytes(32), outputIndex: count }),
   fundingUnavailable: event('fundingUnavailable', { reason: text }),
+  attemptConfirmed: event('attemptConfirmed', { txid: bytes(32) }),
   fundingDepth: event('fundingDepth', {
     depth: count,
     blockHeight: count,
@@ -77,7 +78,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   quiesce: event('quiesce', {}),
   quiescenceTimedOut: event('quiescenceTimedOut', {}),
   splice: event('splice', requestFields),
-  spliceApproved: event('spliceApproved', checkFields),
+  spliceApproved: event('spliceApproved', { ...checkFields, part: ownPart.optional() }),
   abortSplice: event('abortSplice', { reason: text }),
   spliceCoinsFreed: event('spliceCoinsFreed', {}),
   spliceCoinsReserved: event('spliceCoinsReserved', {}),

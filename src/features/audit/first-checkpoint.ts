@@ -60,7 +60,10 @@ function expectSignedSplices({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
     if (splice.remoteSignatures === undefined) continue;
     const signing = signingOf(data, splice);
     const { sharedSighash } = inputsOf(signing);
-    if (!secp256k1.verify(splice.remoteSignatures.sharedInput, sharedSighash, signing.remoteFundingPubkey))
+    if (
+      !sharedSighash ||
+      !secp256k1.verify(splice.remoteSignatures.sharedInput, sharedSighash, signing.remoteFundingPubkey)
+    )
       throw unproven(`the peer has not signed ${name}`);
   }
 }

@@ -1,7 +1,7 @@
 /** Describes the form of a channel's splices in an audit file. */
 import { z } from 'zod';
 import { MAX_BATCH_SIZE } from '../../../machines/channel/commitments/batches.ts';
-import type { Funding } from '../../../machines/channel/data.ts';
+import type { DualFunding, Funding } from '../../../machines/channel/data.ts';
 import { MAX_ABORTED_SPLICES, MAX_REPLACEMENTS } from '../../../machines/channel/splice/rules.ts';
 import type {
   AbortedSplice,
@@ -9,6 +9,7 @@ import type {
   Contribution,
   FormerFunding,
   OwnInput,
+  OwnPart,
   Splice,
   SpliceConstruction,
   SpliceRequest,
@@ -28,6 +29,7 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import {
   amount,
   announcementSignatures,
+  bytes,
   commitmentSignatures,
   confirmation,
   count,
@@ -73,9 +75,11 @@ const contribution = object<Contribution>({
   isAll: z.literal(true).optional(),
 });
 
+const partFields = { contribution, previousTransactions: z.array(message).max(MAX_PARTS) };
+export const ownPart = object<OwnPart>(partFields);
+
 export const requestFields = {
-  contribution,
-  previousTransactions: z.array(message).max(MAX_PARTS),
+  ...partFields,
   feeratePerKw: count,
   locktime: u32,
 };
@@ -131,7 +135,8 @@ const splice = object<Splice>({
   localSignatures: commitmentSignatures.optional(),
   remoteSignatures: object<SpliceSignatures>({
     witnesses: z.array(message).max(MAX_COUNT),
-    sharedInput: signature,
+    // A dual funding has no shared input.
+    sharedInput: z.union([signature, bytes(0)]),
   }).optional(),
   confirmation: confirmation.optional(),
   isLockedLocally: z.literal(true).optional(),
@@ -183,8 +188,14 @@ export const spliceFields = {
     state: z.enum(['agreed', 'theirTurn', 'theirLastTurn', 'complete', 'failed']),
     data: construction,
     coin,
+    answer: addition.optional(),
   }).optional(),
   splices: splices.optional(),
+  dualFunding: object<DualFunding>({ localContributionSat: amount, localFeeSat: amount }).optional(),
+  openingAttempts: z
+    .array(splice)
+    .max(MAX_REPLACEMENTS + 1)
+    .optional(),
   abortedSplices: z.array(abortedSplice).min(1).max(MAX_ABORTED_SPLICES).optional(),
   formerFundings: z.array(formerFunding).min(1).max(MAX_FORMER_FUNDINGS).optional(),
   unlockedSplice: object<UnlockedSplice>({

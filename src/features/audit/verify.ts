@@ -4,7 +4,7 @@ import { newChannelData } from '../../../machines/channel/channel.ts';
 import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
+import { channelIdOfBasepoints, channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { capacityAfter, onFirstFunding, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice, SpliceRequest } from '../../../machines/channel/splice/splice-data.ts';
@@ -223,6 +223,7 @@ function expectFresh(data: ChannelData, policy: ChannelPolicy): void {
 const termsOf = (data: ChannelData) => ({
   channelIndex: data.channelIndex,
   isOpener: data.isOpener,
+  ...(data.dualFunding !== undefined && { isDualFunded: true }),
   openedAtHeight: data.openedAtHeight,
   localNodeId: data.localNodeId,
   remoteNodeId: data.remoteNodeId,
@@ -266,9 +267,15 @@ function expectSameChannel(header: AuditHeader, last: ChannelData): void {
       `the header has ${key} ${shown(header[key])}, and the journal ${shown(data[key])}`,
     );
   }
-  if (!same(channelIdOfFunding(funding.txid, funding.outputIndex), channelId)) {
-    throw new AuditError('audit_parameters', 'the channel id is not that of the funding outpoint');
-  }
+  const [source, expected] =
+    last.dualFunding === undefined
+      ? ['funding outpoint', channelIdOfFunding(funding.txid, funding.outputIndex)]
+      : [
+          'revocation basepoints',
+          channelIdOfBasepoints(header.local.revocationBasepoint, header.remote.revocationBasepoint),
+        ];
+  if (!same(expected, channelId))
+    throw new AuditError('audit_parameters', `the channel id is not that of the ${source}`);
 }
 
 const same = (a: unknown, b: unknown): boolean => shown(a) === shown(b);

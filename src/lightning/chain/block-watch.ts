@@ -1,6 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Funding } from '../../../machines/channel/data.ts';
+import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import { peerKeyIn, possibleFundings } from '../../../machines/channel/ending/found-splices.ts';
+import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -33,12 +35,13 @@ export class BlockWatch {
 
   constructor(channels: Iterable<LiveChannel>) {
     for (const channel of channels) {
-      const { funding, outputs } = channel.data;
-      if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
+      const { outputs } = channel.data;
+      for (const { funding } of [channel.data, ...signedOpenings(channel.data)])
+        if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);
       for (const { txid, outputIndex } of possibleFundings(channel.data)) this.follow(txid, [outputIndex], channel);
-      for (const splice of channel.data.splices ?? []) {
+      for (const splice of attemptsOf(channel.data)) {
         for (const { txid, outputIndex } of coinsIn(channel.data, splice))
           add(this.#coins, keyOf(txid, outputIndex), { channel, txid: splice.funding.txid });
       }

@@ -1,8 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
+import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
+import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -163,6 +165,8 @@ export class ChainFeed {
       watch.noteSpends(transaction, ending);
       for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
+        if (isOpeningTogether(channel.data))
+          tell(channel, { type: 'attemptConfirmed', txid: transaction.getHash() }, turn);
         tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
         confirmed.add(channel);
       }
@@ -283,9 +287,9 @@ export class ChainFeed {
   }
 
   #timeOut(channel: LiveChannel, height: number, turn: Turn): void {
-    const { isOpener, openedAtHeight, shortChannelId } = channel.data;
+    const { openedAtHeight, shortChannelId } = channel.data;
     // A funding that was in a block before a reorg is not forgotten.
-    if (channel.lifecycle === 'opening' || isOpener || shortChannelId !== undefined) return;
+    if (channel.lifecycle === 'opening' || hasOwnFunds(channel.data) || shortChannelId !== undefined) return;
     if (height - openedAtHeight < FUNDING_TIMEOUT_BLOCKS) return;
     tell(channel, { type: 'fundingTimedOut' }, turn);
   }

@@ -1,18 +1,20 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { FundRequest } from '../../../machines/batch/batch.ts';
+import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
-import type { Block, Chain, LightBackend } from '../../bitcoin/chain/chain.ts';
+import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
 import { packageOf, packagesOf } from '../../bitcoin/chain/packages.ts';
 import { WalletError, type Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
-import { isSigningSplice, spliceReference } from '../channels/splicing/splicer.ts';
+import { holdsCoins, spliceReference } from '../channels/splicing/own-coins.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
+import { UnrelayedWatch } from './unrelayed.ts';
 
 export interface FundingOptions {
   readonly wallet: Wallet;
@@ -97,6 +99,20 @@ export class Funding {
     }
   }
 
+  /** Tells whether the wallet would fund the output with change that waits for a block. */
+  needsChange(output: Omit<FundRequest, 'type'>): boolean {
+    const { wallet } = this.#options;
+    const waiting = new Set(wallet.ownChange().map(({ txid }) => txid));
+    const request = { outputs: [output], feeratePerKw: output.feeratePerKw, reference: 'rehearsal' };
+    try {
+      const { transaction } = wallet.rehearse(() => wallet.fundTransaction(request));
+      return transaction.ins.some(({ hash }) => waiting.has(displayTxid(hash)));
+    } catch (error) {
+      if (error instanceof WalletError) return false;
+      throw error;
+    }
+  }
+
   /**
    * Frees the coins of the transaction that was to fund a channel. If the store fails, they stay reserved until the next
    * start.
@@ -105,7 +121,8 @@ export class Funding {
     const { wallet } = this.#options;
     try {
       for (const reference of wallet.reservations())
-        if (channelsOf(reference).includes(channelIndex)) wallet.release(reference);
+        if (channelsOf(reference).includes(channelIndex) || reference === spliceReference(channelIndex))
+          wallet.release(reference);
     } catch (error) {
       this.#options.logger.warn({ err: error }, 'the coins of a failed opening stay reserved until the next start');
     }
@@ -113,12 +130,10 @@ export class Funding {
 
   /**
    * Frees coins after a restart. Attempts to open a channel and unfinished withdrawals do not survive a restart, so
-   * their coins are free again. A splice that is being signed goes on.
+   * their coins are free again. A splice that is being signed goes on, and so does a dual funding.
    */
   releaseAllBut(isLive: (channelIndex: number) => boolean): void {
-    const signing = [...this.#options.channels.all()]
-      .filter(isSigningSplice)
-      .map(({ index }) => spliceReference(index));
+    const signing = [...this.#options.channels.all()].filter(holdsCoins).map(({ index }) => spliceReference(index));
     for (const reference of this.#options.wallet.reservations()) {
       if (!channelsOf(reference).some(isLive) && !signing.includes(reference)) this.#options.wallet.release(reference);
     }
@@ -163,6 +178,11 @@ export class Funding {
     const coins = wallet.coinsSpentBy(transaction).filter((coin) => coin !== undefined);
     if (isInitiator && coins.length === contribution.inputs.length) wallet.recordTransaction(transaction);
     this.broadcastEnding(transaction, true);
+  }
+
+  /** Broadcasts a dual funding, which the wallet does not record. One without coins of ours raises no alarm. */
+  broadcastDualFunding(transaction: Transaction, { contribution }: Pick<Splice, 'contribution'>): void {
+    this.broadcastEnding(transaction, contribution.inputs.length === 0);
   }
 
   /** The chain has taken this ending. Earlier ones that spend the same funding are neither offered nor alarmed of. */
@@ -274,9 +294,13 @@ export class Funding {
         ? [outpointOf({ hash: funding.txid, index: funding.outputIndex })]
         : [],
     );
+    const opening = [...this.#options.channels.all()].flatMap(({ data }) =>
+      signedOpenings(data).map(({ funding }) => displayTxid(funding.txid)),
+    );
     for (const transaction of transactions) {
       const txid = transaction.getId();
-      if (transaction.ins.some((input) => fundings.includes(outpointOf(input)))) this.#keep([txid]);
+      const isOurs = this.#endings.get(txid)?.isSplice === false && opening.includes(txid);
+      if (isOurs || transaction.ins.some((input) => fundings.includes(outpointOf(input)))) this.#keep([txid]);
       else this.#doubt(txid);
       const ending = this.#endings.get(txid);
       if (ending?.isPayable === false) continue;
@@ -301,58 +325,3 @@ export class Funding {
 
 const outpointOf = ({ hash, index }: Pick<Transaction['ins'][number], 'hash' | 'index'>): string =>
   `${hexOf(hash)}:${index}`;
-
-interface UnrelayedWatchOptions {
-  readonly light: LightBackend;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly logger: Logger;
-}
-
-const ADVICE =
-  'raise its fee with `runnel bumpfee <txid>`, or wait: it is offered again with each block; do not pay a second time, since it may still confirm';
-
-/**
- * Tells the owner of a light node about transactions that the Bitcoin network seems not to take. Nothing is given up
- * for that: a peer may hide a transaction, and send it to a miner later.
- */
-class UnrelayedWatch {
-  readonly #options: UnrelayedWatchOptions;
-  /** How often in a row no other peer had each waiting transaction. */
-  readonly #misses = new Map<DisplayTxid, number>();
-  readonly #asked = new Set<DisplayTxid>();
-
-  constructor(options: UnrelayedWatchOptions) {
-    this.#options = options;
-  }
-
-  /**
-   * Asks for the fate of a transaction that was just announced, and resolves with whether it is known to be relayed. A
-   * first miss is logged, and one after the next offer raises an alarm if `isAlarming`.
-   */
-  async check(txid: DisplayTxid, isAlarming: boolean): Promise<boolean> {
-    const { light, alarms, logger } = this.#options;
-    // A single peer has got the transaction from this node, so nobody is left to ask.
-    if (this.#asked.has(txid) || light.peers().length < 2) return false;
-    this.#asked.add(txid);
-    this.#misses.set(txid, this.#misses.get(txid) ?? 0);
-    const isRelayed = (await light.fateOf(txid)) === 'relayed';
-    this.#asked.delete(txid);
-    const misses = this.#misses.get(txid);
-    if (misses === undefined) return isRelayed;
-    this.#misses.set(txid, isRelayed ? 0 : misses + 1);
-    const message = `no other Bitcoin peer has transaction ${txid}: it may pay too little, or conflict with another one`;
-    if (isRelayed) alarms.clear('broadcast_rejected', txid);
-    else if (misses === 0) logger.warn({ txid }, message);
-    else if (isAlarming) alarms.raise('broadcast_rejected', txid, { message, advice: ADVICE });
-    return isRelayed;
-  }
-
-  /** Forgets the transactions that wait no longer. */
-  keepOnly(waiting: ReadonlySet<DisplayTxid>): void {
-    for (const txid of this.#misses.keys()) {
-      if (waiting.has(txid)) continue;
-      this.#misses.delete(txid);
-      this.#options.alarms.clear('broadcast_rejected', txid);
-    }
-  }
-}

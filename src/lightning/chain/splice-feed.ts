@@ -3,20 +3,22 @@ import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
+import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import { isFoundSplice } from '../../../machines/channel/ending/found-splices.ts';
 import { outputsToFollow } from '../../../machines/channel/ending/spending.ts';
 import type { RivalDepth, SpliceDepth, SpliceFound } from '../../../machines/channel/events.ts';
+import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice, spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 
 /**
- * Returns the outputs whose spend concerns the channel: its funding, and that of each pending splice. The former
+ * Returns the outputs whose spend concerns the channel: its funding, and that of each pending attempt. The former
  * fundings count too while a reorg has removed the last splice.
  */
 export function fundingsToWatch(data: ChannelData): Funding[] {
   const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
-  return [data, ...formers, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []);
+  return [data, ...formers, ...splicesOf(data), ...signedOpenings(data)].flatMap(({ funding }) => funding ?? []);
 }
 
 /** Tells whether a transaction that spends one of these outputs is a splice that the channel knows. */
@@ -69,7 +71,7 @@ export const coinsIn = (data: ChannelData, { transaction }: Splice): Funding[] =
 
 /** Returns the events for the rivals of pending splices, once the best block has this height. */
 export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): RivalDepth[] =>
-  splicesOf(data).flatMap(({ funding: { txid }, rival }) => {
+  attemptsOf(data).flatMap(({ funding: { txid }, rival }) => {
     if (rival === undefined) return [];
     const { blockHeight, isDeep } = rival;
     const depth = Math.max(0, height - blockHeight + 1);

@@ -210,7 +210,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     for (const [channel, before] of touched) {
       if (channel.isEnded) {
         this.#channels.delete(channel.index);
-        const hasSigned = channel.data.isOpener || before.lifecycle !== 'opening';
+        const hasSigned = channel.data.isOpener || before.lifecycle !== 'opening' || channel.data.funding !== undefined;
         if (channel.lifecycle === 'abandoned' && !hasSigned) this.#indexes.takeBack(channel.index, channel.keys);
       }
       this.#outbox.world.changed(channel, before.value, before.htlcs);

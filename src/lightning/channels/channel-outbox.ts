@@ -23,6 +23,7 @@ export interface ChannelWorld {
   broadcastEnding(transaction: Transaction): void;
   /** Broadcasts a splice, whichever side began it. */
   broadcastSplice(transaction: Transaction, splice: Splice): void;
+  broadcastDualFunding(transaction: Transaction, attempt: Splice): void;
   spliceFailed(channel: LiveChannel, reason: string): void;
   /** Has the wallet make the funding transaction, which answers with `fundingReady` or `fundingUnavailable`. */
   fundChannel(channelIndex: number, request: Extract<ChannelEffect, { type: 'fundChannel' }>): void;
@@ -119,10 +120,12 @@ export class ChannelOutbox {
       }
       case 'broadcastSplice': {
         const transaction = signedSplice(effect.signing, keys);
-        const { splice } = effect.signing;
+        const { splice, spent } = effect.signing;
         turn.afterCommit(() => {
           // A later event of this turn may have brought a rival's block. The wallet would then count the splice for ever.
-          if (isUndecided(channel.data, splice)) world.broadcastSplice(transaction, splice);
+          if (!isUndecided(channel.data, splice)) return;
+          if (spent === undefined) world.broadcastDualFunding(transaction, splice);
+          else world.broadcastSplice(transaction, splice);
         });
         return;
       }

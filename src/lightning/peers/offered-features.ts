@@ -49,11 +49,15 @@ export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 /** Adds and removes the features that depend on the owner's settings. */
 export function asChosen(
   features: Uint8Array,
-  options: Pick<LightningOptions, 'channelPolicy' | 'legacyClose' | 'isProvider'>,
+  options: Pick<LightningOptions, 'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding'>,
 ): Uint8Array {
   const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
   const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
   // bLIP 50, "Lightning Feature Bit": only providers set this bit.
   if (options.isProvider === true) bits.push(FEATURES.option_supports_lsps.bit + 1);
+  if (options.dualFunding === true) bits.push(FEATURES.option_dual_fund.bit + 1);
   return encodeFeatureBits(bits);
 }
+
+export const withoutDualFunding = (features: Uint8Array): Uint8Array =>
+  encodeFeatureBits(featureBits(features).filter((bit) => bit !== FEATURES.option_dual_fund.bit + 1));

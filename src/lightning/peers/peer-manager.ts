@@ -3,6 +3,7 @@ import { negotiatedFeatures, type ChannelFeature } from '../../../machines/chann
 import { isBroadcast } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
+import { isNegotiated } from '../../../protocols/wire/features.ts';
 import {
   decodeMessage,
   encodeMessage,
@@ -12,6 +13,7 @@ import {
 } from '../../../protocols/wire/messages.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LinkInfo } from '../network/network.ts';
+import { withoutDualFunding } from './offered-features.ts';
 import type { PeerLog } from './peer-log.ts';
 import { Peer, type PeerHandlers, type PeerInfo, type PeerOptions } from './peer.ts';
 
@@ -31,6 +33,8 @@ export class PeerManager {
   /** Each peer's chart is told of this, also that of a new peer. */
   #isSuspended = false;
   readonly #tasks: Tasks;
+  /** The next `init` to each of these peers lacks option_dual_fund. */
+  readonly #withoutDualFunding = new Set<NodeId>();
 
   constructor(options: PeerManagerOptions) {
     this.#options = options;
@@ -91,6 +95,32 @@ export class PeerManager {
   /** Returns the features of channels that this node's `init` and the peer's last one negotiate. */
   channelFeatures(nodeId: NodeId): readonly ChannelFeature[] | undefined {
     return negotiatedFeatures(this.#options.features, this.features(nodeId));
+  }
+
+  /** Tells whether both sides offer option_dual_fund, whatever this connection has negotiated. */
+  canFundTogether(nodeId: NodeId): boolean {
+    return this.isUp(nodeId) && isNegotiated(this.#options.features, this.features(nodeId), 'option_dual_fund');
+  }
+
+  /** Tells whether the present connection has negotiated option_dual_fund. */
+  fundsTogether(nodeId: NodeId): boolean {
+    const peer = this.#peers.get(nodeId);
+    return peer !== undefined && isNegotiated(peer.offered, peer.features, 'option_dual_fund');
+  }
+
+  /**
+   * Connects anew, with or without option_dual_fund. With it, open_channel must not be sent (BOLT 2, "The open_channel2
+   * Message"), though only that message can do what some openings need. Throws `PeerError`.
+   */
+  async renegotiate(nodeId: NodeId, fundsTogether: boolean): Promise<void> {
+    const address = this.address(nodeId) ?? this.saidAddress(nodeId);
+    if (!fundsTogether) this.#withoutDualFunding.add(nodeId);
+    try {
+      await this.disconnect(nodeId, 'the channel has to be opened by the other protocol');
+      await this.connect(nodeId, address);
+    } finally {
+      this.#withoutDualFunding.delete(nodeId);
+    }
   }
 
   /** Returns the address at which this node last reached the peer. */
@@ -272,6 +302,8 @@ export class PeerManager {
       handlers: this.#handlers,
       disconnect: (id, reason) => this.disconnect(id, reason),
       tasks: this.#tasks,
+      featuresFor: (id) =>
+        this.#withoutDualFunding.has(id) ? withoutDualFunding(this.#options.features) : this.#options.features,
     });
     this.#peers.set(nodeId, peer);
     if (this.#isSuspended) peer.suspend();

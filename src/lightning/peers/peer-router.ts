@@ -112,11 +112,13 @@ export class PeerRouter implements PeerHandlers {
         this.#options.storage.message(nodeId, message);
         return;
       case 'open_channel':
+      case 'open_channel2':
         this.#options.backlog.run(nodeId, bytes.length, (turn) =>
           this.#options.accepter.accept(nodeId, message, bytes, turn),
         );
         return;
       case 'accept_channel':
+      case 'accept_channel2':
       case 'funding_created':
         this.#toChannel(nodeId, message.temporaryChannelId, message, bytes);
         return;
@@ -154,7 +156,8 @@ export class PeerRouter implements PeerHandlers {
         if (message.type === 'shutdown') this.#options.onShutdown?.(channel, turn);
         if (message.type === 'tx_signatures') this.#options.onSpliceSigned?.(channel, turn);
         turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'message', message }, bytes });
-      } else if (message.type !== 'error' && message.type !== 'warning') {
+      } else if (message.type !== 'error' && message.type !== 'warning' && message.type !== 'tx_abort') {
+        // A tx_abort may be the echo of the one with which this node has ended an opening.
         this.#refuseUnknown(nodeId, channelId, turn);
       }
     });

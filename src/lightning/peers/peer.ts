@@ -36,6 +36,8 @@ export interface PeerOwner {
   /** Ends the connection. Resolves when it has ended, also if that failed. */
   readonly disconnect: (nodeId: NodeId, reason: string) => Promise<void>;
   readonly tasks: Tasks;
+  /** Returns the features for the next `init` to this peer. */
+  readonly featuresFor: (nodeId: NodeId) => Uint8Array;
 }
 
 export interface PeerInfo {
@@ -57,6 +59,8 @@ const CONNECT_TIMEOUT_MS = 15_000;
 export class Peer {
   readonly nodeId: NodeId;
   readonly addresses: PeerAddresses;
+  /** The feature bits of our last `init`. */
+  offered: Uint8Array;
   readonly #options: PeerOptions;
   readonly #owner: PeerOwner;
   readonly #actor: ActorRefFrom<typeof peerMachine>;
@@ -74,6 +78,7 @@ export class Peer {
   constructor(nodeId: NodeId, options: PeerOptions, owner: PeerOwner) {
     const { features, chainHash, timing, clock } = options;
     this.nodeId = nodeId;
+    this.offered = features;
     this.#options = options;
     this.#owner = owner;
     this.#callers = new Callers(clock);
@@ -251,9 +256,14 @@ export class Peer {
     const { handlers, disconnect, tasks } = this.#owner;
     const { nodeId } = this;
     switch (effect.type) {
-      case 'send':
-        network.send(nodeId, [encodeMessage(effect.message)]);
+      case 'send': {
+        const { message } = effect;
+        if (message.type === 'init') this.offered = this.#owner.featuresFor(nodeId);
+        network.send(nodeId, [
+          encodeMessage(message.type === 'init' ? { ...message, features: this.offered } : message),
+        ]);
         return;
+      }
       case 'deliver':
         handlers.onMessage(nodeId, effect.message, effect.bytes);
         return;

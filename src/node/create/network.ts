@@ -1,4 +1,6 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
+import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type {
@@ -138,12 +140,15 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       ...opening,
       logger,
       randomBytes,
-      isUp: (nodeId) => peers.isUp(nodeId),
+      peers,
+      needsChange: ({ amountSat, fundingFeeratePerKw: feeratePerKw }) =>
+        funding.needsChange({ amountSat, feeratePerKw, script: p2wsh(new Uint8Array()) }),
       fund: (requests) => funding.fund(requests),
     }),
     accepter: new ChannelAccepter({
       ...opening,
       isJit: earlier.isJit,
+      fundsTogether: (nodeId) => peers.fundsTogether(nodeId),
       risk: earlier.risk,
       zeroConfPeers: options.zeroConfPeers ?? [],
       send: (nodeId, messages) => peers.send(nodeId, messages),
@@ -177,8 +182,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
 }
 
 /** Anybody can open a channel for nothing, by naming a funding that does not exist. */
-const hasStake = ({ isOpener, isZeroConf, shortChannelId }: ChannelData): boolean =>
-  isOpener || isZeroConf === true || shortChannelId !== undefined;
+const hasStake = (data: ChannelData): boolean =>
+  hasOwnFunds(data) || data.isZeroConf === true || data.shortChannelId !== undefined;
 
 /** Returns the unspent funding output of the node's own channel with this id. */
 function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType<LightGossip['ownOutput']> {

@@ -13,9 +13,9 @@ import { negotiated, type ChannelEnvironment } from '../../../machines/channel/c
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent, FundingDepth } from '../../../machines/channel/events.ts';
+import { channelIdOfBasepoints } from '../../../machines/channel/opening/channel-id.ts';
 import { variedType } from '../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { dueCheck } from '../../../machines/channel/splice/confirmable.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
@@ -24,6 +24,7 @@ import { decodeMessage, encodeMessage, type Message } from '../../../protocols/w
 import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { wireMessage } from '../../../src/lightning/channels/channel-wire.ts';
+import { approvalOf } from './approvals.ts';
 
 export const REGTEST_CHAIN_HASH = Uint8Array.from(
   Buffer.from('06226e46111a0b59caaf126043eb5bbf28c34f3a5e332a1fc7b2b73cf188910f', 'hex'),
@@ -39,6 +40,8 @@ export interface PairOptions {
   readonly announce?: boolean;
   /** Both sides use the channel before its funding confirms. */
   readonly isZeroConf?: boolean | undefined;
+  /** The channel is dual-funded, and Bob adds this amount to Alice's `fundingSatoshis`. */
+  readonly contributionSat?: bigint | undefined;
   /** The first connection negotiates these features. */
   readonly features?: ChannelData['features'];
 }
@@ -79,11 +82,15 @@ export class Party {
     return newChannelData({
       channelIndex: 0,
       isOpener: this.name === 'alice',
+      isDualFunded: this.#options.contributionSat !== undefined,
       openedAtHeight: 100,
       localNodeId: this.signer.node.nodeId,
       remoteNodeId: signerOf(this.name === 'alice' ? 'bob' : 'alice').node.nodeId,
       chainHash: REGTEST_CHAIN_HASH,
-      temporaryChannelId: sha256(new TextEncoder().encode('temporary')),
+      temporaryChannelId:
+        this.#options.contributionSat === undefined
+          ? sha256(new TextEncoder().encode('temporary'))
+          : channelIdOfBasepoints(signerOf('alice').channel(0).publicKeys.revocationBasepoint),
       fundingSatoshis,
       features: this.#options.features,
       ...(this.#options.isZeroConf === true && zeroConfTerms(this.name, this.#options)),
@@ -99,6 +106,12 @@ export class Party {
   /** A copy at the same point, connection included. What happens to it leaves this one alone. */
   clone(): Party {
     return new Party(this.name, this.#options, this);
+  }
+
+  /** The party brings this amount into a dual funding. */
+  get contributionSat(): bigint {
+    const { fundingSatoshis = 1_000_000n, contributionSat = 0n } = this.#options;
+    return this.name === 'alice' ? fundingSatoshis : contributionSat;
   }
 
   get keys() {
@@ -134,7 +147,7 @@ export class Party {
       if (message !== undefined) this.outbox.push(encodeMessage(message));
     }
     const isChecking = !wasChecking && this.state('funding') === 'negotiating.checking';
-    if (isChecking && this.approvesSplices) this.send({ type: 'spliceApproved', ...dueCheck(this.data)! });
+    if (isChecking && this.approvesSplices) this.send(approvalOf(this, this.data));
   }
 
   /** The effects of one type since the start. */

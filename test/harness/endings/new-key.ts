@@ -47,7 +47,7 @@ export async function spliceWithNewKey(mesh: Mesh, node: MeshNode, peer: MeshNod
   const signature = secp256k1.sign(commitmentSighash(built), NEW_SECRET);
   await hear({ type: 'commitment_signed', signature, htlcSignatures: [], fundingTxid: txid });
   const { sharedSighash } = inputsOf(signingOf(data, splice));
-  const sharedInputSignature = channelOf(peer, node).keys.channel.signSplice(sharedSighash);
+  const sharedInputSignature = channelOf(peer, node).keys.channel.signSplice(sharedSighash!);
   await hear({ type: 'tx_signatures', txid, witnesses: [], sharedInputSignature });
   await mesh.outcome(made);
 }

@@ -129,13 +129,20 @@ export class Bench {
       ...opening,
       logger: silentLog,
       randomBytes: (size) => digest(`random ${this.left.length} ${this.commits}`).subarray(0, size),
-      isUp: (nodeId) => this.up.has(nodeId),
+      peers: {
+        isUp: (nodeId) => this.up.has(nodeId),
+        canFundTogether: () => false,
+        fundsTogether: () => false,
+        renegotiate: async () => {},
+      },
+      needsChange: () => false,
       fund: (requests) => this.#leave(`fund ${[...requests.keys()].join(' ')}`),
     });
     this.accepter = new ChannelAccepter({
       ...opening,
       zeroConfPeers: [],
       isJit: () => false,
+      fundsTogether: () => false,
       risk: { mayUseUnconfirmed: () => true },
       send,
     });
@@ -289,6 +296,7 @@ export class Bench {
         this.broadcasts.push(transaction);
       },
       broadcastSplice: () => this.#leave('broadcast splice'),
+      broadcastDualFunding: () => this.#leave('broadcast dual funding'),
       spliceFailed: () => {},
       fundChannel: (channelIndex, request) => this.opener.fund(channelIndex, request),
       releaseFunding: (channelIndex) => void this.left.push(`release ${channelIndex}`),

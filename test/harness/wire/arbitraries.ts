@@ -83,6 +83,14 @@ const closeSignatures = { closerOutputOnly: signature, closeeOutputOnly: signatu
 const contribution = fc.bigInt({ min: -MAX_SATOSHIS, max: MAX_SATOSHIS });
 const requireConfirmedInputs = bytes(0);
 const replacementRecords = { fundingOutputContribution: contribution, requireConfirmedInputs };
+const { channelReserveSatoshis: _isFixed, ...dualLimits } = limits;
+const dualTerms = {
+  temporaryChannelId: bytes32,
+  fundingSatoshis: satoshis,
+  secondPerCommitmentPoint: point,
+  ...dualLimits,
+  ...basepoints,
+};
 const numbered = { channelId: bytes32, serialId: u64 };
 
 /** Any value of each message. */
@@ -112,6 +120,23 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
     'accept_channel',
     { temporaryChannelId: bytes32, minimumDepth: u32, ...limits, ...basepoints },
     openingRecords,
+  ),
+  open_channel2: message(
+    'open_channel2',
+    {
+      chainHash: bytes32,
+      fundingFeeratePerkw: u32,
+      commitmentFeeratePerkw: u32,
+      locktime: u32,
+      channelFlags: u8,
+      ...dualTerms,
+    },
+    { ...openingRecords, requireConfirmedInputs },
+  ),
+  accept_channel2: message(
+    'accept_channel2',
+    { minimumDepth: u32, ...dualTerms },
+    { ...openingRecords, requireConfirmedInputs },
   ),
   funding_created: message(
     'funding_created',

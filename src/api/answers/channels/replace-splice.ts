@@ -1,6 +1,7 @@
-/** Raises the fee of a splice. That needs the peer, so neither the wallet nor the sweeper may try it. */
+/** Raises the fee of a splice or of a dual funding. That needs the peer, so neither the wallet nor the sweeper may try it. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { feeOf, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { attemptName, attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
+import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { signingOf } from '../../../../machines/channel/splice/transaction.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
@@ -18,12 +19,12 @@ import { BUMP_TARGET_BLOCKS } from '../closing/raise-fee.ts';
 import type { OwnChannels } from '../reads.ts';
 import { spliced } from './splice-api.ts';
 
-/** Finds the channel of which the transaction is a splice: an attempt that is pending, or one that was locked. */
+/** Finds the channel of which the transaction is a pending attempt, or a splice that was locked. */
 export const channelSplicedBy = (node: Pick<OwnChannels, 'channels'>, txid: DisplayTxid): LiveChannel | undefined =>
   [...node.channels.all()].find(({ data }) => isAttempt(data, txid) || isLocked(data, txid));
 
 const isAttempt = (data: ChannelData, txid: DisplayTxid): boolean =>
-  splicesOf(data).some(({ funding }) => displayTxid(funding.txid) === txid);
+  attemptsOf(data).some(({ funding }) => displayTxid(funding.txid) === txid);
 
 const isLocked = ({ funding, formerFundings }: ChannelData, txid: DisplayTxid): boolean =>
   formerFundings !== undefined &&
@@ -77,12 +78,12 @@ function replacing(
   feeratePerKw: number,
 ): { readonly order: SpliceOrder; readonly bumpedTxid: DisplayTxid } {
   const refusal = (why: string): ApiError =>
-    new ApiError('refused', 'not_bumpable', `the splice ${txid} cannot be replaced: ${why}`, {
+    new ApiError('refused', 'not_bumpable', `the ${attemptName(channel.data)} ${txid} cannot be replaced: ${why}`, {
       details: { txid },
       hint: '`runnel channel <channel>` shows what the channel waits for',
     });
   if (!isAttempt(channel.data, txid)) throw refusal('a block has taken it already');
-  const splice = leadingSplice(channel.data);
+  const splice = channel.data.openingAttempts?.at(-1) ?? leadingSplice(channel.data);
   if (splice === undefined) throw refusal('a block has closed the channel');
   const why = whyNotReplaceable(channel, splice, peers);
   if (why !== undefined) throw refusal(why);

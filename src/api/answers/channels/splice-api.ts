@@ -13,13 +13,8 @@ import { dustLimit, feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { WalletError, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import {
-  SpliceError,
-  type SpliceOrder,
-  type SpliceOutcome,
-  type SplicePlan,
-  type Splicer,
-} from '../../../lightning/channels/splicing/splicer.ts';
+import { SpliceError } from '../../../lightning/channels/splicing/own-coins.ts';
+import type { SpliceOrder, SpliceOutcome, SplicePlan, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';

@@ -7,6 +7,7 @@ import {
   isForceable,
   isOpen,
 } from '../../../../machines/channel/lifecycle.ts';
+import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
@@ -109,6 +110,17 @@ async function closeTogether(
     throw new ApiError('conflict', 'splice_cannot_confirm', message, {
       hint: 'ask the operator of the peer to replace the splice, or close with `--force`',
     });
+  }
+  // A shutdown would have to wait until one attempt is deep, and other nodes expect channel_ready before it.
+  if (isOpeningTogether(channel.data)) {
+    throw new ApiError(
+      'conflict',
+      'channel_not_usable',
+      'a dual-funded channel can be closed together once it is open',
+      {
+        hint: 'wait for its confirmations, or give it up with `--force`, which takes our coins back if no block holds it',
+      },
+    );
   }
   const scriptpubkey =
     address === undefined ? coldClosingScript(node, channel) : addressToScript(address, bitcoinNetwork(chainName));

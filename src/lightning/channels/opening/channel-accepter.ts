@@ -1,5 +1,6 @@
 import { equals, fromString } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { asOpenChannel } from '../../../../machines/channel/dual-funding/messages.ts';
 import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/ending/deadlines.ts';
 import { hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
 import { withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
@@ -22,6 +23,7 @@ export interface ChannelAccepterOptions {
   readonly chainHash: Uint8Array;
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
+  readonly fundsTogether: (nodeId: NodeId) => boolean;
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
   /** A new script of the wallet, to which the channel pays at its end. */
   readonly newScript: () => Uint8Array;
@@ -57,25 +59,30 @@ export class ChannelAccepter {
     this.#options = options;
   }
 
-  /** Answers a peer's `open_channel`. Must be called within a turn. */
-  accept(nodeId: NodeId, message: MessageOf<'open_channel'>, bytes: Uint8Array, turn: Turn): void {
+  /** Answers a peer's `open_channel` or `open_channel2`. Must be called within a turn. */
+  accept(nodeId: NodeId, received: MessageOf<'open_channel' | 'open_channel2'>, bytes: Uint8Array, turn: Turn): void {
+    const isDualFunded = received.type === 'open_channel2';
+    const message = isDualFunded ? asOpenChannel(received) : received;
+    const event = { type: 'message', message: received } as const;
     const { channels, clock, dispatcher, send, newScript, chainHash, blockHeight } = this.#options;
     const { temporaryChannelId } = message;
     const namesake = channels.find(nodeId, temporaryChannelId);
     if (namesake !== undefined) {
       // BOLT 2, "The `open_channel` Message": the temporary id must differ from that of every other channel with this
       // peer. The channel that has the id already answers.
-      turn.dispatch({ to: 'channel', channelIndex: namesake.index, event: { type: 'message', message }, bytes });
+      turn.dispatch({ to: 'channel', channelIndex: namesake.index, event, bytes });
       return;
     }
-    const isJit = this.#options.isJit(nodeId, message);
-    const isAllowed = isJit || this.#options.zeroConfPeers.includes(nodeId);
+    const isJit = !isDualFunded && this.#options.isJit(nodeId, message);
+    const isAllowed = isJit || (!isDualFunded && this.#options.zeroConfPeers.includes(nodeId));
     // At a limit on the money at risk, a channel that need not be zero-conf waits for its confirmations.
     const isTrusted = isAllowed && this.#options.risk.mayUseUnconfirmed(nodeId, message.pushMsat, isJit);
     const isOverRisk = isAllowed && !isTrusted && (isJit || hasVariation(message, 'option_zeroconf'));
     const refusal = isOverRisk
       ? OVER_RISK
-      : (typeRefusal(message, isTrusted) ?? this.#refusal(nodeId, temporaryChannelId, turn));
+      : (this.#protocolRefusal(nodeId, received) ??
+        typeRefusal(message, isTrusted) ??
+        this.#refusal(nodeId, temporaryChannelId, turn));
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
       turn.afterCommit(() => send(nodeId, [error]));
@@ -83,6 +90,7 @@ export class ChannelAccepter {
     }
     const { index: channelIndex } = channels.create({
       isOpener: false,
+      isDualFunded,
       openedAtHeight: blockHeight(),
       remoteNodeId: bytesOf(nodeId),
       chainHash,
@@ -101,7 +109,7 @@ export class ChannelAccepter {
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'openingTimedOut' } });
     });
     this.#timers.set(channelIndex, cancelTimer);
-    turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
+    turn.dispatch({ to: 'channel', channelIndex, event, bytes });
   }
 
   /** Stops the timer of a channel whose opening has ended. Must be called when a turn changed it. */
@@ -122,6 +130,15 @@ export class ChannelAccepter {
   #forget(channelIndex: number): void {
     this.#timers.get(channelIndex)?.();
     this.#timers.delete(channelIndex);
+  }
+
+  /** BOLT 2 lets the accepter take an `open_channel` also where option_dual_fund is negotiated. */
+  #protocolRefusal(nodeId: NodeId, message: MessageOf<'open_channel' | 'open_channel2'>): string | undefined {
+    if (message.type === 'open_channel') return undefined;
+    if (!this.#options.fundsTogether(nodeId)) return 'expected open_channel, since option_dual_fund is not negotiated';
+    return hasVariation(message, 'option_zeroconf')
+      ? 'the accepter takes no dual-funded channel as zero-conf: open an ordinary channel'
+      : undefined;
   }
 
   /** The reason why a peer may not open another channel now, found before any work is spent on the channel. */

@@ -3,6 +3,7 @@ import { batchMachine } from '../../../../machines/batch/batch.machine.ts';
 import { newBatch, type BatchEffect, type BatchEvent, type FundRequest } from '../../../../machines/batch/batch.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
 import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/ending/deadlines.ts';
+import { hasCommitments } from '../../../../machines/channel/lifecycle.ts';
 import { highestProposal, withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
@@ -12,9 +13,11 @@ import type { Logger } from '../../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
+import type { PeerManager } from '../../peers/peer-manager.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import { failureWords } from '../entry-words.ts';
 import type { LiveChannel } from '../live-channel.ts';
+import { isSigningSplice } from '../splicing/own-coins.ts';
 import { offeredTerms } from './opening-terms.ts';
 
 export class OpenError extends RunnelError {
@@ -28,6 +31,8 @@ export interface OpenRequest {
   readonly announce: boolean;
   /** The channel is to be used before its funding confirms. The peer must trust this node for that. */
   readonly isZeroConf?: boolean;
+  /** The channel is opened by the second protocol, so the peer may add money. `open` decides this. */
+  readonly isDualFunded?: boolean;
   /** The peer is told that a mutual close may pay us to this script only. */
   readonly closeTo?: Uint8Array;
   /** The feerate of the funding transaction. Channels that are opened together have the same. */
@@ -44,7 +49,9 @@ export interface ChannelOpenerOptions {
   readonly chainHash: Uint8Array;
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
-  readonly isUp: (nodeId: NodeId) => boolean;
+  readonly peers: Pick<PeerManager, 'isUp' | 'canFundTogether' | 'fundsTogether' | 'renegotiate'>;
+  /** Tells whether the wallet can pay for the channel only with change that waits for a block. */
+  readonly needsChange: (request: OpenRequest) => boolean;
   /** Has the wallet make one transaction for these channels, by their index. Each gets the result in a later turn. */
   readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
   /** A new script of the wallet, to which the channel pays at its end. */
@@ -94,7 +101,9 @@ export class ChannelOpener {
    * Resolves when the funding transaction is broadcast, or may be signed by an outside wallet, with the channels in the
    * order of the requests. Throws `OpenError` with each peer's reason if the opening fails.
    */
-  open(requests: readonly OpenRequest[], fundOutside?: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
+  async open(asked: readonly OpenRequest[], fundOutside?: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
+    const hasChoice = asked.some(({ nodeId }) => this.#options.peers.canFundTogether(nodeId));
+    const requests = hasChoice ? await this.#chooseProtocol(asked, fundOutside !== undefined) : asked;
     return new Promise((resolve, reject) => {
       this.#options.dispatcher
         .inTurn((turn) => this.begin(requests, turn, { resolve, reject, fundOutside }))
@@ -104,7 +113,7 @@ export class ChannelOpener {
 
   /** Begins an opening within a turn, and returns its channels. Throws `OpenError` if a peer is not connected. */
   begin(requests: readonly OpenRequest[], turn: Turn, asker: Asker): readonly LiveChannel[] {
-    const offline = requests.flatMap(({ nodeId }) => (this.#options.isUp(nodeId) ? [] : [nodeId]));
+    const offline = requests.flatMap(({ nodeId }) => (this.#options.peers.isUp(nodeId) ? [] : [nodeId]));
     if (offline.length > 0) throw offlineError(offline);
     const channels = requests.map((request) => this.#create(request));
     this.#begin(channels, asker);
@@ -143,7 +152,8 @@ export class ChannelOpener {
     const batch = this.#batches.get(channel.index);
     if (batch === undefined || channel.lifecycle === 'opening') return;
     if (channel.lifecycle === 'abandoned') this.#noteEnd(batch, channel);
-    else this.#send(batch, { type: 'opened' });
+    // The signing of a dual funding goes on by itself when the peer is back.
+    else if (!isSigningSplice(channel) || channel.value.connection === 'offline') this.#send(batch, { type: 'opened' });
   }
 
   /** Ends the openings of channels that were lost with a discarded turn. */
@@ -162,12 +172,27 @@ export class ChannelOpener {
     }
   }
 
+  /** Only the first protocol has pushes, batches, outside wallets, and coins or channels that are not confirmed. */
+  async #chooseProtocol(requests: readonly OpenRequest[], isOutside: boolean): Promise<readonly OpenRequest[]> {
+    const { peers, needsChange } = this.#options;
+    const isPlain = (each: OpenRequest): boolean =>
+      each.pushMsat === 0n && each.isZeroConf !== true && !needsChange(each);
+    const isDualFunded = requests.length === 1 && !isOutside && requests.every(isPlain);
+    const others = requests.filter(
+      ({ nodeId }) => peers.canFundTogether(nodeId) && peers.fundsTogether(nodeId) !== isDualFunded,
+    );
+    // `begin` names the peers that are not back.
+    await Promise.allSettled(others.map(({ nodeId }) => peers.renegotiate(nodeId, isDualFunded)));
+    return requests.map((each) => ({ ...each, isDualFunded: isDualFunded && peers.fundsTogether(each.nodeId) }));
+  }
+
   #create(request: OpenRequest): LiveChannel {
     const { nodeId, amountSat, announce, closeTo, feeratePerKw, fundingFeeratePerKw } = request;
     const { channels, randomBytes, chainHash, newScript, blockHeight } = this.#options;
     const estimated = withEstimate(this.#options.feeEstimate());
     return channels.create({
       isOpener: true,
+      isDualFunded: request.isDualFunded === true,
       openedAtHeight: blockHeight(),
       remoteNodeId: bytesOf(nodeId),
       chainHash,
@@ -198,7 +223,9 @@ export class ChannelOpener {
 
   #awaitPeers(batch: Batch): void {
     const { patienceMs = OPENING_TIMEOUT_MS } = batch;
-    batch.cancelTimer = this.#options.clock.setTimer(patienceMs, () => this.#send(batch, { type: 'timedOut' }));
+    const isStored = (): boolean => batch.channels.every(({ lifecycle }) => hasCommitments(lifecycle));
+    const end = (): void => this.#send(batch, { type: isStored() ? 'opened' : 'timedOut' });
+    batch.cancelTimer = this.#options.clock.setTimer(patienceMs, end);
   }
 
   #noteEnd(batch: Batch, { index: channelIndex, lifecycle, data }: LiveChannel): void {

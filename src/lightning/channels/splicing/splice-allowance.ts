@@ -1,4 +1,5 @@
 import { matchesState } from 'xstate';
+import { attemptName, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import type { Message } from '../../../../protocols/wire/messages.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
@@ -8,6 +9,8 @@ import type { LiveChannel } from '../live-channel.ts';
 const BYTES_A_DAY = 4_000_000;
 /** A short message takes a whole entry of the journal too. */
 const LEAST_BYTES = 500;
+/** Strangers can begin many dual fundings at no cost, so their messages count several times. */
+const OPENING_FACTOR = 4;
 const MAX_CHANNELS = 10_000;
 
 const COUNTED: ReadonlySet<Message['type']> = new Set([
@@ -35,10 +38,18 @@ export class SpliceAllowance {
   }
 
   /** Counts a message of so many bytes. Returns why the channel must not get it, or undefined. */
-  refusal({ index, value }: Pick<LiveChannel, 'index' | 'value'>, { type }: Message, size: number): string | undefined {
-    if (!COUNTED.has(type) || this.#bytes.take(String(index), Math.max(size, LEAST_BYTES))) return undefined;
+  refusal(
+    channel: Pick<LiveChannel, 'index' | 'nodeId' | 'value' | 'data'>,
+    { type }: Message,
+    size: number,
+  ): string | undefined {
+    if (!COUNTED.has(type)) return undefined;
+    const { index, nodeId, value, data } = channel;
+    const factor = isOpeningTogether(data) && !data.isOpener ? OPENING_FACTOR : 1;
+    // The index of an opening that came to nothing goes to the next one, which may be another peer's.
+    if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, LEAST_BYTES))) return undefined;
     if (type === 'tx_abort' && ABORTABLE.some((state) => matchesState(state, value.funding ?? 'single')))
       return undefined;
-    return `expected at most ${BYTES_A_DAY} bytes a day for the splices of a channel: try again in some hours`;
+    return `expected at most ${BYTES_A_DAY / factor} bytes a day for the ${attemptName(data)}s of a channel: try again in some hours`;
   }
 }

@@ -1,27 +1,39 @@
 import { matchesState } from 'xstate';
+import type { Funding } from '../../../../machines/channel/data.ts';
+import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
+import {
+  attemptName,
+  attemptsOf,
+  attemptWithTxid,
+  isOpeningTogether,
+} from '../../../../machines/channel/splice/attempts.ts';
 import {
   coinFault,
   dueCheck,
   PLAUSIBLE_TARGET_BLOCKS,
   termsFault,
+  type ChainView,
 } from '../../../../machines/channel/splice/confirmable.ts';
-import { spliceNamed } from '../../../../machines/channel/splice/fundings.ts';
 import type { SpliceCheck, SpliceConstruction } from '../../../../machines/channel/splice/splice-data.ts';
 import type { Fault } from '../../../../machines/interactive/rules.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { WalletError } from '../../../bitcoin/wallet/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { estimateFor } from '../../fees/feerates.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
+import type { Contributions } from '../opening/contributions.ts';
+import { refused, SpliceError } from './own-coins.ts';
 
 export interface SpliceCheckerOptions {
   readonly channels: Pick<ChannelManager, 'get'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly risk: Pick<RiskAccount, 'spliceFault'>;
+  readonly ownParts: Pick<Contributions, 'partOf'>;
   readonly chain: Chain;
   readonly logger: Pick<Logger, 'debug'>;
   /** Only these peers may splice. Without a list, all may. */
@@ -29,8 +41,9 @@ export interface SpliceCheckerOptions {
 }
 
 /**
- * Approves or declines the terms of a peer's splice, and each coin that it brings, while the channel waits in the state
- * `checking`. The rules are in machines/channel/splice/confirmable.ts.
+ * Approves or declines the terms of a peer's splice or of a dual funding, and each coin that the peer brings, while the
+ * channel waits in the state `checking`.
+ * The rules are in machines/channel/splice/confirmable.ts.
  */
 export class SpliceChecker {
   readonly #options: SpliceCheckerOptions;
@@ -56,22 +69,40 @@ export class SpliceChecker {
   async #answer(channel: LiveChannel, construction: SpliceConstruction, check: SpliceCheck): Promise<void> {
     const { channels, dispatcher, risk, logger } = this.#options;
     const { index: channelIndex } = channel;
-    const chainFault =
-      this.#peerFault(channel) ??
-      (await this.#chainFault(channel, check).catch((error: unknown) => {
-        logger.debug({ err: error }, "the chain gave no answer about the peer's splice");
-        return 'this node cannot reach its Bitcoin backend to check the splice: try again later';
-      }));
+    const outcome = await this.#approve(channel, check).catch((error: unknown) => {
+      if (error instanceof SpliceError || error instanceof WalletError) return error.message;
+      logger.debug({ err: error }, "the chain gave no answer about the peer's splice");
+      return `this node cannot reach its Bitcoin backend to check the ${attemptName(channel.data)}: try again later`;
+    });
     await dispatcher.inTurn((turn) => {
       const present = channels.get(channelIndex);
       if (present?.data.spliceConstruction !== construction) return;
-      const reason = chainFault ?? (check.coin === undefined ? risk.spliceFault(present) : undefined);
-      const event =
-        reason === undefined
-          ? ({ type: 'spliceApproved', ...check } as const)
-          : ({ type: 'abortSplice', reason } as const);
-      turn.dispatch({ to: 'channel', channelIndex, event });
+      const isTerms = check.coin === undefined;
+      const isOpening = isOpeningTogether(present.data);
+      const exposure = isTerms && !isOpening ? risk.spliceFault(present) : undefined;
+      const result = typeof outcome === 'string' ? outcome : (exposure ?? outcome);
+      // Before the construction has begun, a peer expects an `error` and no `tx_abort`.
+      const type = isTerms && isOpening && attemptsOf(present.data).length === 0 ? 'fundingUnavailable' : 'abortSplice';
+      turn.dispatch({
+        to: 'channel',
+        channelIndex,
+        event: typeof result === 'string' ? { type, reason: result } : result,
+      });
     });
+  }
+
+  /** Rejects with `SpliceError` or `WalletError` if something speaks against it. */
+  async #approve(channel: LiveChannel, check: SpliceCheck): Promise<ExternalChannelEvent> {
+    const approval = { type: 'spliceApproved', ...check } as const;
+    const { coin } = check;
+    const isOpening = isOpeningTogether(channel.data);
+    if (isOpening && coin === undefined)
+      return { ...approval, part: await this.#options.ownParts.partOf(channel, check, await this.#chainView()) };
+    const fault =
+      (isOpening ? undefined : this.#peerFault(channel)) ??
+      (coin === undefined ? termsFault(check, await this.#chainView()) : await this.#coinFault(channel, coin));
+    if (fault !== undefined) throw refused(fault);
+    return approval;
   }
 
   #peerFault({ nodeId }: LiveChannel): Fault {
@@ -79,23 +110,25 @@ export class SpliceChecker {
     return 'this node takes splices only from the peers in its setting channel.splice_peers: ask its owner to add you';
   }
 
-  async #chainFault(channel: LiveChannel, check: SpliceCheck): Promise<Fault> {
+  async #chainView(): Promise<ChainView> {
     const { chain } = this.#options;
-    if (check.coin === undefined) {
-      return termsFault(check, {
-        blockHeight: (await chain.tip()).height,
-        floorFeeratePerKw: await chain.floorFeeratePerKw(),
-        estimatePerKw: await estimateFor(chain, PLAUSIBLE_TARGET_BLOCKS),
-      });
-    }
+    return {
+      blockHeight: (await chain.tip()).height,
+      floorFeeratePerKw: await chain.floorFeeratePerKw(),
+      estimatePerKw: await estimateFor(chain, PLAUSIBLE_TARGET_BLOCKS),
+    };
+  }
+
+  async #coinFault(channel: LiveChannel, coin: Funding): Promise<Fault> {
+    const { chain } = this.#options;
     // A light node knows no unspent outputs.
     if (chain.light !== undefined) return undefined;
-    const { outputIndex } = check.coin;
-    const txid = displayTxid(check.coin.txid);
+    const { outputIndex } = coin;
+    const txid = displayTxid(coin.txid);
     const output = await chain.unspentOutput(txid, outputIndex);
     // The backend takes a coin for spent while its mempool holds the attempt that is to be replaced.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
-    if (spender !== undefined && spliceNamed(channel.data, spender.getHash()) !== undefined) return undefined;
+    if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
     return coinFault(`${txid}:${outputIndex}`, output);
   }
 }

@@ -18,12 +18,20 @@ const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
  */
 const SPARE_WEIGHT = 1;
 
-/** Returns the largest weight for which the initiator of a splice pays. */
-export const weightOf = ({ inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>): number =>
-  outputs.reduce(
-    (sum, output) => sum + outputWeight(output),
-    COMMON_WEIGHT + SHARED_INPUT_WEIGHT + SPARE_WEIGHT + FUNDING_OUTPUT_WEIGHT + inputs.length * INPUT_WEIGHT,
-  );
+/** The transaction of a new channel has this weight beside its inputs and its change. */
+export const FUNDING_WEIGHT = COMMON_WEIGHT + FUNDING_OUTPUT_WEIGHT;
+const SPLICE_WEIGHT = FUNDING_WEIGHT + SHARED_INPUT_WEIGHT + SPARE_WEIGHT;
+/** Implementations round the fee of each part of a dual funding in their own ways. */
+const ROUNDING_WEIGHT = 8;
+
+/** A side of a dual funding pays for this weight beside its own inputs and outputs (BOLT 2, "Fee Responsibility"). */
+export const openingWeight = (isInitiator: boolean): number => (isInitiator ? FUNDING_WEIGHT : 0) + ROUNDING_WEIGHT;
+
+/** Returns the largest weight for which this node pays, by default as the initiator of a splice. */
+export const weightOf = (
+  { inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>,
+  commonWeight = SPLICE_WEIGHT,
+): number => outputs.reduce((sum, output) => sum + outputWeight(output), commonWeight + inputs.length * INPUT_WEIGHT);
 
 /** Pays an output from the channel's balance, which also pays the fee. */
 export function spliceOut(output: Output, feeratePerKw: number): Contribution {
@@ -68,9 +76,15 @@ export function replacementOfAll(before: Contribution, feeratePerKw: number, mos
  * Returns the same contribution at a higher feerate. The change of a splice in pays the difference. Without enough
  * change, and in a splice out, the channel's balance pays it, so a replacement needs no further coins.
  */
-export function replacementOf(before: Contribution, feeratePerKw: number, dustLimitSat: Sat): Contribution {
-  const weight = weightOf(before);
-  const leastSat = feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
+export function replacementOf(
+  before: Contribution,
+  feeratePerKw: number,
+  dustLimitSat: Sat,
+  commonWeight = SPLICE_WEIGHT,
+): Contribution {
+  const weight = weightOf(before, commonWeight);
+  // The initiator sees to it that the mempools take the replacement.
+  const leastSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
   const moreSat = dueSat > leastSat ? dueSat : leastSat;
   const [change, ...others] = before.outputs.toSorted((a, b) => Number(b.amountSat - a.amountSat));

@@ -2,6 +2,7 @@ import { matchesState } from 'xstate';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { attemptsOf, isOpeningDecided, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
@@ -51,14 +52,15 @@ function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice):
   return matchesState('signing', value.funding ?? 'single') ? 'signing' : 'unconfirmed';
 }
 
-/** Returns why this node cannot replace the pending splice, even with the peer online. */
+/** Returns why this node cannot replace the pending splice or dual funding, even with the peer online. */
 export function whyNotReplaceable(
   channel: Channel,
   splice: Splice,
   peers: Pick<PeerManager, 'features'>,
 ): string | undefined {
   const { data, value } = channel;
-  const { splices = [] } = data;
+  const splices = attemptsOf(data);
+  if (isOpeningTogether(data)) return whyFundingStays(channel, splice);
   if (splice.confirmation !== undefined) return `block ${splice.confirmation.blockHeight} holds it already`;
   if (!splice.isInitiator) return 'the peer began it, so only the peer can raise its fee';
   if (lifecycleOf(value) !== 'normal') return 'the channel is being closed';
@@ -68,4 +70,17 @@ export function whyNotReplaceable(
     return 'the peer seems to run LDK, whose version 0.2 answers a replacement with an error that closes the channel';
   if (splices.some((each) => each.isLockedLocally || each.isLockedRemotely)) return 'one side has locked it';
   return splices.length > MAX_REPLACEMENTS ? `it has had the ${MAX_REPLACEMENTS} replacements allowed` : undefined;
+}
+
+function whyFundingStays(channel: Channel, attempt: Splice): string | undefined {
+  const { data, value } = channel;
+  if (data.confirmation !== undefined) return `block ${data.confirmation.blockHeight} holds it already`;
+  if (attempt.contribution.inputs.length === 0)
+    return 'it has only coins of the peer, so only the peer can raise its fee';
+  if (lifecycleOf(value) !== 'confirming') return 'the channel is being closed';
+  if (stateOf(channel, attempt) === 'signing') return 'its last attempt is not signed yet';
+  if (isOpeningDecided(data)) return 'one side has sent channel_ready';
+  return attemptsOf(data).length > MAX_REPLACEMENTS
+    ? `it has had the ${MAX_REPLACEMENTS} replacements allowed`
+    : undefined;
 }

@@ -12,14 +12,17 @@ export interface SpliceKeys {
   readonly onchain: Pick<OnchainSigner, 'signInput'>;
 }
 
-function signOurs(signing: SpliceSigning, keys: SpliceKeys): SpliceInputs & { readonly signature: Uint8Array } {
+function signOurs(
+  signing: SpliceSigning,
+  keys: SpliceKeys,
+): SpliceInputs & { readonly signature: Uint8Array | undefined } {
   const inputs = inputsOf(signing);
   signInputs(
     inputs.transaction,
     inputs.coins.map((coin) => coin && { ...coin, ...coin.path }),
     keys.onchain,
   );
-  return { ...inputs, signature: keys.channel.signSplice(inputs.sharedSighash) };
+  return { ...inputs, signature: inputs.sharedSighash && keys.channel.signSplice(inputs.sharedSighash) };
 }
 
 /** Returns our signatures for a splice (BOLT 2, "The tx_signatures Message"). */
@@ -37,7 +40,7 @@ export function spliceSignaturesMessage(
     channelId,
     txid: signing.splice.funding.txid,
     witnesses,
-    sharedInputSignature: signature,
+    ...(signature && { sharedInputSignature: signature }),
   };
 }
 
@@ -48,6 +51,7 @@ export function signedSplice(signing: SpliceSigning, keys: SpliceKeys): Transact
   const { transaction, sharedIndex, remoteIndexes, signature } = signOurs(signing, keys);
   for (const [place, index] of remoteIndexes.entries())
     transaction.setWitness(index, decodeWitness(theirs.witnesses[place] ?? new Uint8Array()) ?? []);
+  if (signature === undefined) return transaction;
   const local = { fundingPubkey: signing.localFundingPubkey, signature };
   const remote = { fundingPubkey: signing.remoteFundingPubkey, signature: theirs.sharedInput };
   transaction.setWitness(sharedIndex, fundingWitness(local, remote));

@@ -1,13 +1,11 @@
 import { equals } from 'uint8arrays/equals';
-import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../../../../machines/channel/channel.ts';
-import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { attemptName, attemptsOf, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { requestFault, withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, Splice } from '../../../../machines/channel/splice/splice-data.ts';
-import { fundingOutput } from '../../../../machines/commitment/funding.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';
 import { isWitnessProgram, LEGACY_DUST_SAT } from '../../../../machines/interactive/rules.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
@@ -15,7 +13,6 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
-import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import type { Outpoint } from '../../../bitcoin/wallet/records.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
@@ -26,7 +23,25 @@ import type { PeerManager } from '../../peers/peer-manager.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
-import { leastFeerateAfter, replacementOf, replacementOfAll, spliceIn, spliceOut } from './splice-plans.ts';
+import {
+  dustLimitOf,
+  holdsCoins,
+  isSigningSplice,
+  isWithoutCoins,
+  refused,
+  SpliceError,
+  spliceReference,
+  takeCoins,
+  withParents,
+} from './own-coins.ts';
+import {
+  FUNDING_WEIGHT,
+  leastFeerateAfter,
+  openingWeight,
+  replacementOf,
+  replacementOfAll,
+  spliceOut,
+} from './splice-plans.ts';
 import { whyNotReplaceable } from './splice-progress.ts';
 
 /** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
@@ -45,11 +60,6 @@ export interface SplicePlan {
 export interface SpliceOutcome {
   readonly splice: Splice;
   readonly isBroadcast: boolean;
-}
-
-/** `splice_refused` means that nothing was sent, and `splice_failed` that the attempt ended. No money has moved. */
-export class SpliceError extends RunnelError {
-  declare readonly code: 'splice_refused' | 'splice_failed';
 }
 
 export interface SplicerOptions {
@@ -72,15 +82,6 @@ interface Waiter {
 /** A peer that has not signed after this time ties up our coins no longer. */
 export const SIGNING_MINUTES = 30;
 
-/** The coins of a channel's splice are reserved under this name. */
-export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
-
-export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
-  matchesState('signing', value.funding ?? 'single');
-
-export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
-  matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
-
 /** Tells whether the wallet still has all coins of the channel's last attempt, and no other use for them. */
 export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
   const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
@@ -95,10 +96,7 @@ const coinsOf = ({ splices }: ChannelData): Outpoint[] =>
     outputIndex,
   }));
 
-const holdsCoins = (channel: Pick<LiveChannel, 'value'>): boolean =>
-  isSigningSplice(channel) && !isWithoutCoins(channel);
-
-/** Begins the splices that the owner asks for. It reserves their coins until the wallet knows the transaction. */
+/** Begins the splices and replacements that the owner asks for. It reserves their coins until the wallet knows the transaction. */
 export class Splicer {
   readonly #options: SplicerOptions;
   /** A call for each of these channels is under way. It has a waiter once the channel has its request. */
@@ -134,9 +132,8 @@ export class Splicer {
     const contribution = this.#plan(channel, order);
     this.#calls.set(channelIndex, undefined);
     try {
-      const previousTransactions: Uint8Array[] = [];
-      for (const { txid } of contribution.inputs) previousTransactions.push(await wallet.parents.find(txid, chain));
-      const request = { contribution, previousTransactions, feeratePerKw, locktime: wallet.tipHeight() ?? 0 };
+      const part = await withParents(contribution, wallet, chain);
+      const request = { ...part, feeratePerKw, locktime: wallet.tipHeight() ?? 0 };
       return await new Promise((resolve, reject) => {
         const asked = dispatcher.inTurn((turn) => {
           this.#check(channels.get(channelIndex) ?? channel, contribution, feeratePerKw);
@@ -167,8 +164,9 @@ export class Splicer {
   }
 
   /** Must be called when an attempt has ended before this node signed it. */
-  failed({ index }: LiveChannel, reason: string): void {
-    this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the splice failed: ${reason}`));
+  failed({ index, data }: LiveChannel, reason: string): void {
+    const name = isOpeningTogether(data) ? 'replacement' : 'splice';
+    this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the ${name} failed: ${reason}`));
   }
 
   /** Must be called when a turn that changed the channel is on disk. */
@@ -177,7 +175,8 @@ export class Splicer {
     const waiter = this.#calls.get(index);
     if (!this.#calls.has(index) && isSigningSplice({ value: before })) this.#release(channel);
     this.#limitSigning(channel);
-    const splice = data.splices?.at(-1);
+    const splice = attemptsOf(data).at(-1);
+    if (channel.isEnded) waiter?.reject(new SpliceError('splice_failed', 'the channel has ended'));
     // A replacement that fails leaves the attempt before it, which has a lower feerate.
     if (waiter === undefined || splice?.feeratePerKw !== waiter.feeratePerKw) return;
     if (!isSigningSplice(channel) || value.connection !== 'online')
@@ -213,12 +212,13 @@ export class Splicer {
     checkFeerate(feeratePerKw);
     if (this.#calls.has(channel.index)) throw refused('another splice of this channel is being negotiated');
     requireReady(channel);
-    const pending = channel.data.splices?.at(-1);
+    const pending = attemptsOf(channel.data).at(-1);
+    if (order.kind !== 'replace') requireOpen(channel);
     if (order.kind !== 'replace' && pending !== undefined)
       throw refused('a splice of this channel is pending, and has to be locked first');
     const contribution =
       order.kind === 'in'
-        ? this.#fromWallet(channel, order.amountSat, feeratePerKw)
+        ? takeCoins(this.#options.wallet, channel, { ...order, commonWeight: FUNDING_WEIGHT + SHARED_INPUT_WEIGHT })
         : order.kind === 'out'
           ? {
               ...outOfChannel(channel, order.output, feeratePerKw),
@@ -244,52 +244,22 @@ export class Splicer {
     const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
     if (fault !== undefined) throw refused(fault);
   }
-
-  /** The wallet chooses coins and change as for a new channel, with room for the fee of the shared input. */
-  #fromWallet(channel: LiveChannel, amountSat: Sat, feeratePerKw: number): Contribution {
-    const { wallet } = this.#options;
-    const { local, remote } = negotiated(channel.data);
-    const { scriptPubkey: script } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
-    const waiting = wallet.ownChange();
-    const { transaction, outputIndexes } = wallet.fundTransaction({
-      outputs: [{ script, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feeratePerKw) }],
-      feeratePerKw,
-      reference: spliceReference(channel.index),
-    });
-    const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
-      const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
-      if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
-      // The peer may demand this (BOLT 2, "The splice_ack Message"). A replaced parent would also void the splice.
-      if (waiting.some((each) => each.txid === displayTxid(txid)))
-        throw refused('a splice takes only confirmed coins, and this amount needs change that waits for a block');
-      const path = { chain: coin.chain, index: coin.index };
-      return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
-    });
-    if (!wallet.reserve.sparesHtlcs([], channel.index))
-      throw refused(
-        `the HTLCs in flight may need ${wallet.reserve.htlcNeedSat(channel.index)} sat in confirmed coins, which this splice would take: add less, deposit another coin, or try again when they have ended`,
-      );
-    const change = transaction.outs
-      .filter((_, index) => !outputIndexes.includes(index))
-      .map((output) => ({ script: output.script, amountSat: output.value }));
-    return spliceIn(amountSat, inputs, change, dustLimitOf(channel));
-  }
 }
-
-const refused = (reason: string): SpliceError => new SpliceError('splice_refused', reason);
 
 const pendingOutputs = ({ data: { spliceRequest, splices = [] } }: LiveChannel): Output[] =>
   [spliceRequest, ...splices].flatMap((each) => each?.contribution.outputs ?? []);
 
-function requireReady({ lifecycle, value, isPaused }: LiveChannel): void {
+function requireOpen({ lifecycle }: LiveChannel): void {
   if (lifecycle !== 'normal') throw refused(`expected an open channel, but it is ${lifecycle}`);
+}
+
+function requireReady(channel: LiveChannel): void {
+  const { value, data, isPaused } = channel;
+  if (!isOpeningTogether(data)) requireOpen(channel);
+  else if (value.funding !== 'pending') throw refused('the funding is being negotiated: try again in a minute');
   if (value.connection !== 'online') throw refused(`the channel is ${value.connection}`);
   if (isPaused || value.funding === 'aborting') throw refused('the channel is paused, for a minute at most');
 }
-
-/** The peer may refuse an output below either side's limit (BOLT 2, "The tx_add_output Message"). */
-const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
-  maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
 
 function outOfChannel(channel: LiveChannel, output: Output, feeratePerKw: number): Contribution {
   const leastSat = leastOutputSat(channel, output);
@@ -308,13 +278,15 @@ function replacing(
 ): Contribution {
   if (pending === undefined) throw refused('no splice of this channel is pending');
   const why = whyNotReplaceable(channel, pending, peers);
-  if (why !== undefined) throw refused(`the splice cannot be replaced, since ${why}`);
+  if (why !== undefined) throw refused(`the ${attemptName(channel.data)} cannot be replaced, since ${why}`);
   const leastFeeratePerKw = leastFeerateAfter(pending);
   if (feeratePerKw < leastFeeratePerKw) {
     const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
     throw new SpliceError('splice_refused', reason, { leastFeeratePerKw });
   }
   const { contribution } = pending;
+  if (isOpeningTogether(channel.data))
+    return replacementOf(contribution, feeratePerKw, dustLimitOf(channel), openingWeight(true));
   if (contribution.isAll !== true) return replacementOf(contribution, feeratePerKw, dustLimitOf(channel));
   const mostSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });
   const replacement = replacementOfAll(contribution, feeratePerKw, mostSat);

@@ -1,0 +1,35 @@
+/** A fault is a sentence for `tx_abort`. These hold for a dual funding in place of the rules on a splice's balances. */
+import { Transaction } from 'bitcoinjs-lib';
+import { openerCost } from '../../commitment/fees.ts';
+import { isSameOutpoint, type Construction } from '../../interactive/construction.ts';
+import type { Fault } from '../../interactive/rules.ts';
+import { negotiated } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import { formatOf } from '../opening/channel-type.ts';
+import { attemptsOf } from '../splice/attempts.ts';
+import { reserveFor } from '../splice/fundings.ts';
+import type { Amounts } from '../splice/rules.ts';
+
+/** Returns what speaks against these contributions to the funding. */
+export function amountsFault(data: ChannelData, amounts: Amounts): Fault {
+  const [first] = attemptsOf(data);
+  const openerSat = data.isOpener ? amounts.local : amounts.remote;
+  if (amounts.local < 0n || amounts.remote < 0n) return 'expected no negative contribution';
+  // This node has decided on its own amount by the opener's. A replacement may still take its fee from that.
+  if (!data.isOpener && amounts.local > 0n && first !== undefined && openerSat * 10n < first.remoteContributionSat * 9n)
+    return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
+  // An opener below its reserve cannot pay for the output of any HTLC, so nobody could use the channel.
+  const leastSat =
+    reserveFor(amounts.local + amounts.remote, negotiated(data)) + openerCost(formatOf(data), data.feeratePerKw, 0);
+  if (openerSat > leastSat) return undefined;
+  return `expected the opener to bring more than ${leastSat} sat for its reserve and the commitment, got ${openerSat}`;
+}
+
+/** At most one of the attempts may confirm (BOLT 2, "The tx_complete Message", in "Funding Composition"). */
+export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
+  const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>
+    Transaction.fromBuffer(transaction).ins.some(({ hash: txid, index: outputIndex }) =>
+      inputs.some((each) => isSameOutpoint(each, { txid, outputIndex })),
+    );
+  return attemptsOf(data).every(isReplaced) ? undefined : 'expected an input of each earlier funding transaction';
+}

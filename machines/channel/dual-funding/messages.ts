@@ -1,0 +1,32 @@
+/**
+ * The second protocol has the requirements of the first, with few additions (BOLT 2, "The open_channel2 Message"). So
+ * its messages are read as those of the first, which push nothing and ask for the fixed reserve.
+ */
+import { maxOf, type Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+
+type Terms = Pick<MessageOf<'open_channel2'>, 'dustLimitSatoshis'>;
+
+const reserveOf = (openerSat: Sat, ours: Terms, theirs: Terms): Sat =>
+  maxOf(openerSat / 100n, maxOf(ours.dustLimitSatoshis, theirs.dustLimitSatoshis));
+
+export const asOpenChannel = (
+  message: MessageOf<'open_channel2'>,
+  ours: Terms = message,
+): MessageOf<'open_channel'> => ({
+  ...message,
+  type: 'open_channel',
+  pushMsat: 0n,
+  feeratePerKw: message.commitmentFeeratePerkw,
+  channelReserveSatoshis: reserveOf(message.fundingSatoshis, ours, message),
+});
+
+export const asAcceptChannel = (
+  message: MessageOf<'accept_channel2'>,
+  ours: Terms,
+  openerSat: Sat,
+): MessageOf<'accept_channel'> => ({
+  ...message,
+  type: 'accept_channel',
+  channelReserveSatoshis: reserveOf(openerSat, ours, message),
+});

@@ -1,0 +1,32 @@
+/** These are the rules of BOLT 2, "Channel Establishment v2", beyond those of the first protocol and of a splice. */
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { ChannelContext } from '../context.ts';
+import { openingRules } from '../opening/rules.ts';
+import { isOpeningDecided, isOpeningTogether } from '../splice/attempts.ts';
+import { capacityFault } from '../splice/rules.ts';
+import type { Guards, Rules } from '../stepping.ts';
+import { ChannelViolation, must, type Verdict } from '../violation.ts';
+import { asAcceptChannel, asOpenChannel } from './messages.ts';
+
+function acceptViolation(context: ChannelContext, message: MessageOf<'accept_channel2'>): Verdict {
+  const { data } = context;
+  const fault = capacityFault(context, { local: data.fundingSatoshis, remote: message.fundingSatoshis });
+  return (
+    must(isOpeningTogether(data), 'accept_protocol', 'accept_channel', message.type, 'error') ??
+    openingRules.accept_channel(context, asAcceptChannel(message, data.local, data.fundingSatoshis)) ??
+    (fault === undefined ? undefined : new ChannelViolation('accept_funding_amount', fault, 'error'))
+  );
+}
+
+export const dualFundingRules = {
+  open_channel2: (context, message) => openingRules.open_channel(context, asOpenChannel(message, context.data.local)),
+  accept_channel2: acceptViolation,
+} satisfies Partial<Rules>;
+
+export const dualFundingGuards = {
+  isOpeningTogether: ({ context }) => isOpeningTogether(context.data),
+  isOpeningDecided: ({ context }) => isOpeningDecided(context.data),
+  hasAttempt: ({ context }) => (context.data.openingAttempts?.length ?? 0) > 0,
+  hasNoAttemptLeft: ({ context }) => context.data.openingAttempts?.length === 0,
+  isFundingDeep: ({ context: { data } }) => (data.confirmation?.depth ?? 0) >= Math.max(1, data.minimumDepth),
+} satisfies Guards;

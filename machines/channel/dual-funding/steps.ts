@@ -1,0 +1,126 @@
+import type { Sat } from '../../../protocols/units.ts';
+import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { negotiated, type ChannelContext, type Step } from '../context.ts';
+import type { ChannelData } from '../data.ts';
+import { ABORTED, failureOf } from '../failures.ts';
+import { channelIdOfBasepoints } from '../opening/channel-id.ts';
+import { channelTypeOf } from '../opening/channel-type.ts';
+import { abandon, ANNOUNCE_CHANNEL, sideOf, wantsAnnouncement } from '../opening/steps.ts';
+import { attemptWithTxid, attemptsOf } from '../splice/attempts.ts';
+import { acceptance, agreedOn, begin, constructionOf, NO_PART, send } from '../splice/steps.ts';
+import { always, step, tell, type EventOf } from '../stepping.ts';
+import { depthFor, fundedBy } from './fundings.ts';
+import { asAcceptChannel, asOpenChannel } from './messages.ts';
+
+/** Returns the fields that open_channel2 and accept_channel2 share. The peer's inputs must be confirmed, as in a splice. */
+function ownTerms({ data, environment }: ChannelContext, fundingSatoshis: Sat) {
+  const { channelReserveSatoshis: _isFixed, ...local } = data.local;
+  return {
+    ...local,
+    temporaryChannelId: data.temporaryChannelId,
+    fundingSatoshis,
+    firstPerCommitmentPoint: environment.localPoint(0),
+    secondPerCommitmentPoint: environment.localPoint(1),
+    channelType: channelTypeOf(data),
+    requireConfirmedInputs: new Uint8Array(),
+  };
+}
+
+/** BOLT 2, "The open_channel2 Message". */
+function sendOpenChannel2(context: ChannelContext): Step {
+  const { data } = context;
+  const message: MessageOf<'open_channel2'> = {
+    type: 'open_channel2',
+    ...ownTerms(context, data.fundingSatoshis),
+    chainHash: data.chainHash,
+    fundingFeeratePerkw: data.openingFeeratePerKw,
+    commitmentFeeratePerkw: data.feeratePerKw,
+    locktime: data.openedAtHeight,
+    channelFlags: data.announce ? ANNOUNCE_CHANNEL : 0,
+  };
+  return { effects: [send(message)] };
+}
+
+/** Notes the opener's terms. The answer waits until the node has decided what it contributes. */
+function noteOpenChannel2({ data }: ChannelContext, message: MessageOf<'open_channel2'>): Step {
+  const opening = asOpenChannel(message, data.local);
+  const next = {
+    ...data,
+    announce: wantsAnnouncement(opening),
+    remote: sideOf(opening),
+    remoteCurrentPoint: message.firstPerCommitmentPoint,
+    feeratePerKw: opening.feeratePerKw,
+  };
+  const own = { ...NO_PART, feeratePerKw: message.fundingFeeratePerkw, locktime: message.locktime };
+  const peer = { isInitiator: false, remoteContributionSat: message.fundingSatoshis };
+  return { data: { ...next, spliceConstruction: agreedOn(next, own, peer) } };
+}
+
+/** Notes the accepter's terms. The construction waits until the wallet has chosen our coins. */
+function noteAcceptChannel2({ data }: ChannelContext, message: MessageOf<'accept_channel2'>): Step {
+  const next = withChannelId({
+    ...data,
+    remote: sideOf(asAcceptChannel(message, data.local, data.fundingSatoshis)),
+    remoteCurrentPoint: message.firstPerCommitmentPoint,
+    minimumDepth: Math.max(data.minimumDepth, message.minimumDepth),
+  });
+  const own = { ...NO_PART, feeratePerKw: data.openingFeeratePerKw, locktime: data.openedAtHeight };
+  const peer = { isInitiator: true, remoteContributionSat: message.fundingSatoshis };
+  return { data: { ...next, spliceConstruction: agreedOn(next, own, peer) } };
+}
+
+const withChannelId = (data: ChannelData): ChannelData => ({
+  ...data,
+  channelId: channelIdOfBasepoints(data.local.revocationBasepoint, negotiated(data).remote.revocationBasepoint),
+});
+
+/**
+ * Takes our part of the funding, answers the peer with its amount, and begins to build the transaction (BOLT 2, "The
+ * accept_channel2 Message" and "The tx_ack_rbf Message").
+ */
+function contribute(
+  context: ChannelContext,
+  { part = NO_PART, feeratePerKw, locktime }: EventOf<'spliceApproved'>,
+): Step {
+  const { data, environment } = context;
+  const { data: terms } = constructionOf(data);
+  const { amountSat } = part.contribution;
+  const minimumDepth = depthFor(data, amountSat + terms.remoteContributionSat, environment.policy);
+  const spliceRequest = { ...part, feeratePerKw, locktime };
+  const next = withChannelId({ ...data, minimumDepth, spliceRequest });
+  const answer =
+    attemptsOf(data).length > 0
+      ? acceptance(context, amountSat)
+      : send({ type: 'accept_channel2', ...ownTerms(context, amountSat), minimumDepth });
+  const { data: begun, effects = [] } = begin(agreedOn(next, spliceRequest, terms));
+  return { data: { ...next, ...begun }, effects: terms.isInitiator ? effects : [answer, ...effects] };
+}
+
+/** Lets the row describe the attempt that a block holds. */
+function takeUpAttempt({ data, environment }: ChannelContext, { txid }: EventOf<'attemptConfirmed'>): Step {
+  const attempt = attemptWithTxid(data, txid);
+  if (attempt?.localSignatures === undefined) return {};
+  const funded = fundedBy(data, attempt);
+  return { data: { ...funded, minimumDepth: depthFor(data, funded.fundingSatoshis, environment.policy) } };
+}
+
+/** Ends a channel for which this node has signed no funding transaction. */
+function abandonAborted(context: ChannelContext): Step {
+  const { code, reason = 'the opening was aborted', by = 'local' } = context.data.failure ?? {};
+  return abandon(context, { code: ABORTED, reason: code === 'peer_error' ? `the peer says: “${reason}”` : reason, by });
+}
+
+export const dualFundingActions = {
+  sendOpenChannel2: always(sendOpenChannel2),
+  noteOpenChannel2: step('open_channel2', noteOpenChannel2),
+  noteAcceptChannel2: step('accept_channel2', noteAcceptChannel2),
+  tellTermsAgreed: tell(() => ({ type: 'termsAgreed' })),
+  contribute: step('spliceApproved', contribute),
+  takeUpAttempt: step('attemptConfirmed', takeUpAttempt),
+  settleOnFunding: always(({ data }) =>
+    data.openingAttempts === undefined ? {} : { data: { openingAttempts: undefined, abortedSplices: undefined } },
+  ),
+  tellOpeningAborted: tell(() => ({ type: 'openingAborted' })),
+  abandonAborted: always(abandonAborted),
+  failUnfunded: tell(({ event }) => ({ type: 'fail', failure: failureOf(event) })),
+};

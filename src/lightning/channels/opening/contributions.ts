@@ -1,0 +1,164 @@
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
+import { termsFault, type ChainView } from '../../../../machines/channel/splice/confirmable.ts';
+import type { Contribution, OwnPart, SpliceCheck } from '../../../../machines/channel/splice/splice-data.ts';
+import { NO_PART } from '../../../../machines/channel/splice/steps.ts';
+import { USUAL_FEERATE_PER_KW } from '../../../../machines/channel/updates/fee-exposure.ts';
+import type { Fault } from '../../../../machines/interactive/rules.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import { estimateFor } from '../../fees/feerates.ts';
+import type { PeerLog } from '../../peers/peer-log.ts';
+import type { ChannelManager } from '../channel-manager.ts';
+import type { LiveChannel } from '../live-channel.ts';
+import { dustLimitOf, holdsCoins, refused, spliceReference, takeCoins, withParents } from '../splicing/own-coins.ts';
+import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
+
+/** The owner says how much this node adds to the channels that peers open. */
+export interface ContributionRule {
+  /** All channels of one peer get so much together. The entry `any` holds for each peer that has none of its own. */
+  readonly amountsSat: ReadonlyMap<NodeId | 'any', Sat>;
+  /** All open channels get so much together (default: the sum of the amounts). */
+  readonly totalSat?: Sat | undefined;
+}
+
+export interface ContributionsOptions {
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly wallet: Wallet;
+  readonly chain: Chain;
+  readonly clock: Clock;
+  readonly peerLog: PeerLog;
+  readonly channelPolicy: ChannelPolicy;
+  readonly contributions?: ContributionRule | undefined;
+}
+
+/**
+ * A peer learns our coins before it has paid anything. So this many contributions a day may stay unconfirmed: of each
+ * named peer, and of all others together.
+ */
+export const UNCONFIRMED_A_DAY = 3;
+const DAY_MS = 24 * 60 * 60_000;
+/** The peer chooses the feerate that this node pays for its own part. It may be this many times our estimate. */
+const MAX_FEERATE_FACTOR = 2;
+const FEERATE_TARGET_BLOCKS = 2;
+/** The opener has to keep 1% of the capacity. With this factor, that is at most half of what it brings. */
+const MAX_FACTOR_OF_OPENER = 49n;
+
+interface Offer {
+  readonly channel: LiveChannel;
+  readonly entry: NodeId | 'any';
+  readonly amountSat: Sat;
+  readonly timeMs: number;
+}
+
+/** Decides what this node brings into a dual funding: as its opener, as its accepter, or when the peer replaces it. */
+export class Contributions {
+  readonly #options: ContributionsOptions;
+  /** This node has added coins to these channels of peers within a day, since its start. */
+  #offers: readonly Offer[] = [];
+
+  constructor(options: ContributionsOptions) {
+    this.#options = options;
+  }
+
+  /** Reserves our coins and returns our part. Rejects with a `RunnelError` whose message the peer may read. */
+  async partOf(channel: LiveChannel, check: SpliceCheck, view: ChainView): Promise<OwnPart> {
+    const { wallet, chain, peerLog } = this.#options;
+    const { data } = channel;
+    const last = attemptsOf(data).at(-1);
+    if (last === undefined && data.isOpener) return this.#take(channel, data.fundingSatoshis, check);
+    if (last?.contribution.inputs.length === 0) return NO_PART;
+    const fault = termsFault(check, view) ?? (await this.#feerateFault(check, view));
+    if (last !== undefined) {
+      if (fault !== undefined || !holdsCoins(channel)) throw refused(fault ?? 'the funding can no longer confirm');
+      return withParents(this.#repriced(channel, last.contribution, check), wallet, chain);
+    }
+    // BOLT 2, "The open_channel2 Message", recommends to let the channel open without our coins.
+    return this.#offer(channel, check, fault).catch((error: unknown) => {
+      if (!(error instanceof RunnelError)) throw error;
+      const { nodeId: peer } = channel;
+      peerLog(peer)?.info({ peer }, `this node adds nothing to the peer's channel: ${error.message}`);
+      return NO_PART;
+    });
+  }
+
+  async #feerateFault({ feeratePerKw }: SpliceCheck, { floorFeeratePerKw }: ChainView): Promise<Fault> {
+    const estimate = (await estimateFor(this.#options.chain, FEERATE_TARGET_BLOCKS)) ?? 0;
+    const most = Math.max(MAX_FEERATE_FACTOR * Math.max(estimate, floorFeeratePerKw), USUAL_FEERATE_PER_KW);
+    return feeratePerKw > most ? `expected a feerate of at most ${most} sat/kw, got ${feeratePerKw}` : undefined;
+  }
+
+  /** The peer that replaces the funding pays for the common fields (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
+  #repriced(channel: LiveChannel, before: Contribution, { feeratePerKw }: SpliceCheck): Contribution {
+    return replacementOf(before, feeratePerKw, dustLimitOf(channel), openingWeight(false));
+  }
+
+  async #offer(channel: LiveChannel, check: SpliceCheck, fault: Fault): Promise<OwnPart> {
+    const { contributions: rule, clock } = this.#options;
+    const entry = rule?.amountsSat.has(channel.nodeId) === true ? channel.nodeId : 'any';
+    const allowedSat = rule?.amountsSat.get(entry);
+    if (rule === undefined || allowedSat === undefined) return NO_PART;
+    if (fault !== undefined) throw refused(fault);
+    this.#offers = this.#offers.filter(
+      (each) => each.timeMs > clock.now() - DAY_MS && each.channel.data.shortChannelId === undefined,
+    );
+    if (this.#offers.filter((each) => each.entry === entry).length >= UNCONFIRMED_A_DAY)
+      throw refused(`${UNCONFIRMED_A_DAY} earlier contributions of the last day have not confirmed`);
+    const openerSat = channel.data.fundingSatoshis;
+    const amountSat = [
+      allowedSat - this.#givenSat(({ nodeId }) => nodeId === channel.nodeId),
+      (rule.totalSat ?? sumOf([...rule.amountsSat.values()])) - this.#givenSat(() => true),
+      this.#mostCapacitySat(channel) - openerSat,
+      // A stranger ties up as much of its own money as of ours.
+      entry === 'any' ? openerSat : openerSat * MAX_FACTOR_OF_OPENER,
+    ].reduce(minOf);
+    if (amountSat <= 0n) throw refused('channel.contribute, its total, or channel.max_funding_sat leaves nothing');
+    return this.#take(channel, amountSat, check, () => {
+      this.#offers = [...this.#offers, { channel, entry, amountSat, timeMs: clock.now() }];
+    });
+  }
+
+  /** Returns what this node has added to those channels of peers that have not ended, or is about to add. */
+  #givenSat(isCounted: (channel: LiveChannel) => boolean): Sat {
+    const givenSat = (channel: LiveChannel): Sat => {
+      const { funding, dualFunding } = channel.data;
+      if (funding !== undefined) return dualFunding?.localContributionSat ?? 0n;
+      return this.#offers.find((each) => each.channel === channel)?.amountSat ?? 0n;
+    };
+    return sumOf(
+      [...this.#options.channels.all()].filter((each) => !each.data.isOpener && isCounted(each)).map(givenSat),
+    );
+  }
+
+  #mostCapacitySat({ data }: LiveChannel): Sat {
+    const { maxFundingSatoshis } = this.#options.channelPolicy;
+    return hasNegotiated(data, 'option_support_large_channel')
+      ? maxFundingSatoshis
+      : minOf(maxFundingSatoshis, LARGE_CHANNEL_SATOSHIS - 1n);
+  }
+
+  async #take(
+    channel: LiveChannel,
+    amountSat: Sat,
+    { feeratePerKw }: SpliceCheck,
+    taken?: () => void,
+  ): Promise<OwnPart> {
+    const { wallet, chain, channels } = this.#options;
+    // The end of a channel frees its coins, and another channel may have its index by now.
+    const isLive = (): boolean => channels.get(channel.index) === channel;
+    if (!isLive()) throw refused('the opening has ended');
+    try {
+      const commonWeight = openingWeight(channel.data.isOpener);
+      const contribution = takeCoins(wallet, channel, { amountSat, feeratePerKw, commonWeight });
+      taken?.();
+      return await withParents(contribution, wallet, chain);
+    } catch (error) {
+      if (isLive()) wallet.release(spliceReference(channel.index));
+      throw error;
+    }
+  }
+}

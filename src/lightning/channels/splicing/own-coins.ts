@@ -1,0 +1,90 @@
+/** Takes coins of the wallet for a transaction that this node builds with a peer, and says how long they stay reserved. */
+import { matchesState } from 'xstate';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import type { Contribution, OwnPart } from '../../../../machines/channel/splice/splice-data.ts';
+import { fundingOutput } from '../../../../machines/commitment/funding.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { maxOf, type Sat } from '../../../../protocols/units.ts';
+import type { Chain } from '../../../bitcoin/chain/chain.ts';
+import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
+import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { LiveChannel } from '../live-channel.ts';
+import { FUNDING_WEIGHT, spliceIn } from './splice-plans.ts';
+
+/** `splice_refused` means that nothing was sent, and `splice_failed` that the attempt ended. No money has moved. */
+export class SpliceError extends RunnelError {
+  declare readonly code: 'splice_refused' | 'splice_failed';
+}
+
+export const refused = (reason: string): SpliceError => new SpliceError('splice_refused', reason);
+
+/** The coins of a channel's splice, or of its dual funding, are reserved under this name. */
+export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
+
+export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
+  matchesState('signing', value.funding ?? 'single');
+
+export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
+  matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
+
+/**
+ * The wallet records a splice once it is signed. It learns of a dual funding only from a block, since the peer can void
+ * or replace that, and whatever spent its change. So those coins stay reserved for as long as it can confirm.
+ */
+export function holdsCoins(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
+  const { openingAttempts: attempts } = channel.data;
+  if (attempts === undefined) return isSigningSplice(channel) && !isWithoutCoins(channel);
+  return !channel.isEnded && (attempts.length === 0 || attempts.some(({ rival }) => rival?.isDeep !== true));
+}
+
+/** The peer may refuse an output below either side's limit (BOLT 2, "The tx_add_output Message"). */
+export const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
+  maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
+
+export interface CoinsRequest {
+  readonly amountSat: Sat;
+  readonly feeratePerKw: number;
+  /** This node pays for so much weight beside its own inputs and outputs. */
+  readonly commonWeight: number;
+}
+
+/** Reserves coins and chooses change as for a new channel. Throws `SpliceError` or `WalletError`. */
+export function takeCoins(wallet: Wallet, channel: LiveChannel, request: CoinsRequest): Contribution {
+  const { amountSat, feeratePerKw, commonWeight } = request;
+  const { local, remote } = negotiated(channel.data);
+  const { scriptPubkey: script } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
+  const waiting = wallet.ownChange();
+  const moreWeight = commonWeight - FUNDING_WEIGHT;
+  const moreSat = BigInt(Math.sign(moreWeight)) * feeFor(Math.abs(moreWeight), feeratePerKw);
+  const { transaction, outputIndexes } = wallet.fundTransaction({
+    outputs: [{ script, amountSat: amountSat + moreSat }],
+    feeratePerKw,
+    reference: spliceReference(channel.index),
+  });
+  const name = channel.data.openingAttempts === undefined ? 'splice' : 'dual funding';
+  const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
+    const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
+    if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
+    // The peer may demand this (BOLT 2, "The splice_ack Message"). A replaced parent would also void the splice.
+    if (waiting.some((each) => each.txid === displayTxid(txid)))
+      throw refused(`a ${name} takes only confirmed coins, and this amount needs change that waits for a block`);
+    const path = { chain: coin.chain, index: coin.index };
+    return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
+  });
+  if (!wallet.reserve.sparesHtlcs([], channel.index))
+    throw refused(
+      `the HTLCs in flight may need ${wallet.reserve.htlcNeedSat(channel.index)} sat in confirmed coins, which this ${name} would take: add less, deposit another coin, or try again when they have ended`,
+    );
+  const change = transaction.outs
+    .filter((_, index) => !outputIndexes.includes(index))
+    .map((output) => ({ script: output.script, amountSat: output.value }));
+  return spliceIn(amountSat, inputs, change, dustLimitOf(channel));
+}
+
+/** Finds the transactions that made the contribution's inputs. Rejects with `WalletError`, or as the chain does. */
+export async function withParents(contribution: Contribution, wallet: Wallet, chain: Chain): Promise<OwnPart> {
+  const previousTransactions: Uint8Array[] = [];
+  for (const { txid } of contribution.inputs) previousTransactions.push(await wallet.parents.find(txid, chain));
+  return { contribution, previousTransactions };
+}
