@@ -131,7 +131,7 @@ export const worlds: Readonly<Record<string, Readonly<Record<'small' | 'full', B
     full: { opens: true, announces: true, htlcs: [1, 1], reorgs: 2, interruptions: Infinity },
   },
   'dual-funding': {
-    small: { opens: true, contribution: 500_000, htlcs: [0, 0], splices: 2, reorgs: 1, interruptions: 1 },
+    small: { opens: true, contribution: 500_000, htlcs: [0, 0], splices: 1, reorgs: 1, interruptions: 2 },
     full: { opens: true, contribution: 500_000, htlcs: [1, 1], splices: 3, reorgs: 1, interruptions: Infinity },
   },
   'zero-conf': {

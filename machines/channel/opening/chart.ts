@@ -1,4 +1,4 @@
-import { and, stateIn } from 'xstate';
+import { and, not, stateIn } from 'xstate';
 import { closingEstimate, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
@@ -73,7 +73,7 @@ export const opening = channelSetup.createStateConfig({
           { target: 'fundingTransaction', actions: 'requestFunding' },
         ],
         accept_channel2: [refuse, { target: 'fundingTogether', actions: ['noteAcceptChannel2', 'tellTermsAgreed'] }],
-        tx_abort: { ...abandon, actions: ['echoAbort', 'abandon'] },
+        tx_abort: { guard: 'isOpeningTogether', actions: ['echoAbort', 'failOnPeerError'] },
       },
     },
     fundingTogether: {
@@ -135,7 +135,8 @@ export const confirming = channelSetup.createStateConfig({
     ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
-    close: { target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
+    // Only channel_ready tells the peer to stop replacing a dual funding, and a channel that shuts down never sends it.
+    close: { guard: not('isOpeningTogether'), target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
   },
   states: {
     depth: {

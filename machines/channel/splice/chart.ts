@@ -173,11 +173,14 @@ export const funding = channelSetup.createStateConfig({
         'ends the attempt. ' +
         '(BOLT 2, "Channel Splicing")',
       initial: 'requested',
-      always: {
-        guard: or([not(online), not(or(['isNormal', isOpening]))]),
-        target: 'pending',
-        actions: 'dropNegotiation',
-      },
+      always: [
+        { guard: and([online, 'isOpeningTogether', 'takesUpdates']), ...abortNegotiation },
+        {
+          guard: or([not(online), not(or(['isNormal', isOpening]))]),
+          target: 'pending',
+          actions: 'dropNegotiation',
+        },
+      ],
       on: { tx_abort: { target: 'pending', actions: ['echoAbort', 'dropNegotiation', 'endQuiescence'] } },
       states: {
         requested: {

@@ -111,7 +111,6 @@ async function closeTogether(
       hint: 'ask the operator of the peer to replace the splice, or close with `--force`',
     });
   }
-  // A shutdown would have to wait until one attempt is deep, and other nodes expect channel_ready before it.
   if (isOpeningTogether(channel.data)) {
     throw new ApiError(
       'conflict',
