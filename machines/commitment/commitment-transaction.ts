@@ -164,6 +164,12 @@ export function buildCommitment(
   };
 }
 
+/** Returns the anchor by which the owner of a commitment can pay for it, if it has an output or an HTLC there. */
+export function ownersAnchor({ outputs }: BuiltCommitment): CommitmentOutput | undefined {
+  if (!outputs.some(({ kind }) => kind === 'to_local' || kind === 'htlc')) return undefined;
+  return outputs.find(({ kind }) => kind === 'local_anchor' || kind === 'shared_anchor');
+}
+
 /** Returns the witness script of the funding output that the commitment spends. */
 export function commitmentFundingScript({ localFundingPubkey, remoteFundingPubkey }: CommitmentParameters): Uint8Array {
   return fundingScript(localFundingPubkey, remoteFundingPubkey);

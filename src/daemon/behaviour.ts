@@ -21,6 +21,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     maxPeerRiskSat: config.channel.maxPeerRiskSat,
     maxRiskSat: config.channel.maxRiskSat,
     opensPrivately: config.channel.private,
+    opensZeroFee: config.channel.zeroFee,
     zeroConfPeers: config.channel.zeroConfPeers,
     splicePeers: config.channel.splicePeers,
     dualFunding: config.channel.dualFunding || config.channel.contribute.length > 0,

@@ -29,6 +29,8 @@ export interface ChainConnection {
   readonly gossipChain: Chain;
   /** Whether a node that has read the chain up to this height must be missing blocks. */
   readonly isOld: (readHeight: number) => boolean;
+  /** Whether bitcoind relays zero-fee commitments. That is assumed until `ready` has resolved. */
+  readonly relaysZeroFee?: () => boolean;
   /** Asks bitcoind once, for a short time: see `checkBeforeSeed`. */
   checkBeforeSeed(): Promise<void>;
   /**
@@ -74,10 +76,12 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
   });
   const closed = new AbortController();
   let lack: string | undefined;
+  let backend = { relaysZeroFee: true };
   return {
     chain,
     gossipChain: new RpcChain({ rpc: gossipRpc, clock }),
     isOld: () => isPublic && tipAge.isOld,
+    relaysZeroFee: () => backend.relaysZeroFee,
     async checkBeforeSeed() {
       const impatient = new HttpChainRpc({ ...options, timeoutMs: FIRST_ANSWER_MS });
       await checkBeforeSeed(impatient, wantedChain(config)).finally(() => impatient.close());
@@ -96,7 +100,9 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
         lack = `${where} has not answered yet: check that it runs, and that chain.rpc_url is right`;
         wait(lack);
       });
-      await requireBackend({ rpc, clock, onWaiting: wait, onLack, signal, ...wantedChain(config) }).finally(cancel);
+      backend = await requireBackend({ rpc, clock, onWaiting: wait, onLack, signal, ...wantedChain(config) }).finally(
+        cancel,
+      );
       lack = undefined;
       alarms()?.waiting(undefined);
       if (!isPublic) return;

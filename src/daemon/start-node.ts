@@ -151,6 +151,7 @@ async function startWith(
       chain: connection.chain,
       gossipChain: connection.gossipChain,
       isChainOld: () => connection.isOld(node?.feed.height ?? 0),
+      relaysZeroFee: connection.relaysZeroFee,
       lostAddress: () => addressWatch.lostAddress(),
       chainName: config.network,
       chainHash,

@@ -38,6 +38,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly gossipChain?: Pick<Chain, 'outputAt' | 'tip'>;
   /** Whether the chain's backend must be missing blocks: see `TipAge`. Parts ask `Waking` instead. Default: never. */
   readonly isChainOld?: () => boolean;
+  /** Whether a full node behind the chain relays zero-fee commitments: see `relaysZeroFee`. Default: it does. */
+  readonly relaysZeroFee?: (() => boolean) | undefined;
   /** Tells of a change of network: see `SleepWatch`. Default: there is none. */
   readonly lostAddress?: () => string | undefined;
   /** The chain's name as bitcoind spells it, and the hash of its first block as BOLT 7 uses it. */
@@ -72,6 +74,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly maxRiskSat?: Sat | undefined;
   /** The channels that the owner opens are private unless the call says otherwise (default: they are announced). */
   readonly opensPrivately?: boolean;
+  /** The channels that the owner opens have zero-fee commitments where both sides can (default: anchors). */
+  readonly opensZeroFee?: boolean;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
   /** The node offers option_dual_fund (default: no). */

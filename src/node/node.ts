@@ -8,6 +8,7 @@ import { Tasks } from '../common/runtime/tasks.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import { DualFundings } from '../lightning/chain/dual-fundings.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
+import { canRelayCommitment } from '../lightning/chain/zero-fee-relay.ts';
 import { Doubts } from '../lightning/channels/doubts.ts';
 import { HangUps } from '../lightning/channels/hang-ups.ts';
 import { Contributions } from '../lightning/channels/opening/contributions.ts';
@@ -61,6 +62,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,
+    canRelay: (data) => canRelayCommitment(options, data),
     blockHeight: () => chain.feed.height,
     accepted: () => payments.acceptedHtlcs(),
     purchases: () => slots.purchases.stakes(),

@@ -35,7 +35,7 @@ export class Violation extends Error {
 
 /** Returns the pair with which a world begins. `prepare` sees it before its first event. */
 export function firstPair(bounds: Bounds, prepare?: (pair: ChannelPair) => void): ChannelPair {
-  const { announces: announce = false, isZeroConf, contribution } = bounds;
+  const { announces: announce = false, isZeroConf, contribution, format } = bounds;
   const contributionSat = contribution === undefined ? undefined : BigInt(contribution);
   const pair = new ChannelPair({
     features: featuresOf(bounds),
@@ -43,6 +43,7 @@ export function firstPair(bounds: Bounds, prepare?: (pair: ChannelPair) => void)
     announce,
     isZeroConf,
     contributionSat,
+    format,
   });
   prepare?.(pair);
   if (bounds.opens !== true) reachNormal(pair, { pushMsat: PUSH_MSAT, depth: 6 });

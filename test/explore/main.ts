@@ -18,6 +18,7 @@ const someBounds = z
     opens: z.boolean(),
     announces: z.boolean(),
     isZeroConf: z.boolean(),
+    format: z.enum(['anchors', 'zero_fee']),
     htlcs: z.tuple([count.max(3), count.max(3)]),
     feeUpdates: count,
     close: z.enum(['legacy', 'simple']),

@@ -1,8 +1,8 @@
-/** Says where each world begins, and what the owners of its two ends may ask for. */
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { isOpen, lifecycleOf } from '../../machines/channel/lifecycle.ts';
+import type { ChannelFormat } from '../../machines/channel/opening/channel-type.ts';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { approvalOf, bumpCommand } from '../harness/channel/approvals.ts';
 import { FUNDING_TXID, preimageOf, type Party } from '../harness/channel/pair.ts';
@@ -16,6 +16,7 @@ export interface Bounds {
   readonly isZeroConf?: boolean;
   /** The opening is dual-funded, and Bob adds so many sat. `splices` then counts the replacements of its funding. */
   readonly contribution?: number;
+  readonly format?: ChannelFormat;
   /** Alice, who has opened the channel, and Bob each offer so many HTLCs. A withdrawn one may be offered again. */
   readonly htlcs: readonly [number, number];
   readonly feeUpdates?: number;

@@ -8,6 +8,7 @@ import {
 import { negotiated } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
+import { formatOf } from '../../machines/channel/opening/channel-type.ts';
 import { onEachFunding } from '../../machines/channel/splice/fundings.ts';
 import { buildCommitment, type BuiltCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import { isTrimmed, openerCost } from '../../machines/commitment/fees.ts';
@@ -22,8 +23,6 @@ import type { Party } from '../harness/channel/pair.ts';
 import type { Name } from './commands.ts';
 import { factsOf } from './htlc-facts.ts';
 import { commonFundings, onFunding } from './splices.ts';
-
-const FORMAT = 'anchors';
 
 /**
  * A side's latest commitment, folded here from the HTLCs' states and the table of `htlc-facts`: seen from its owner.
@@ -210,9 +209,10 @@ export class Invariants {
       const offered = party === owner ? 'offered' : 'received';
       const own = spec.htlcs.filter(
         (htlc) =>
-          htlc.direction === offered && !isTrimmed(FORMAT, spec.feeratePerKw, owner.data.local.dustLimitSatoshis, htlc),
+          htlc.direction === offered &&
+          !isTrimmed(formatOf(party.data), spec.feeratePerKw, owner.data.local.dustLimitSatoshis, htlc),
       );
-      const costSat = party.data.isOpener ? openerCost(FORMAT, spec.feeratePerKw, own.length) : 0n;
+      const costSat = party.data.isOpener ? openerCost(formatOf(party.data), spec.feeratePerKw, own.length) : 0n;
       assert.ok(
         balanceMsat >= (reserveSat + costSat) * 1000n,
         `${party.name} is left ${balanceMsat} msat of ${reserveSat} + ${costSat} sat`,

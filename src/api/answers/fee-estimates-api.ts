@@ -127,7 +127,12 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const own = force === true ? ownCommitment(channel) : undefined;
     if (own !== undefined) {
       const doubt = node.doubts.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNINGS.unconfirmed };
-      return { feeSat: forcedCost(channel, own).feeSat, amountSat, ...doubt, ...forceCloseWarning(node, channel) };
+      return {
+        feeSat: forcedCost(node, channel, own).feeSat,
+        amountSat,
+        ...doubt,
+        ...forceCloseWarning(node, channel),
+      };
     }
     const feerate = feeratePerKw ?? (await closingFeerate(chain, data));
     if (hasNegotiated(data, 'option_simple_close'))

@@ -1,5 +1,6 @@
 /** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
-import { sumOf, toSatFloor } from '../../../protocols/units.ts';
+import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins } from '../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -28,11 +29,26 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
 export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveChannel): Warned {
   const { feeSat, htlcs } = reserve.forceClose(channel);
   const { availableSat } = wallet.feeReserve();
-  if (htlcs.length === 0 || availableSat >= feeSat) return {};
+  if (htlcs.length === 0)
+    return formatRulesOf(channel.data).hasFeerate ? {} : zeroFeeWarning(channel, feeSat, availableSat);
+  if (availableSat >= feeSat) return {};
   const amountSat = toSatFloor(sumOf(htlcs.map(({ amountMsat }) => amountMsat)));
   const height = Math.min(...htlcs.map(({ cltvExpiry }) => cltvExpiry));
   return {
     reserveWarning: `the wallet has ${availableSat} of the ${feeSat} sat that it may need to claim the HTLCs of this channel, so the peer can take ${amountSat} sat from block ${height} on. Send coins to an address of \`runnel newaddress\` well before that block`,
+  };
+}
+
+/** Warns if this node will not get a commitment without a fee and without HTLCs into a block. */
+function zeroFeeWarning({ data }: LiveChannel, feeSat: Sat, availableSat: Sat): Warned {
+  const start = 'the commitment has no fee of its own, and';
+  if (toSatFloor(data.toLocalMsat) < data.local.dustLimitSatoshis)
+    return {
+      reserveWarning: `${start} pays this node nothing, so the channel stays until the peer broadcasts its own`,
+    };
+  if (availableSat >= feeSat) return {};
+  return {
+    reserveWarning: `${start} the wallet has ${availableSat} of the ${feeSat} sat that it may need. Send coins to an address of \`runnel newaddress\`, or wait for the peer's commitment`,
   };
 }
 

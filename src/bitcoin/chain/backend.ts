@@ -14,6 +14,8 @@ import { checkIdentity, type WantedChain } from './identity.ts';
 
 /** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
 const LEAST_VERSION = 280_000;
+/** Bitcoin Core 29 is the first to relay a parent without a fee whose anchor is dust. */
+const LEAST_ZERO_FEE_VERSION = 290_000;
 const RETRY_MS = 1_000;
 /** A message that has not changed is repeated at this interval. */
 const REPEAT_MS = 60_000;
@@ -35,7 +37,7 @@ export interface BackendCheck extends WantedChain {
  * expired HTLCs good. It also waits for a backend that does not answer or refuses its password, since after a power cut
  * both start at the same time. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
  */
-export async function requireBackend(check: BackendCheck): Promise<void> {
+export async function requireBackend(check: BackendCheck): Promise<{ readonly relaysZeroFee: boolean }> {
   const { rpc, clock, network, onWaiting, onLack, signal } = check;
   let said: { readonly kind: string; readonly atMs: number } | undefined;
   const wait = async (kind: string, what: string): Promise<void> => {
@@ -48,9 +50,9 @@ export async function requireBackend(check: BackendCheck): Promise<void> {
   for (;;) {
     signal?.throwIfAborted();
     try {
-      const { initialblockdownload, blocks, headers } = await checkBackend(rpc, check);
+      const { initialblockdownload, blocks, headers, version } = await checkBackend(rpc, check);
       // Regtest has no network to catch up with. There the flag only means that no block has come for a day.
-      if (!initialblockdownload || network === 'regtest') return;
+      if (!initialblockdownload || network === 'regtest') return { relaysZeroFee: version >= LEAST_ZERO_FEE_VERSION };
       const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
       onLack?.(place);
       await wait('behind', `bitcoind still downloads the chain, and is at ${place}`);
@@ -75,14 +77,17 @@ export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promi
   }
 }
 
-/** Returns how far the backend has come. Rejects if it does not answer, is on another chain or too old. */
-export async function checkBackend(rpc: ChainRpc, wanted: WantedChain): Promise<z.infer<typeof answers.progress>> {
+/** Returns the backend's version, and how far it has come. Rejects if it does not answer, is on another chain or too old. */
+export async function checkBackend(
+  rpc: ChainRpc,
+  wanted: WantedChain,
+): Promise<z.infer<typeof answers.progress> & { readonly version: number }> {
   const program = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
   if (program.version < LEAST_VERSION) throw new BackendTooOldError(program.version, LEAST_VERSION);
   const progress = await ask(rpc, answers.progress, 'getblockchaininfo');
   if (progress.chain !== wanted.network) throw new WrongNetworkError(wanted.network, progress.chain);
   await checkIdentity(rpc, wanted, program, progress);
-  return progress;
+  return { ...progress, version: program.version };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { claimInputWeight, outputWeight } from '../../../machines/onchain/claim-transaction.ts';
 import { blocksLeft, URGENT_BLOCKS } from './fee-policy.ts';
 import { outpointKey, type ChannelClaim } from './sweep.ts';
@@ -5,6 +6,8 @@ import { isWorthAlone } from './worth.ts';
 
 /** The highest weight of a group: a quarter of what nodes relay, so that its transaction stays cheap to replace. */
 const MAX_WEIGHT = 100_000;
+/** A transaction of version 3 may weigh 40,000 with its coins (BIP 431, rule 4). */
+const MAX_TRUC_GROUP_WEIGHT = 30_000;
 const MAX_CLAIMS = 100;
 
 /** The number of blocks before its deadline at which an output counts as urgent if nobody can contest it earlier. */
@@ -23,10 +26,14 @@ export function isUrgent(deadline: number | undefined, height: number): boolean 
 
 /**
  * Whether only the revocation key can spend these outputs for some time yet. A rival transaction in the mempool is then
- * a penalty too, of the node or of one of its towers, and to outbid it would only give the money to miners.
+ * a penalty too, of the node or of one of its towers, and to outbid it would only give the money to miners. Likewise a
+ * rival on a shared anchor pays for the same commitment.
  */
 export const hasOnlyAllies = (claims: readonly ChannelClaim[], height: number): boolean =>
-  claims.every(({ claim }) => claim.witness.kind === 'revoked_delayed' && !isUrgent(claim.deadline, height));
+  claims.every(
+    ({ claim }) =>
+      ['revoked_delayed', 'shared_anchor'].includes(claim.witness.kind) && !isUrgent(claim.deadline, height),
+  );
 
 /** What decides about groups besides the claims themselves. */
 export interface Situation {
@@ -110,10 +117,11 @@ function bounded(claims: readonly ChannelClaim[], { most }: Situation): ChannelC
   let room = 0;
   for (const each of claims) {
     const share = most.get(outpointKey(each.claim.outpoint)) ?? MAX_CLAIMS;
-    const { pairedOutput } = each.claim;
+    const { pairedOutput, version } = each.claim;
+    const maxWeight = version === TRUC_VERSION ? MAX_TRUC_GROUP_WEIGHT : MAX_WEIGHT;
     const added = claimInputWeight(each.claim) + (pairedOutput === undefined ? 0 : outputWeight(pairedOutput.script));
     const group = groups.at(-1);
-    if (group !== undefined && weight + added <= MAX_WEIGHT && group.length < Math.min(room, share)) {
+    if (group !== undefined && weight + added <= maxWeight && group.length < Math.min(room, share)) {
       group.push(each);
       weight += added;
       room = Math.min(room, share);

@@ -1,7 +1,9 @@
+import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { claimTransactionWeight, pairedOutputs } from '../../../machines/onchain/claim-transaction.ts';
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { dustLimit } from '../wallet/coin-selection.ts';
 import { budgetSat, type FeerateLimits, feeOf, feerateOf } from './fee-policy.ts';
 import { earliest, isUrgent } from './grouping.ts';
 import type { ChannelClaim } from './sweep.ts';
@@ -13,7 +15,7 @@ import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, val
  */
 export interface Job {
   readonly claims: readonly ChannelClaim[];
-  /** The commitment that waits for a block. Our anchor is then the only claim. */
+  /** The commitment that waits for a block. The claims are then its anchor, and its `balance` if it has one. */
   readonly parent: CommitmentBump | undefined;
   readonly deadline: number | undefined;
   /** The most that the transaction may pay in fees, and the most that it may pay for urgency. */
@@ -32,6 +34,8 @@ const COIN_WEIGHT = 272;
 const HTLC_TRANSACTION_WEIGHT = 1_102;
 /** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
 const LEAST_BUDGET_PER_KW = 300;
+/** A peer that has failed a zero-fee channel gets so many blocks to pay for its commitment, which pays us at once. */
+const PEERS_TURN_BLOCKS = 3;
 
 /** Returns the job that takes these claims. Claims with a paired output must come first. */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
@@ -74,9 +78,9 @@ export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump,
 
 /** Returns the job that pays for a commitment through its anchor. */
 export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, height: number): Job {
-  const { ownSat, unearnedSat = 0n, splice } = parent;
+  const { ownSat, unearnedSat = 0n, splice, balance } = parent;
   return {
-    claims: [anchor],
+    claims: balance === undefined ? [anchor] : [anchor, { channelIndex: anchor.channelIndex, claim: balance }],
     parent,
     deadline: parent.deadline,
     budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : budgetSat(ownSat - unearnedSat, false),
@@ -85,16 +89,32 @@ export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, height: 
   };
 }
 
+/** Nodes relay no zero-fee commitment before a block holds the splice that it spends (BIP 431, rule 2). */
+export const waitsForSplice = ({ commitment, splice }: CommitmentBump): boolean =>
+  splice !== undefined && commitment.version === TRUC_VERSION;
+
+/** Tells whether a commitment that has waited since `sinceHeight` gets no child yet. */
+export const isTooEarly = (parent: CommitmentBump, sinceHeight: number, height: number): boolean =>
+  waitsForSplice(parent) ||
+  (parent.isPeersTurn === true && height < sinceHeight + PEERS_TURN_BLOCKS && !isUrgent(parent.deadline, height));
+
+/** Tells whether our output in the commitment pays this feerate without a coin. */
+export const paysItself = (job: Job, feeratePerKw: number): boolean =>
+  (job.parent?.balance?.amountSat ?? 0n) >= costSat(job, feeratePerKw) + dustLimit(PAYOUT);
+
+/** Tells whether the job is a group of claims, which may as well go in several transactions. */
+export const isDivisible = ({ claims, parent }: Job): boolean => parent === undefined && claims.length > 1;
+
 /** Returns all that depends on the transaction: the most that the owner may choose to pay for it. */
 export function worthSat({ claims, parent }: Job): Sat {
   return parent?.ownSat ?? claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
 }
 
 /** Returns the weight of the job's transaction, if one coin is enough for the fee. */
-function jobWeight({ claims, isFunded }: Job): number {
+function jobWeight({ claims, isFunded, parent }: Job): number {
   const all = claims.map(({ claim }) => claim);
   const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
-  return claimTransactionWeight(all, scripts) + (isFunded ? COIN_WEIGHT : 0);
+  return claimTransactionWeight(all, scripts) + (isFunded && parent?.balance === undefined ? COIN_WEIGHT : 0);
 }
 
 /** Returns what the HTLC transactions after a commitment would cost at the feerate of its child, within their budgets. */

@@ -43,6 +43,12 @@ export function jobOf(claims: readonly ChannelClaim[], { parents, height }: Roun
   return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent, height);
 }
 
+/** Tells whether a transaction may still take this output. Our balance in a waiting commitment is for its child alone. */
+export function isWanted(key: string, { claimed: [first] }: Sweep, { claims, parents }: Round): boolean {
+  const balance = first && parents.get(first.key)?.balance;
+  return claims.has(key) || (balance !== undefined && key === outpointKey(balance.outpoint));
+}
+
 /** Returns the job that a transaction does. */
 export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
   jobOf(

@@ -90,10 +90,10 @@ export class SweepBook {
    * Updates the transactions to the claims that exist at `height`. `isWanted` tells whether the claim of an
    * `outpointKey` does.
    */
-  settle(isWanted: (key: string) => boolean, height: number): void {
+  settle(isWanted: (key: string, sweep: Sweep) => boolean, height: number): void {
     const sweeps = Array.from(this.#sweeps.values());
     for (const sweep of sweeps) {
-      const wanted = sweep.claimed.filter(({ key }) => isWanted(key)).length;
+      const wanted = sweep.claimed.filter(({ key }) => isWanted(key, sweep)).length;
       const isWhole = wanted === sweep.claimed.length;
       const { endedHeight } = sweep;
       if (sweep.claimed.length === 0) {

@@ -1,10 +1,12 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import {
   claimInputWeight,
   claimLockTime,
   claimSighash,
   claimTransaction,
   claimTransactionWeight,
+  claimVersion,
   claimWitness,
   pairedOutputs,
 } from '../../../machines/onchain/claim-transaction.ts';
@@ -14,6 +16,7 @@ import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
+import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
 import { BudgetExceededError } from './errors.ts';
@@ -24,6 +27,9 @@ import { coinsOf, type Sweep } from './sweep.ts';
 
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
+/** Nodes relay a transaction of version 3 up to this weight, and less if its parent waits (BIP 431, rules 4 and 5). */
+const MAX_TRUC_WEIGHT = 40_000;
+const MAX_TRUC_CHILD_WEIGHT = 4_000;
 
 /** A signed transaction and the job that it does. */
 export interface BuiltSweep {
@@ -62,7 +68,7 @@ export class SweepBuilder {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
     const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
-    if (job.isFunded) checkKeptCoins(this.#wallet, job, feeratePerKw, built.feeSat);
+    if (built.transaction.ins.length > job.claims.length) checkKeptCoins(this.#wallet, job, feeratePerKw, built.feeSat);
     const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
       const sighash = claimSighash(built.transaction, index, claim, sighashes);
@@ -101,9 +107,9 @@ export class SweepBuilder {
     return this.#addFunds(job, least, feeOf(ROUNDING_WEIGHT, least), replaced);
   }
 
-  #addFunds({ claims }: Job, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {
-    const all = claims.map(({ claim }) => claim);
-    return this.#wallet.addFunds({
+  #addFunds(job: Job, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {
+    const all = job.claims.map(({ claim }) => claim);
+    const funded = this.#wallet.addFunds({
       inputs: all.map((claim) => ({
         txid: displayTxid(claim.outpoint.txid),
         outputIndex: claim.outpoint.outputIndex,
@@ -117,6 +123,13 @@ export class SweepBuilder {
       extraFeeSat,
       keep: replaced === undefined ? [] : coinsOf(replaced),
     });
+    funded.transaction.version = claimVersion(all);
+    const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
+    if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
+    // Larger coins may fit in place of those of the replaced transaction.
+    if (replaced !== undefined) return this.#addFunds(job, feeratePerKw, extraFeeSat, undefined);
+    const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
+    throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }
 }
 

@@ -1,4 +1,4 @@
-import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import type { Logger } from '../../common/logging.ts';
@@ -21,16 +21,19 @@ import {
   claimJob,
   displacingFeerate,
   effectiveFeerate,
-  type Job,
+  isDivisible,
+  isTooEarly,
   largerHalf,
   needsNoChild,
   parentFeerate,
+  paysItself,
   worthSat,
+  type Job,
 } from './job.ts';
-import { byPriority, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
+import { byPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
-import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
+import { outpointKey, type ChannelClaim, type RaisedFee, type Sweep, type SweepRequest } from './sweep.ts';
 import { isEconomical, isOutpaid } from './worth.ts';
 
 export interface SweepPlannerOptions {
@@ -57,12 +60,6 @@ const STUCK_BLOCKS = 3;
 const OUTBID_BLOCKS = 2;
 
 const TOO_EXPENSIVE = 'to get a transaction of a closed channel into a block in time would cost more than it is worth';
-
-/** The transaction that pays the higher fee, and the one that it replaced, if any. */
-export interface RaisedFee {
-  readonly sweep: Sweep;
-  readonly replaced: Sweep | undefined;
-}
 
 /** What it would cost to raise the fee of a transaction, and for what amount. */
 export interface RaiseEstimate extends BuiltSweep {
@@ -110,7 +107,7 @@ export class SweepPlanner {
     return [...(round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
   }
 
-  /** Returns the chain's refusal of the transaction of this name, unless it only lost against another penalty. */
+  /** Returns the chain's refusal of the transaction of this name, unless its rival does the same job. */
   rejectionOf(name: string): Rejection | undefined {
     const rejection = this.#options.rejectionOf(name);
     const round = this.#round;
@@ -131,7 +128,7 @@ export class SweepPlanner {
     const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
     for (const name of this.#since.keys()) if (!names.has(name)) this.#since.delete(name);
     this.#divideBroken(claims);
-    book.settle((key) => claims.has(key), height);
+    book.settle((key, sweep) => isWanted(key, sweep, round), height);
     for (const key of parents.keys()) this.#sentAt(key, height);
     for (const { claimed, firstHeight } of book.active()) for (const { key } of claimed) this.#sentAt(key, firstHeight);
     for (const sweep of book.active()) if (sweep.claimed.length > 0) this.#improve(sweep, round);
@@ -256,12 +253,12 @@ export class SweepPlanner {
     if (parent !== undefined) {
       const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';
       if (!isRefused && needsNoChild(job, wanted)) return;
-    } else if (wanted < leastFeerate(round.estimates)) {
-      this.#postpone(job);
-      return;
+      if (isTooEarly(parent, this.#sinceHeight(job.claims, round.height), round.height)) return;
     }
+    if (wanted < (parent === undefined ? leastFeerate(round.estimates) : FLOOR_FEERATE_PER_KW))
+      return this.#postpone(job);
     const outcome = this.#make(job, wanted, round, undefined);
-    if (outcome !== 'failed' || job.claims.length === 1) return;
+    if (outcome !== 'failed' || !isDivisible(job)) return;
     // One of the claims cannot be signed. The others may work alone.
     for (const each of job.claims) {
       if (this.#make(claimJob([each]), wanted, round, undefined) === 'no_coins') return;
@@ -297,7 +294,7 @@ export class SweepPlanner {
    * they allow.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
-    if (this.#options.supply?.mustWait(job, round) === true) return 'no_coins';
+    if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_coins';
     const floor = replaced?.feeratePerKw ?? leastFeerate(round.estimates);
     const isShort = (outcome: Outcome): boolean => outcome === 'no_coins' || outcome === 'too_expensive';
     let outcome = this.#try(job, feeratePerKw, round, replaced);
@@ -305,7 +302,7 @@ export class SweepPlanner {
       this.#shortages.set(job.claims[0], { job, feeratePerKw });
       const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
       // Some claims in a block are better than all of them in the mempool.
-      if (job.claims.length > 1 && (replaced?.feeratePerKw ?? 0) < estimate) {
+      if (isDivisible(job) && (replaced?.feeratePerKw ?? 0) < estimate) {
         outcome = this.#try(job, estimate, round, replaced);
         if (outcome === 'no_coins') return this.#make(largerHalf(job), estimate, round, replaced);
       }

@@ -58,6 +58,12 @@ export interface Sweep {
   readonly endedHeight: number | undefined;
 }
 
+/** The transaction that pays the higher fee, and the one that it replaced, if any. */
+export interface RaisedFee {
+  readonly sweep: Sweep;
+  readonly replaced: Sweep | undefined;
+}
+
 /** Returns the wallet's coins in a transaction. They are the inputs after the claims. */
 export function coinsOf({ transaction, claimed }: Sweep): { txid: DisplayTxid; outputIndex: number }[] {
   return transaction.ins

@@ -1,4 +1,6 @@
-import type { Outpoint } from '../../../machines/onchain/claim.ts';
+import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
+import type { CommitmentBump, Outpoint } from '../../../machines/onchain/claim.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
@@ -12,12 +14,12 @@ import { type FeeEstimates, feerateOf, leastFeerate } from './fee-policy.ts';
 import { FeeSource } from './fee-source.ts';
 import { FundingPayer } from './funding-payer.ts';
 import { isUrgent } from './grouping.ts';
-import { parentFeerate } from './job.ts';
+import { parentFeerate, waitsForSplice } from './job.ts';
 import { type Round, roundOf } from './round.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
-import { type RaisedFee, type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
-import { type ChannelBump, outpointKey, type SweepRequest } from './sweep.ts';
+import { type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
+import { outpointKey, type ChannelBump, type RaisedFee, type SweepRequest } from './sweep.ts';
 import { WayChooser } from './way-chooser.ts';
 
 export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './sweep.ts';
@@ -87,7 +89,8 @@ export class Sweeper {
     this.#broadcaster = new Broadcaster(chain, logger);
     this.#alarms = new RoundAlarms(alarms);
     const isLight = (): boolean => chain.light !== undefined;
-    this.#ways = new WayChooser({ book: this.#book, broadcaster: this.#broadcaster, isLight });
+    const coinsSat = (): Sat => wallet?.reserve.availableSat() ?? 0n;
+    this.#ways = new WayChooser({ book: this.#book, broadcaster: this.#broadcaster, isLight, coinsSat });
     this.#fundings = wallet && new FundingPayer({ wallet, chain, alarms: this.#alarms, logger });
     this.#planner = new SweepPlanner({
       book: this.#book,
@@ -150,6 +153,11 @@ export class Sweeper {
     if (sweep === undefined) return undefined;
     const { txid, feeratePerKw, feeSat, firstHeight } = sweep;
     return { txid, feeratePerKw, feeSat, firstHeight };
+  }
+
+  /** Tells whether the child that stands for our commitment of this txid takes our balance from the peer's commitment. */
+  takesBalance(txid: DisplayTxid): boolean {
+    return (this.#book.takerOf(this.#planner.anchorOf(txid) ?? '')?.claimed.length ?? 0) > 1;
   }
 
   /** Whether the output is not taken for now, since that would cost more than it is worth. */
@@ -249,8 +257,7 @@ export class Sweeper {
       const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
       const child = this.#book.takerOf(key);
       if (child !== undefined) children.add(child.txid);
-      // A commitment on a splice that no block takes gains nothing, and makes that splice harder to replace.
-      const isHeldBack = bump.splice !== undefined && !child && parentFeerate(bump) < leastFeerate(estimates);
+      const isHeldBack = child === undefined && !goesAlone(bump, estimates);
       // The peer may have given the commitment all the descendants that it can have. bitcoind then takes one more child,
       // but not as part of a package (the CPFP carve-out).
       const transactions = [
@@ -294,4 +301,11 @@ export class Sweeper {
     const message = `a closed channel's transaction has ${fate} for ${blocks} blocks: ${rejection.reason}`;
     this.#alarms.raise('broadcast_rejected', channelIndex, message);
   }
+}
+
+/** Tells whether a commitment is worth offering without a child. */
+function goesAlone(bump: CommitmentBump, estimates: FeeEstimates): boolean {
+  // A commitment on a splice that no block takes gains nothing, and makes that splice harder to replace.
+  if (bump.splice !== undefined) return !waitsForSplice(bump) && parentFeerate(bump) >= leastFeerate(estimates);
+  return bump.commitment.version !== TRUC_VERSION || parentFeerate(bump) >= FLOOR_FEERATE_PER_KW;
 }

@@ -9,9 +9,10 @@ import {
   costSat,
   displacingFeerate,
   followingSat,
-  type Job,
   needsNoChild,
   obstacleBudgetSat,
+  waitsForSplice,
+  type Job,
 } from './job.ts';
 import type { SweepBook } from './sweep-book.ts';
 import { type ChannelBump, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
@@ -20,6 +21,8 @@ export interface WayChooserOptions {
   readonly book: SweepBook;
   readonly broadcaster: Pick<Broadcaster, 'rejectionOf'>;
   readonly isLight: () => boolean;
+  /** Returns what the wallet's free coins can pay in fees. */
+  readonly coinsSat: () => Sat;
 }
 
 /** The owner asks for this feerate for the commitment with this txid. */
@@ -122,7 +125,9 @@ export class WayChooser {
     // For the same price the mempool stays as it is.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
-    if (!isCheaper && !trial.isBlocked) return undefined;
+    // The peer's commitment may be the dearer one, and yet the only one that a node without coins can pay for.
+    const lacksCoins = bump.balance !== undefined && this.#options.coinsSat() < priceSat(replacing, feeratePerKw);
+    if ((!isCheaper || lacksCoins) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
     trial.wasChosen = true;
     return own;
   }

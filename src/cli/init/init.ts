@@ -197,6 +197,10 @@ function uninterrupted<Result>(write: () => Result): Result {
   }
 }
 
+const ZERO_FEE_ADVICE =
+  `With bitcoind 29 or later, consider \`zero_fee = true\` under \`[channel]\` in ${CONFIG_FILE}.\n` +
+  'New channels then never close over a feerate and are harder to pin, but need coins in the wallet for a force close.';
+
 function nextSteps({ namedDataDir }: Call, config: Config, seed: NewNode['seed']): string {
   const folder = namedDataDir === undefined ? '' : ` --datadir ${shellWord(namedDataDir)}`;
   if (seed === undefined) {
@@ -215,7 +219,8 @@ function nextSteps({ namedDataDir }: Call, config: Config, seed: NewNode['seed']
     [`  runnel${folder} doctor`]: 'checks it, from another terminal, and says what to do next',
     [`  runnel${folder} newaddress`]: 'gives an address for your first coins',
   });
-  return `Next:\n${steps}`;
+  const suggestsZeroFee = config.chain.backend === 'bitcoind' && !config.channel.zeroFee;
+  return `Next:\n${steps}${suggestsZeroFee ? `\n\n${ZERO_FEE_ADVICE}` : ''}`;
 }
 
 // The steps of `runnel init` at a terminal that concern the seed: its passphrase, and writing its words down.

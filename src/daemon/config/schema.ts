@@ -255,6 +255,9 @@ export const configSchema = z.strictObject({
   channel: z
     .strictObject({
       private: toggle.describe('Do not announce the channels that this node opens, unless `open` has --public'),
+      zeroFee: toggle.describe(
+        'Open channels with zero-fee commitments if the peer has them and bitcoind is 29 or later; a force close then needs coins, and each side can offer 114 HTLCs',
+      ),
       minDepth: integer(1, 144)
         .default(3)
         .describe('Confirmations that a channel needs before use, if a peer opened it; a large one needs at least 6'),

@@ -1,9 +1,10 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { onSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
-import { ANCHOR_SAT, commitmentFee } from '../../../machines/commitment/fees.ts';
+import { ANCHOR_SAT, commitmentFee, MAX_SHARED_ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
+import { FORMATS } from '../../../machines/commitment/formats.ts';
 import type { CommitmentSpec } from '../../../machines/commitment/spec.ts';
-import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { AuditError } from './errors.ts';
 
 /**
@@ -58,15 +59,18 @@ export function expectConserved(spec: CommitmentSpec, built: BuiltCommitment): v
 }
 
 /**
- * Returns what the opener pays for the fee and both anchors. Only the fee and missing anchors are left to the miners,
- * since an existing anchor keeps its amount.
+ * Returns what the opener pays for the fee and each side's anchor. Only the fee and missing anchors are left to the
+ * miners, since an existing anchor keeps its amount. A shared anchor takes its amount from what is too small for an output.
  */
 const costMsat = ({ feeratePerKw }: CommitmentSpec, { parameters: { format }, htlcs }: BuiltCommitment): Msat =>
-  toMsat(commitmentFee(format, feeratePerKw, htlcs.length) + 2n * ANCHOR_SAT);
+  toMsat(
+    commitmentFee(format, feeratePerKw, htlcs.length) + (FORMATS[format].anchors === 'each' ? 2n * ANCHOR_SAT : 0n),
+  );
 
 function feeMsat(spec: CommitmentSpec, built: BuiltCommitment): Msat {
-  const anchors = built.outputs.filter(({ kind }) => kind === 'local_anchor' || kind === 'remote_anchor').length;
-  return costMsat(spec, built) - BigInt(anchors) * toMsat(ANCHOR_SAT);
+  const count = (...kinds: string[]): bigint => BigInt(built.outputs.filter(({ kind }) => kinds.includes(kind)).length);
+  const sharedMsat = count('shared_anchor') * minOf(tooSmallMsat(spec, built), toMsat(MAX_SHARED_ANCHOR_SAT));
+  return costMsat(spec, built) - count('local_anchor', 'remote_anchor') * toMsat(ANCHOR_SAT) - sharedMsat;
 }
 
 /**

@@ -1,10 +1,12 @@
+import { hasNegotiated } from '../../../machines/channel/features.ts';
 /**
  * Chooses the version of an audit file. A reader of version 1 would call a file wrong that names splices or a cold
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
- * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, and version 4 for the
- * digests of onions. All other files keep version 1, so that every reader opens them.
+ * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
+ * digests of onions, and version 5 for zero-fee commitments. All other files keep version 1, so that every reader opens
+ * them.
  */
-import { hasNegotiated } from '../../../machines/channel/features.ts';
+import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
@@ -43,10 +45,18 @@ function needsVersion3(event: JournalEvent): boolean {
   );
 }
 
-const LATEST_VERSION = 4;
+/** A journal begins with one of these two events, and a channel keeps its format. */
+function needsVersion5(event: JournalEvent): boolean {
+  if (event.type === 'created') return formatOf(event.data) === 'zero_fee';
+  return event.type === 'checkpoint' && formatOf(event.snapshot.data) === 'zero_fee';
+}
+
+/** A journal that needs a later version than this shows that in its first entry. */
+const LATEST_BY_ANY_ENTRY = 4;
 
 export function versionFor(entries: readonly ChainedEntry[]): number {
-  if (entries.some(({ entry }) => hasStandIn(entry))) return LATEST_VERSION;
+  if (entries.some(({ entry }) => needsVersion5(entry.event))) return 5;
+  if (entries.some(({ entry }) => hasStandIn(entry))) return 4;
   if (entries.some(({ entry }) => needsVersion3(entry.event))) return 3;
   return entries.some(({ entry }) => needsVersion2(entry.event)) ? 2 : 1;
 }
@@ -54,8 +64,8 @@ export function versionFor(entries: readonly ChainedEntry[]): number {
 /** Returns the version for a channel's journal up to the entry `last`. It reads the newest entries first. */
 export async function versionOfJournal(store: ChannelStore, channelIndex: number, last: number): Promise<number> {
   const start = store.journalStart(channelIndex) ?? 0;
-  let version = 1;
-  for (let end = last + 1; end > start && version < LATEST_VERSION; end -= PAGE) {
+  let version = versionFor(store.journal(channelIndex, start, 1));
+  for (let end = last + 1; end > start && version < LATEST_BY_ANY_ENTRY; end -= PAGE) {
     const from = Math.max(start, end - PAGE);
     version = Math.max(version, versionFor(store.journal(channelIndex, from, end - from)));
     await letOthersWork();

@@ -59,6 +59,7 @@ export class SaleOpenings {
       pushMsat: 0n,
       announce: order?.announce ?? false,
       isZeroConf: kind === 'jit',
+      isSold: true,
       ...feerates,
     }));
     const ended = (): void => {

@@ -15,11 +15,11 @@ import { BackupError } from './errors.ts';
 export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
 
 /**
- * A backup with stream channels has version 2. Versions of Runnel that do not know such channels then ask for a later
- * one, and still read all other backups.
+ * A backup with stream channels has version 2, and one that names a channel's type has version 3. Versions of Runnel
+ * that do not know such channels then ask for a later one, and still read all other backups.
  */
-const VERSIONS = { plain: 1, withStreams: 2 } as const;
-const LATEST = VERSIONS.withStreams;
+const VERSIONS = { plain: 1, withStreams: 2, withTypes: 3 } as const;
+const LATEST = VERSIONS.withTypes;
 export const NONCE_BYTES = 24;
 export const TAG_BYTES = 16;
 /** A backup is a header, which is authenticated but not encrypted, and a part that only the seed can decrypt. */
@@ -32,13 +32,17 @@ export interface BackupOwner {
   readonly cipher: BackupCipher;
 }
 
+function versionOf({ channels, streams }: BackupContent): number {
+  if (channels.some(({ channelType }) => channelType !== undefined)) return VERSIONS.withTypes;
+  return streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
+}
+
 /**
  * Returns a backup as one line of text: `runnel-channel-backup v<version> <network> <fingerprint of the seed> <base64>`.
  * `nonce` has 24 random bytes.
  */
 export function encodeBackup(content: BackupContent, { network, cipher }: BackupOwner, nonce: Uint8Array): string {
-  const version = content.streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
-  const header = `runnel-channel-backup v${version} ${network} ${hexOf(cipher.fingerprint)}`;
+  const header = `runnel-channel-backup v${versionOf(content)} ${network} ${hexOf(cipher.fingerprint)}`;
   const sealed = cipher.seal(bytes(encodeJson(content)), nonce, bytes(header));
   return `${header} ${base64.encode(concat([nonce, sealed]))}\n`;
 }

@@ -69,6 +69,8 @@ const channel = z.strictObject({
   remoteNodeId: point,
   addresses: z.array(address).max(MAX_ADDRESSES),
   announce: z.boolean(),
+  // The field is left out for a channel with anchors.
+  channelType: bytes(1, 8).optional(),
   fundingSatoshis: amount(MAX_SAT),
   funding: z.strictObject({ txid: bytes(32), outputIndex: integer(0xffff) }),
   // The field is left out while no block holds the funding transaction.

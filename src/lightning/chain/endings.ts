@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
-import { isEndingOnChain, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
+import { isEndingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
 import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
 import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
@@ -47,6 +47,7 @@ export interface EndingsOptions {
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
   /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
   readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
+  readonly canRelayCommitment: (channel: LiveChannel) => boolean;
   readonly sweeper: Pick<Sweeper, 'update'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
@@ -93,6 +94,12 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
   stuck: {
     code: 'close_stuck',
     message: 'the closing transaction of the peer is locked or cannot be relayed, so it will not confirm',
+  },
+  unrelayable: {
+    code: 'cannot_broadcast',
+    message:
+      'its commitments have no fee, and this chain backend cannot relay them: the node cannot force close the channel, can lose its HTLCs, and accepts no new ones',
+    advice: 'run the node with bitcoind 29 or later, or close the channel while its peer is online',
   },
   fallenBehind: {
     code: 'state_lost',
@@ -207,13 +214,19 @@ export class Endings {
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
         const bump = commitmentBump(channel, mempool, upstreamExpiryOf, chain.light && height);
-        if (bump !== undefined) bumps.push(bump);
+        if (bump !== undefined) bumps.push(this.#keepingCold(channel, bump));
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
         this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
       }
     }
     return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
+  }
+
+  /** A child pays to the wallet, so it leaves alone a balance that is to go to cold storage. The wallet has its reserve then. */
+  #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
+    const isCold = each.bump.balance !== undefined && this.#options.sweepScript(channel) !== undefined;
+    return isCold ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
@@ -231,7 +244,7 @@ export class Endings {
     } = channel;
     const state = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
     const ending = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
-    const place = this.#isOrphaned(channel) ? 'orphaned' : this.#hasOnlyStuckCloses(channel) ? 'stuck' : ending;
+    const place = this.#troubleOf(channel) ?? ending;
     const isFrozen = this.#options.channels.isFrozen(index);
     const due = isFrozen ? frozen : typeof place === 'string' && !isEnded ? alarming[place] : undefined;
     const key = `channel-${index}`;
@@ -242,6 +255,13 @@ export class Endings {
         advice: due.advice,
         channelIndex: index,
       });
+  }
+
+  #troubleOf(channel: LiveChannel): 'orphaned' | 'stuck' | 'unrelayable' | undefined {
+    if (this.#isOrphaned(channel)) return 'orphaned';
+    if (this.#hasOnlyStuckCloses(channel)) return 'stuck';
+    const mayNeedCommitment = isForceable(channel.lifecycle) || channel.awaitsCommitment;
+    return mayNeedCommitment && !this.#options.canRelayCommitment(channel) ? 'unrelayable' : undefined;
   }
 
   /** Whether no signed simple close can confirm soon. A peer whose chain is ahead may lock one for a few blocks. */

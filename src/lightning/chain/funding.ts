@@ -3,6 +3,7 @@ import type { FundRequest } from '../../../machines/batch/batch.ts';
 import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
@@ -160,8 +161,11 @@ export class Funding {
   /**
    * Broadcasts a mutual close or a commitment, and again with each block until one holds it. The wallet learns of it
    * only from that block: a peer may have named any output as the funding, even one of this wallet.
+   *
+   * A zero-fee commitment is left to the sweeper, since no mempool takes it without the child that the sweeper makes.
    */
   broadcastEnding(transaction: Transaction, isSplice = false): void {
+    if (transaction.version === TRUC_VERSION) return;
     this.#endings.set(transaction.getId(), { transaction, offersLeft: MAX_OFFERS, isPayable: false, isSplice });
     this.#offer([transaction], 'warn', () => this.#forgetReplaced(transaction));
   }
@@ -237,7 +241,12 @@ export class Funding {
       isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
     );
     // A force close waits as long as its channel does, whatever the chain says to a commitment that a splice competes with.
-    const commitments = [...this.#options.channels.all()].flatMap(({ bump }) => bump?.commitment ?? []);
+    // A zero-fee commitment that pays us nothing is for the peer to broadcast.
+    const commitments = [...this.#options.channels.all()].flatMap(({ bump }) =>
+      bump === undefined || (bump.anchor === undefined && bump.commitment.version === TRUC_VERSION)
+        ? []
+        : bump.commitment,
+    );
     for (const transaction of [...payable, ...commitments])
       newest.set(transaction.ins.map(outpointOf).join(), transaction);
     this.#unconfirmed.update([...newest.values(), ...this.#options.wallet.unconfirmedTransactions()], height);

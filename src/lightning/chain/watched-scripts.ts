@@ -1,7 +1,8 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { possibleFundings } from '../../../machines/channel/ending/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
-import { p2wsh } from '../../../machines/commitment/scripts.ts';
+import { p2wsh, scriptPubkeyOf } from '../../../machines/commitment/scripts.ts';
+import { isSharedAnchor } from '../../../machines/onchain/output.ts';
 import { returnScript, streamScript } from '../../../machines/stream/script.ts';
 import type { StreamTerms } from '../../../machines/stream/terms.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -48,7 +49,10 @@ function scriptsOfChannel(data: ChannelData): Uint8Array[] {
   return [
     ...keys.map((key) => fundingOutput(local.fundingPubkey, key).scriptPubkey),
     ...possibleFundings(data).map(({ script }) => Uint8Array.from(script)),
-    ...outputs.flatMap(({ outpoint, witnessScript }) => (outpoint === undefined ? [] : [p2wsh(witnessScript)])),
+    // Nearly every block would match the script of a shared anchor, which is the same for all channels.
+    ...outputs.flatMap((row) =>
+      row.outpoint === undefined || isSharedAnchor(row) ? [] : [scriptPubkeyOf(row.witnessScript)],
+    ),
   ];
 }
 

@@ -1,4 +1,4 @@
-import type { OutputRow } from '../../../machines/onchain/output.ts';
+import { isSharedAnchor, type OutputRow } from '../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
@@ -11,4 +11,12 @@ export function unseenChildOf(row: OutputRow, history: Pick<WalletHistory, 'spen
   const { kind, spend, outpoint } = row;
   if (kind !== 'anchor' || spend !== undefined || outpoint === undefined) return undefined;
   return history.spenderOf({ txid: displayTxid(outpoint.txid), outputIndex: outpoint.outputIndex });
+}
+
+/** Returns the row as ours if the wallet's transaction has spent a shared anchor. The channel cannot tell whose that is. */
+export function withOwnChild(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
+  const { spend } = row;
+  if (!isSharedAnchor(row) || spend === undefined) return row;
+  const isOwn = unseenChildOf({ ...row, spend: undefined }, history) === displayTxid(spend.txid);
+  return isOwn ? { ...row, spend: { ...spend, by: 'us' } } : row;
 }

@@ -15,6 +15,7 @@ import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/ending/spending.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { hasEnded, isFunded, lifecycleOf, type Lifecycle } from '../../../machines/channel/lifecycle.ts';
+import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
@@ -196,7 +197,7 @@ export class LiveChannel {
 
   /**
    * Our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may not come
-   * back before the deadlines of its HTLCs.
+   * back before the deadlines of its HTLCs. A revoked one without a fee does not come back by itself at all.
    *
    * This is false until a block holds the funding. That may not exist, so a commitment that spends it is worth no fee.
    */
@@ -204,7 +205,10 @@ export class LiveChannel {
     const { lifecycle } = this.value;
     const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
     const mayBeOurs =
-      lifecycle === 'failed' || ending === 'local' || (typeof ending === 'object' && 'remote' in ending);
+      lifecycle === 'failed' ||
+      ending === 'local' ||
+      (typeof ending === 'object' && 'remote' in ending) ||
+      (ending === 'revoked' && !formatRulesOf(this.data).hasFeerate);
     const { fundingSpend, foundSplices, localSignatures } = this.data;
     const isUnspent = fundingSpend === undefined && foundSplices === undefined;
     return mayBeOurs && this.isConfirmed && isUnspent && localSignatures !== undefined;

@@ -5,6 +5,7 @@ import { balancesBeside, commitmentSpec, type Version } from '../../../machines/
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
 import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
+import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { htlcKey, type HtlcRow, type HtlcRows } from '../../../machines/htlc/htlc-table.ts';
@@ -96,7 +97,8 @@ function holderOf(output: OutputRow | undefined): 'us' | 'peer' | undefined {
  * Computes the shares from the outputs of a commitment that is not in the channel's data. The opener paid its fee (BOLT
  * 3, "Fee Calculation"), and none of its HTLCs is in doubt.
  */
-function byOutputs({ outputs, isOpener, fundingSatoshis }: ChannelData, { transaction }: FundingSpend): Settlement {
+function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement {
+  const { outputs, isOpener, fundingSatoshis } = data;
   const isSpentOn = ({ outpoint }: OutputRow): boolean =>
     outputs.some(
       ({ parent }) =>
@@ -109,7 +111,8 @@ function byOutputs({ outputs, isOpener, fundingSatoshis }: ChannelData, { transa
     (row) => row.kind !== 'anchor' && row.kind !== 'no_output' && row.spend?.by !== 'peer' && !isSpentOn(row),
   );
   const balances = Transaction.fromBuffer(transaction).outs.filter(({ value }) => value !== ANCHOR_SAT);
-  const costSat = isOpener ? fundingSatoshis - sumOf(balances.map(({ value }) => value)) : 0n;
+  const costSat =
+    isOpener && formatRulesOf(data).hasFeerate ? fundingSatoshis - sumOf(balances.map(({ value }) => value)) : 0n;
   return shares(fundingSatoshis, sumOf(ours.map(({ amountSat }) => amountSat)) + costSat);
 }
 

@@ -1,5 +1,6 @@
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isForceable } from '../../../machines/channel/lifecycle.ts';
+import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -54,6 +55,7 @@ export class FeeEstimate {
   }
 
   #tell({ index, data, lifecycle, value }: LiveChannel): void {
+    if (!formatRulesOf(data).hasFeerate) return;
     const feeratePerKw = this.#feeratePerKw;
     const [known, next] = [estimateOf(data), nextEstimate(data, feeratePerKw)];
     // A peer that is away may repeat an update_fee from the time of the higher estimate.

@@ -1,4 +1,5 @@
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
+import { formatOf, formatRulesOf, type ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
 import type { StateSums } from '../../../machines/htlc/htlc-tally.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
@@ -25,18 +26,23 @@ const CHILD_WEIGHT = 720;
 const COIN_AND_CHANGE_WEIGHT = 396;
 
 /** Returns the weight that the wallet pays for to enforce so many HTLCs of one channel. */
-const weightOf = (numHtlcs: number): number =>
-  commitmentWeight('anchors', numHtlcs) +
+const forceCloseWeight = (format: ChannelFormat, numHtlcs: number): number =>
+  commitmentWeight(format, numHtlcs) +
   CHILD_WEIGHT +
   COIN_AND_CHANGE_WEIGHT +
-  numHtlcs * htlcTransactionWeight('anchors', 'received');
+  numHtlcs * htlcTransactionWeight(format, 'received');
 
 /** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no coins. */
 const LEAST_OUTPUT_MSAT: Msat = 354_000n;
 
-const CHANNEL_WEIGHT = weightOf(0);
+/** These are the weights for a channel that is not known yet. No format needs more. */
+const CHANNEL_WEIGHT = forceCloseWeight('anchors', 0);
+const RECEIVED_WEIGHT = receivedWeight('anchors');
+
 /** A received HTLC counts twice, since it may be forwarded. The owner's own payments lose nothing by waiting. */
-const RECEIVED_WEIGHT = 2 * (weightOf(1) - weightOf(0));
+function receivedWeight(format: ChannelFormat): number {
+  return 2 * (forceCloseWeight(format, 1) - forceCloseWeight(format, 0));
+}
 
 export interface FeeReserveOptions {
   readonly channels: Pick<ChannelManager, 'all'>;
@@ -104,7 +110,7 @@ export class FeeReserve {
   /** Returns the fees for a force close of this channel, and the HTLCs that depend on them. */
   forceClose(channel: LiveChannel): { readonly feeSat: Sat; readonly htlcs: readonly HtlcDetails[] } {
     const htlcs = [...channel.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(channel, htlc));
-    return { feeSat: feeOf(weightOf(htlcs.length), this.#feeratePerKw), htlcs };
+    return { feeSat: feeOf(forceCloseWeight(formatOf(channel.data), htlcs.length), this.#feeratePerKw), htlcs };
   }
 
   /** Returns the largest further payment up to `wantedMsat` that the coins could enforce, or the node takes without them. */
@@ -140,7 +146,7 @@ export class FeeReserve {
       if (details.direction === 'offered' || !hasOutput(channel, details)) continue;
       if (!isFailed && (details.id <= htlc.id || removal !== undefined)) continue;
       others.amountMsat -= details.amountMsat;
-      others.weight -= RECEIVED_WEIGHT;
+      others.weight -= receivedWeight(formatOf(channel.data));
     }
     const first = plus(all, others);
     if (this.#covers(first)) return 'backed';
@@ -166,7 +172,9 @@ export class FeeReserve {
     const effect = isMild
       ? `the node takes at most ${this.maxUnbackedSat} sat at a time, and could lose a payment that stays in flight`
       : 'a channel that has to be closed may not get into a block in time, and the node refuses HTLCs that its coins could not claim';
-    alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}`, isMild });
+    const hasZeroFee = [...channels.all()].some(({ data }) => !formatRulesOf(data).hasFeerate);
+    const more = hasZeroFee ? '; without coins it cannot force close a channel with zero-fee commitments' : '';
+    alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
   }
 
   #covers(inFlight: InFlight): boolean {
@@ -184,14 +192,15 @@ export class FeeReserve {
       if (htlcs.size === 0 || index === exceptChannelIndex) continue;
       // The rows of HTLCs stay as they were when a block took the commitment. From then on the outputs tell what is open.
       const sums = data.fundingSpend === undefined ? htlcSums(data, htlcs, 'local') : data.outputs.flatMap(sumsOf);
+      const format = formatOf(data);
       let hasOutputs = false;
       for (const { direction, count, dustCount, amountMsat, dustMsat } of sums) {
         hasOutputs ||= count > dustCount;
         if (direction === 'offered') continue;
         all.amountMsat += amountMsat - dustMsat;
-        all.weight += (count - dustCount) * RECEIVED_WEIGHT;
+        all.weight += (count - dustCount) * receivedWeight(format);
       }
-      if (hasOutputs) all.weight += CHANNEL_WEIGHT;
+      if (hasOutputs) all.weight += forceCloseWeight(format, 0);
     }
     return all;
   }

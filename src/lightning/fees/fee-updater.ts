@@ -1,5 +1,6 @@
 import { namesClosingFee } from '../../../machines/channel/closing/rules.ts';
 import { isForceable, isOpen } from '../../../machines/channel/lifecycle.ts';
+import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { highestProposal } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
@@ -57,7 +58,7 @@ export class FeeUpdater {
       const floor = await chain.floorFeeratePerKw();
       for (const channel of paid) {
         const { data } = channel;
-        if (data.isOpener)
+        if (data.isOpener && formatRulesOf(data).hasFeerate)
           this.#updateCommitment(channel, commitmentFeerateAt(commitment ?? data.feeratePerKw, floor), height);
         this.#updateClosing(channel, closing ?? Math.max(data.closing.feeratePerKw, floor), height);
       }

@@ -6,6 +6,7 @@ import {
   featureBits,
   FEATURES,
 } from '../../../protocols/wire/features.ts';
+import { relaysZeroFee, type RelayOptions } from '../chain/zero-fee-relay.ts';
 import type { LightningOptions } from '../options.ts';
 
 /**
@@ -46,16 +47,17 @@ export const initFeatures = encodeFeatures(spoken);
 /** The features in `node_announcement`: those of `init`, and keysend (bLIP 3). */
 export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 
-/** Adds and removes the features that depend on the owner's settings. */
+/** Adds and removes the features that depend on the owner's settings and on the chain backend. */
 export function asChosen(
   features: Uint8Array,
-  options: Pick<LightningOptions, 'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding'>,
+  options: Pick<LightningOptions, 'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding'> & RelayOptions,
 ): Uint8Array {
   const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
   const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
   // bLIP 50, "Lightning Feature Bit": only providers set this bit.
   if (options.isProvider === true) bits.push(FEATURES.option_supports_lsps.bit + 1);
   if (options.dualFunding === true) bits.push(FEATURES.option_dual_fund.bit + 1);
+  if (relaysZeroFee(options)) bits.push(FEATURES.zero_fee_commitments.bit + 1);
   return encodeFeatureBits(bits);
 }
 

@@ -44,10 +44,12 @@ import {
 } from './threats.ts';
 
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
+const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
 
 export interface RiskParts {
   readonly channels: Channels;
   readonly reserve: Pick<FeeReserve, 'backing' | 'isShort' | 'maxUnbackedSat'>;
+  readonly canRelay?: Conditions['canRelay'];
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: Slots['purchases']['stakes'];
@@ -103,6 +105,7 @@ export class RiskAccount {
   mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
     const { reserve } = this.#parts;
     const { id, amountMsat } = htlc;
+    if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
     if (exceedsSpliceExposure(channel, htlc, reserve.maxUnbackedSat))
       return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
     const backing = reserve.backing(channel, htlc, isForward);
@@ -125,6 +128,7 @@ export class RiskAccount {
 
   /** Returns the largest HTLC above dust that the limits on the sum let the node accept over a channel now. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
+    if (this.#parts.canRelay?.(data) === false) return 0n;
     // A node without coins has a limit of its own on such HTLCs, which is lower by default.
     if (partOfHtlc(data, MAX_MSAT, this.#conditions(false)) === 'htlcs') return MAX_MSAT;
     const conditions = this.#conditions();
@@ -139,6 +143,7 @@ export class RiskAccount {
   /** Tells whether a forward may leave over this channel. `asked` lists the others that are on their way to a channel. */
   mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean {
     const { amountMsat } = outgoing;
+    if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
     if (this.#isOrdinary(channel, amountMsat)) return true;
     const leaving = { ...outgoing, channelIndex: channel.index };
     const added = [leaving, ...asked()].filter((each) => {
@@ -246,7 +251,8 @@ export class RiskAccount {
   }
 
   #conditions(isReserveShort: boolean = this.#parts.reserve.isShort()): Conditions {
-    return { height: this.#parts.blockHeight(), policy: this.#options.channelPolicy, isReserveShort };
+    const { blockHeight, canRelay } = this.#parts;
+    return { height: blockHeight(), policy: this.#options.channelPolicy, isReserveShort, canRelay };
   }
 
   #refuse(amountMsat: Msat, reason: string, what: string = 'an HTLC'): false {

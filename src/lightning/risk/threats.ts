@@ -12,7 +12,7 @@ import { dustLimitMsat, dustSide } from './dust.ts';
  * - `fundings` depends on a funding that may never confirm, or too late.
  * - `dust` is in HTLCs without an output, which a force close gives to the miners.
  * - `splices` is in HTLCs of a channel whose commitment a pinned splice can keep out of the blocks.
- * - `unbacked` is in HTLCs whose claims the wallet's coins could not pay for.
+ * - `unbacked` is in HTLCs whose claims the wallet's coins could not pay for, or whose commitment the backend cannot relay.
  * - `purchases` was paid for channels that have not confirmed.
  * - `htlcs` is in all other HTLCs. Only pinning, replacement cycling or a fee spike takes these, and no limit counts them.
  */
@@ -25,6 +25,8 @@ export interface Conditions {
   readonly policy: ChannelPolicy;
   /** The coins could not pay for the claims of all HTLCs. */
   readonly isReserveShort: boolean;
+  /** See `canRelayCommitment` (default: it can). */
+  readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
   /** The channel with this index counts as being spliced, or as not, whatever its row says. */
   readonly assumed?: { readonly channelIndex: number; readonly isSplicing: boolean };
 }
@@ -54,7 +56,8 @@ function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   const { assumed } = conditions;
   const isSplicing = assumed?.channelIndex === data.channelIndex ? assumed.isSplicing : awaitsSplice(data);
   if (isSplicing && data.fundingSpend === undefined) return 'splices';
-  return conditions.isReserveShort ? 'unbacked' : 'htlcs';
+  const isStranded = data.fundingSpend === undefined && conditions.canRelay?.(data) === false;
+  return conditions.isReserveShort || isStranded ? 'unbacked' : 'htlcs';
 }
 
 export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Conditions): RiskPart {

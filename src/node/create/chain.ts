@@ -16,6 +16,7 @@ import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
+import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
 import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
@@ -85,6 +86,7 @@ export function createChain(
       streamClaims: () => streams.claims(),
       penaltyScript: (channel) => penaltyScript(wallet, channel),
       sweepScript: (channel) => coldPayout({ wallet, channels }, channel),
+      canRelayCommitment: ({ data }) => canRelayCommitment(options, data),
       sweeper,
       alarms,
       logger,

@@ -3,6 +3,7 @@ import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts'
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
 import type {
   ChainParts,
   ChannelParts,
@@ -14,6 +15,7 @@ import type {
 import type { StorageError } from '../../common/storage/database.ts';
 import { Backups } from '../../lightning/backup/backups.ts';
 import { Waking } from '../../lightning/chain/waking.ts';
+import { relaysZeroFee } from '../../lightning/chain/zero-fee-relay.ts';
 import { localChannels } from '../../lightning/channels/local-channels.ts';
 import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
@@ -65,7 +67,10 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     logger,
     store,
-    features: asChosen(initFeatures, options),
+    // The chain backend tells its version only after the node is made.
+    get features() {
+      return asChosen(initFeatures, options);
+    },
     chainHash,
     ...(peerTiming && { timing: peerTiming }),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
@@ -143,12 +148,17 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       peers,
       needsChange: ({ amountSat, fundingFeeratePerKw: feeratePerKw }) =>
         funding.needsChange({ amountSat, feeratePerKw, script: p2wsh(new Uint8Array()) }),
+      isZeroFeeWith: (nodeId) =>
+        options.opensZeroFee === true &&
+        relaysZeroFee(options) &&
+        hasFeature(peers.features(nodeId), 'zero_fee_commitments'),
       fund: (requests) => funding.fund(requests),
     }),
     accepter: new ChannelAccepter({
       ...opening,
       isJit: earlier.isJit,
       fundsTogether: (nodeId) => peers.fundsTogether(nodeId),
+      takesZeroFee: () => relaysZeroFee(options),
       risk: earlier.risk,
       zeroConfPeers: options.zeroConfPeers ?? [],
       send: (nodeId, messages) => peers.send(nodeId, messages),

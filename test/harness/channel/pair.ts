@@ -14,7 +14,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent, FundingDepth } from '../../../machines/channel/events.ts';
 import { channelIdOfBasepoints } from '../../../machines/channel/opening/channel-id.ts';
-import { variedType } from '../../../machines/channel/opening/channel-type.ts';
+import { variedType, type ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
@@ -38,6 +38,7 @@ export interface PairOptions {
   readonly fundingSatoshis?: bigint;
   readonly feeratePerKw?: number;
   readonly announce?: boolean;
+  readonly format?: ChannelFormat | undefined;
   /** Both sides use the channel before its funding confirms. */
   readonly isZeroConf?: boolean | undefined;
   /** The channel is dual-funded, and Bob adds this amount to Alice's `fundingSatoshis`. */
@@ -93,6 +94,7 @@ export class Party {
           : channelIdOfBasepoints(signerOf('alice').channel(0).publicKeys.revocationBasepoint),
       fundingSatoshis,
       features: this.#options.features,
+      ...variedType([], this.#options.format),
       ...(this.#options.isZeroConf === true && zeroConfTerms(this.name, this.#options)),
       announce: announce && this.name === 'alice',
       feeratePerKw,
@@ -194,9 +196,9 @@ export class Party {
   }
 }
 
-const zeroConfTerms = (name: string, { features = [] }: PairOptions) =>
+const zeroConfTerms = (name: string, { features = [], format }: PairOptions) =>
   ({
-    ...variedType(['option_zeroconf']),
+    ...variedType(['option_zeroconf'], format),
     features: [...features, 'option_scid_alias', 'option_zeroconf'],
     isZeroConf: true,
     localAlias: name === 'alice' ? 2n ** 64n - 1n : 2n ** 64n - 2n,

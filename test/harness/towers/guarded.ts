@@ -24,9 +24,10 @@ export class Guarded {
     this.attic = attic;
   }
 
-  static async open(seed: string, irrevocableDepth?: number): Promise<Guarded> {
+  static async open(seed: string, irrevocableDepth?: number, zeroFee = false): Promise<Guarded> {
     const mesh = await Mesh.create({
       seed,
+      zeroFee,
       nodes: ['mallory', 'bob'],
       policyOf: () => ({ toSelfDelay: TO_SELF_DELAY }),
     });

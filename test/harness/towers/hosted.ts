@@ -38,8 +38,8 @@ export class Hosted {
   }
 
   /** bob has not added the tower yet. */
-  static async open(seed: string): Promise<Hosted> {
-    return new Hosted(await Guarded.open(seed));
+  static async open(seed: string, zeroFee = false): Promise<Hosted> {
+    return new Hosted(await Guarded.open(seed, undefined, zeroFee));
   }
 
   static async watched(seed: string, updates?: number): Promise<Hosted> {

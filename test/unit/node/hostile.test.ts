@@ -71,17 +71,17 @@ describe('a peer', () => {
     await expectWell(lone);
   });
 
-  it.each([
-    ['option_simple_taproot', { channelType: encodeFeatureBits([80]), nextLocalNonce: new Uint8Array(66) }],
-    ['zero_fee_commitments', { channelType: encodeFeatureBits([40]) }],
-  ])('hears that the node lacks %s, and stays connected', async (name, changes) => {
-    const lone = await started('eclair');
-    const answers = await lone.say('eclair', openChannel(changes));
-    expect(answers.map((answer) => answer.type === 'error' && toString(answer.data))).toEqual([
-      expect.stringContaining(`does not support the channel_type ${name}`),
-    ]);
-    expect(lone.isLinked('eclair')).toBe(true);
-  });
+  it.each([['option_simple_taproot', { channelType: encodeFeatureBits([80]), nextLocalNonce: new Uint8Array(66) }]])(
+    'hears that the node lacks %s, and stays connected',
+    async (name, changes) => {
+      const lone = await started('eclair');
+      const answers = await lone.say('eclair', openChannel(changes));
+      expect(answers.map((answer) => answer.type === 'error' && toString(answer.data))).toEqual([
+        expect.stringContaining(`does not support the channel_type ${name}`),
+      ]);
+      expect(lone.isLinked('eclair')).toBe(true);
+    },
+  );
 
   it('hears why its opening is refused, and stays connected', async () => {
     const lone = await started('mallory');

@@ -8,7 +8,7 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { hereOf, pendingOf } from '../closing/pending-api.ts';
-import type { PendingOutput } from '../closing/pending-view.ts';
+import type { PendingChannel, PendingOutput } from '../closing/pending-view.ts';
 import { shownLive } from './shown-channel.ts';
 
 type ChannelBalances = Output<'balance'>['channels'];
@@ -31,13 +31,14 @@ export function channelBalances(node: ApiNode): ChannelBalances {
     const splicingMsat = splicingOf(node, channel);
     if (isEndingOnChain(channel.lifecycle)) {
       if (isCloseInWallet(node, channel)) continue;
-      const { outputs, totals } = pendingOf(node, shownLive(node, channel), here).view;
+      const { outputs, totals, closing } = pendingOf(node, shownLive(node, channel), here).view;
       total.closingMsat += toMsat(totals.limboSat) + splicingMsat;
       for (const output of outputs.filter(({ account }) => account === 'limbo')) {
         const amountMsat = toMsat(output.amountSat);
         const contested = contestedIn(output);
-        if (contested !== undefined || isInWallet(channel, output)) total.closingMsat -= amountMsat;
-        if (contested !== undefined && !isInWallet(channel, output)) total[contested] += amountMsat;
+        const isCounted = isInWallet(node, channel, closing, output);
+        if (contested !== undefined || isCounted) total.closingMsat -= amountMsat;
+        if (contested !== undefined && !isCounted) total[contested] += amountMsat;
       }
       continue;
     }
@@ -85,7 +86,15 @@ function contestedIn({ isContested, htlc }: PendingOutput): 'offeredHtlcsMsat' |
 
 /**
  * Whether our transaction that takes the output waits for a block and the wallet already counts its money. An HTLC
- * transaction brings the wallet nothing yet.
+ * transaction brings the wallet nothing yet. Nor does the child of a waiting commitment, unless it takes our balance.
  */
-const isInWallet = ({ data }: LiveChannel, { kind, transaction }: PendingOutput): boolean =>
-  transaction !== undefined && (kind !== 'htlc' || data.ending?.owner !== 'local');
+function isInWallet(
+  { sweeper }: ApiNode,
+  { data }: LiveChannel,
+  closing: PendingChannel['closing'],
+  { kind, transaction }: PendingOutput,
+): boolean {
+  if (closing?.kind === 'local' && closing.confirmations === 0 && closing.txid !== undefined)
+    return kind === 'to_local' && sweeper.takesBalance(closing.txid);
+  return transaction !== undefined && (kind !== 'htlc' || data.ending?.owner !== 'local');
+}

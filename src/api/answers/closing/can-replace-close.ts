@@ -1,4 +1,5 @@
 import { isStuck, leadingClose } from '../../../../machines/channel/simple-close/closes.ts';
+import { ownersAnchor } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownCommitment } from './pending-api.ts';
@@ -15,5 +16,6 @@ export function canReplaceClose(
   if (waitingClose === undefined) return false;
   const leading = leadingClose(data);
   if (wallet.isPaidBy(waitingClose.transaction) && !(leading && isStuck(data, leading, height))) return false;
-  return ownCommitment(channel)?.outputs.some(({ kind }) => kind === 'local_anchor') === true;
+  const own = ownCommitment(channel);
+  return own !== undefined && ownersAnchor(own) !== undefined;
 }

@@ -126,7 +126,7 @@ async function closeTogether(
   const feerate = feeratePerKw ?? (await closingFeerate(chain, channel.data));
   await askToClose(node, channel, { scriptpubkey, feeratePerKw: feerate, isChosen: feeratePerKw !== undefined });
   const own = channel.value.connection === 'offline' ? ownCommitment(channel) : undefined;
-  return { ...summaryOf(node, shownLive(node, channel)), ...(own && { ifForced: forcedCost(channel, own) }) };
+  return { ...summaryOf(node, shownLive(node, channel)), ...(own && { ifForced: forcedCost(node, channel, own) }) };
 }
 
 /**

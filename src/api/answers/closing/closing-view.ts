@@ -9,7 +9,7 @@ import { onSpentFunding } from '../../../../machines/channel/ending/found-splice
 import { isOwnRevoked, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-close/closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
-import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
+import { ownersAnchor, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
@@ -88,7 +88,7 @@ export function closingOf(subject: PendingSubject, here: Here): Closing | undefi
   const isWaiting = confirmedAt === undefined;
   const transaction = closingTransaction(subject);
   const txid = transaction?.getId() ?? (data.ending && displayTxid(data.ending.txid));
-  const anchor = own?.outputs.find((output) => output.kind === 'local_anchor');
+  const anchor = own && ownersAnchor(own);
   const isOurs = isWaiting && kind === 'local';
   const sweep = isOurs && own && anchor ? sweepOf({ txid: own.txid, outputIndex: anchor.index }) : undefined;
   const feeSat = transaction && onSpentFunding(data).fundingSatoshis - paidBy(transaction);

@@ -1,9 +1,13 @@
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import { lifecycleOf, takesUpdates } from '../../../../machines/channel/lifecycle.ts';
-import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
-import { buildCommitment, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
-import { openerCost } from '../../../../machines/commitment/fees.ts';
+import {
+  buildCommitment,
+  ownersAnchor,
+  type BuiltCommitment,
+} from '../../../../machines/commitment/commitment-transaction.ts';
+import { commitmentWeight, feeOfWeight, openerCost } from '../../../../machines/commitment/fees.ts';
+import { FORMATS } from '../../../../machines/commitment/formats.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -11,6 +15,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
+import { withOwnChild } from '../../../lightning/channels/anchor-child.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { NodeApi, Output } from '../../contract.ts';
@@ -34,6 +39,8 @@ type Deadline = Pending['deadlines'][number];
 const NEAR_BLOCKS = 24;
 /** The number of journal entries that are searched for the channel's last change of state. */
 const JOURNAL_SEARCH = 500;
+/** The weight of a child that spends a shared anchor and one coin, and has change. */
+const SHARED_ANCHOR_CHILD_WEIGHT = 604;
 
 /** The API's view of everything that waits for the chain. */
 export function pendingApi(node: ApiNode): Pick<NodeApi, 'pending'> {
@@ -144,8 +151,10 @@ const allOutputs = (node: OwnChannels): OutputRow[] => [
 ];
 
 export function subjectOf(node: EndingParts, { snapshot, htlcs, live, error }: ShownChannel): PendingSubject {
+  const { data } = snapshot;
+  const outputs = data.outputs?.map((row) => withOwnChild(row, node.wallet.history));
   return {
-    snapshot,
+    snapshot: { ...snapshot, data: { ...data, outputs } },
     htlcs,
     own: live && ownCommitment(live),
     isInDoubt: live !== undefined && node.doubts.stateOf(live) !== 'trusted',
@@ -167,11 +176,18 @@ export function ownCommitment({ data, htlcs, keys }: LiveChannel): BuiltCommitme
 
 /**
  * The cost of a forced close: the blocks for which our money must wait, and our fee for the commitment with its
- * anchors.
+ * anchors. Whoever broadcasts a zero-fee commitment pays for it and for its child, at the node's estimate.
  */
-export function forcedCost({ data }: LiveChannel, own: BuiltCommitment): { delayBlocks: number; feeSat: Sat } {
-  const feeSat = data.isOpener ? openerCost(formatOf(data), data.feeratePerKw, own.htlcs.length) : 0n;
-  return { delayBlocks: own.parameters.toSelfDelay, feeSat };
+export function forcedCost(
+  node: Pick<ApiNode, 'feeEstimate'>,
+  { data }: LiveChannel,
+  own: BuiltCommitment,
+): { delayBlocks: number; feeSat: Sat } {
+  const { format, toSelfDelay: delayBlocks } = own.parameters;
+  if (FORMATS[format].hasFeerate)
+    return { delayBlocks, feeSat: data.isOpener ? openerCost(format, data.feeratePerKw, own.htlcs.length) : 0n };
+  const weight = commitmentWeight(format, own.htlcs.length) + SHARED_ANCHOR_CHILD_WEIGHT;
+  return { delayBlocks, feeSat: ownersAnchor(own) ? feeOfWeight(node.feeEstimate.feeratePerKw, weight) : 0n };
 }
 
 /** The HTLCs that expire soon, of a channel that is not on chain yet. */

@@ -1,5 +1,11 @@
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
-import type { Depths, OutputHtlc, OutputKind, OutputRow } from '../../../../machines/onchain/output.ts';
+import {
+  isSharedAnchor,
+  type Depths,
+  type OutputHtlc,
+  type OutputKind,
+  type OutputRow,
+} from '../../../../machines/onchain/output.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import type { SweepStatus } from '../../../bitcoin/sweep/sweeper.ts';
@@ -100,7 +106,8 @@ export const chartOf: Readonly<Record<OutputKind, PendingOutput['chart']>> = {
 };
 
 /** Describes an output. */
-export function whatOf({ kind, htlc }: OutputRow): string {
+export function whatOf(row: OutputRow): string {
+  const { kind, htlc } = row;
   const name = htlc === undefined ? 'an HTLC' : nameOf(htlc);
   switch (kind) {
     case 'to_local':
@@ -109,7 +116,7 @@ export function whatOf({ kind, htlc }: OutputRow): string {
     case 'second_stage':
       return `${name}, collected from our commitment`;
     case 'anchor':
-      return 'our anchor';
+      return isSharedAnchor(row) ? 'the shared anchor' : 'our anchor';
     case 'htlc':
       return name;
     case 'no_output':
@@ -257,6 +264,7 @@ function outcome(scene: Scene): string {
       if (row.kind === 'revoked_htlc' && child !== undefined) {
         return "the cheater's HTLC transaction spent it, and we take its output";
       }
+      if (isSharedAnchor(row)) return 'the peer or somebody else took it';
       if (row.kind !== 'htlc') return 'the peer took it';
       if (row.htlc?.direction === 'received') return 'the peer took it back after its expiry';
       return row.paymentPreimage === undefined ? 'the peer took it' : 'the peer took it with the preimage';

@@ -1,5 +1,5 @@
 /** Plays a cheat, and checks that the victim has the whole channel and that nobody else's balance has moved. */
-import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
+import { isAnchorOutput } from '../../../../machines/commitment/scripts.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { takeSnapshot, type NodeSnapshot } from '../snapshot.ts';
@@ -54,7 +54,7 @@ export function cheatReport(
     else compare(`${node.name}'s wallet, in sat,`, node.onchainSat, earlier.onchainSat);
   }
   const feesSat = sumOf(sweeps.map(({ feeSat = 0n }) => feeSat));
-  const balancesSat = sumOf(commitment.outs.map(({ value }) => value).filter((value) => value !== ANCHOR_SAT));
+  const balancesSat = sumOf(commitment.outs.filter((output) => !isAnchorOutput(output)).map(({ value }) => value));
   const penalties = sweeps.filter(({ txid, byTower }) => byTower === true && breach.penaltyTxids.includes(txid));
   const takenSat = sumOf(penalties.map(({ inSat, feeSat = 0n }) => inSat + feeSat));
   compare(`the gain of ${victim}'s wallet with all fees, in sat,`, gainedSat + feesSat, balancesSat);

@@ -64,7 +64,7 @@ export const commitmentOf = (
     { owner: 'miners', amount: exactSat(commitment.feeSat), note: `fee, out of ${openerOf(end)}'s balance` },
     {
       owner: 'anchors',
-      amount: exact(sumOfKind(commitment, 'local_anchor', 'remote_anchor')),
+      amount: exact(sumOfKind(commitment, 'local_anchor', 'remote_anchor', 'shared_anchor')),
       note: `for raising the fee; ${openerOf(end)} pays them too`,
     },
   ],

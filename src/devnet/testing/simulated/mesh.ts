@@ -30,6 +30,8 @@ export interface MeshOptions {
   readonly policyOf?: (name: string) => Partial<ChannelPolicy>;
   /** No node offers option_simple_close. */
   readonly legacyClose?: boolean;
+  /** All nodes open channels with zero-fee commitments. */
+  readonly zeroFee?: boolean;
   /** All nodes have these rules for stream channels in place of regtest's. */
   readonly streamMargins?: Partial<StreamMargins>;
   /** Each node takes zero-conf channels from the nodes that are named for it. */
@@ -149,6 +151,7 @@ export class Mesh {
       mesh.named(name).zeroConfPeers = trusted.map((peer) => mesh.named(peer).nodeId);
     for (const node of mesh.nodes) {
       node.legacyClose = options.legacyClose === true;
+      node.opensZeroFee = options.zeroFee === true;
       node.isFullNode = options.fullNodes?.includes(node.name) === true;
       node.start();
     }

@@ -62,6 +62,8 @@ export class MeshNode extends MeshProgram<Node> {
   towerMinGainSat = 0n;
   /** The next process does not offer option_simple_close. */
   legacyClose = false;
+  /** The next process opens channels with zero-fee commitments. */
+  opensZeroFee = false;
   /** Decides for each message that leaves whether it is lost. */
   loses: (type: string, to: NodeId) => boolean = () => false;
   readonly #world: MeshWorld;
@@ -162,6 +164,7 @@ export class MeshNode extends MeshProgram<Node> {
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
       zeroConfPeers: this.zeroConfPeers,
       legacyClose: this.legacyClose,
+      opensZeroFee: this.opensZeroFee,
       streamMargins: this.#world.streamMargins,
       forwardingPolicy: { ...MESH_FORWARDING, ...this.forwarding },
       feeUpdateRate: MESH_FEE_UPDATE_RATE,

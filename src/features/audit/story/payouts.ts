@@ -1,12 +1,12 @@
-/** Reads off the transaction that ended a channel who gets each of its satoshis. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { onSpentFunding, readTransaction } from '../../../../machines/channel/ending/found-splices.ts';
 import { isMutualClose } from '../../../../machines/channel/ending/spending.ts';
 import { isOwnRevoked } from '../../../../machines/channel/lifecycle.ts';
-import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
-import { anchorScript, p2wsh } from '../../../../machines/commitment/scripts.ts';
+/** Reads off the transaction that ended a channel who gets each of its satoshis. */
+import { formatRulesOf } from '../../../../machines/channel/opening/channel-type.ts';
+import { anchorScript, isAnchorOutput, p2wsh, SHARED_ANCHOR_SCRIPT } from '../../../../machines/commitment/scripts.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { OutputHtlc, OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
@@ -37,7 +37,7 @@ export function endingOf(data: ChannelData): Ending | undefined {
   if (outputs.some(({ kind }) => kind === 'revoked_to_local' || kind === 'revoked_htlc')) return 'revoked';
   // Anybody can invent a secret. If the commitment pays more than this node, the secret must open some of that.
   const { outs } = Transaction.fromBuffer(fundingSpend.transaction);
-  return outs.filter(({ value }) => value !== ANCHOR_SAT).length > 1 ? 'peers' : 'revoked';
+  return outs.filter((output) => !isAnchorOutput(output)).length > 1 ? 'peers' : 'revoked';
 }
 
 /** Names each reason for which somebody gets an amount. */
@@ -60,6 +60,7 @@ export const REASONS = {
   sweepFees: 'sweep fees, from this node',
   nodesAnchor: "this node's, to raise the fee",
   peersAnchor: "the peer's, to raise the fee",
+  sharedAnchor: 'shared, to pay the fee',
   other: 'not in the journal',
 } as const;
 
@@ -91,7 +92,10 @@ export function payoutsOf(channel: ChannelData): Payout[] {
     .map(({ htlc, amountSat }): Payout => ({ party: 'miners', reason: 'dust', amountMsat: toMsat(amountSat), htlc }));
   const feeMsat = toMsat(fundingSatoshis) - sumOf([...paid, ...dust].map(({ amountMsat }) => amountMsat));
   const fee: Payout = { party: 'miners', reason: feeReason(data, ending, paid), amountMsat: feeMsat };
-  return [...paid, fee, ...dust].filter(({ amountMsat }) => amountMsat > 0n);
+  // A shared anchor holds a part of the dust, which must not count twice.
+  const withoutDust = (each: Payout): Payout =>
+    each.reason === 'sharedAnchor' && feeMsat < 0n ? { ...each, amountMsat: each.amountMsat + feeMsat } : each;
+  return [...paid.map(withoutDust), fee, ...dust].filter(({ amountMsat }) => amountMsat > 0n);
 }
 
 /** Names who paid the fee of the close, if one side paid all of it. */
@@ -104,6 +108,7 @@ function feeReason(data: ChannelData, ending: Ending | undefined, paid: readonly
     const hasNodePaid = lacks('node', toLocalMsat);
     return hasNodePaid === lacks('peer', toRemoteMsat) ? 'fee' : hasNodePaid ? 'nodesFee' : 'peersFee';
   }
+  if (!formatRulesOf(data).hasFeerate) return 'fee';
   // BOLT 3, "Fee Payment": the opener pays for a commitment. But a balance below the dust limit goes to the miners too.
   const otherMsat = isOpener ? toRemoteMsat : toLocalMsat;
   if (otherMsat > 0n && otherMsat < toMsat(maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis))) return 'fee';
@@ -132,6 +137,7 @@ function commitmentHolders(data: ChannelData, transaction: Transaction, ending: 
   const reason = ending === 'ownRevoked' ? 'forfeited' : confirmedCommitment(data) ? 'balance' : 'rest';
   const unwatched: Holder = ending === 'revoked' ? { party: 'unknown', reason: 'other' } : { party: 'peer', reason };
   return transaction.outs.map(({ script }, outputIndex) => {
+    if (equals(script, SHARED_ANCHOR_SCRIPT)) return { party: 'anchors', reason: 'sharedAnchor' };
     const anchor = anchors.findIndex((each) => equals(each, script));
     if (anchor !== -1) return { party: 'anchors', reason: anchor === 0 ? 'nodesAnchor' : 'peersAnchor' };
     const key = keyOf({ txid, outputIndex });

@@ -32,6 +32,8 @@ export interface ChannelAccepterOptions {
   readonly zeroConfPeers: readonly NodeId[];
   /** Tells whether a just-in-time invoice waits for this channel, which is then used before it confirms too. */
   readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
+  /** Tells whether a peer may open a channel with zero-fee commitments (default: no). */
+  readonly takesZeroFee?: () => boolean;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
   readonly blockHeight: () => number;
   /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
@@ -81,7 +83,7 @@ export class ChannelAccepter {
     const refusal = isOverRisk
       ? OVER_RISK
       : (this.#protocolRefusal(nodeId, received) ??
-        typeRefusal(message, isTrusted) ??
+        typeRefusal(message, isTrusted, this.#options.takesZeroFee?.() === true) ??
         this.#refusal(nodeId, temporaryChannelId, turn));
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
@@ -102,7 +104,8 @@ export class ChannelAccepter {
       announce: false,
       ...withEstimate(this.#options.feeEstimate()),
       feeratePerKw: message.feeratePerKw,
-      openingFeeratePerKw: message.feeratePerKw,
+      // A close begins with this feerate, and a zero-fee channel names none.
+      openingFeeratePerKw: message.feeratePerKw || this.#options.feeEstimate(),
       shutdownScript: newScript(),
     });
     const cancelTimer = clock.setTimer(OPENING_TIMEOUT_MS, () => {

@@ -33,11 +33,13 @@ export interface OpenRequest {
   readonly isZeroConf?: boolean;
   /** The channel is opened by the second protocol, so the peer may add money. `open` decides this. */
   readonly isDualFunded?: boolean;
+  /** The peer has bought the channel. It may have no coins, so its commitments must pay a fee of their own. */
+  readonly isSold?: boolean;
   /** The peer is told that a mutual close may pay us to this script only. */
   readonly closeTo?: Uint8Array;
   /** The feerate of the funding transaction. Channels that are opened together have the same. */
   readonly fundingFeeratePerKw: number;
-  /** The feerate of the commitment transactions. */
+  /** The feerate of the commitment transactions, if their format has one. */
   readonly feeratePerKw: number;
 }
 
@@ -52,6 +54,8 @@ export interface ChannelOpenerOptions {
   readonly peers: Pick<PeerManager, 'isUp' | 'canFundTogether' | 'fundsTogether' | 'renegotiate'>;
   /** Tells whether the wallet can pay for the channel only with change that waits for a block. */
   readonly needsChange: (request: OpenRequest) => boolean;
+  /** Tells whether a new channel with this peer is to have zero-fee commitments (default: no). */
+  readonly isZeroFeeWith?: (nodeId: NodeId) => boolean;
   /** Has the wallet make one transaction for these channels, by their index. Each gets the result in a later turn. */
   readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
   /** A new script of the wallet, to which the channel pays at its end. */
@@ -190,6 +194,7 @@ export class ChannelOpener {
     const { nodeId, amountSat, announce, closeTo, feeratePerKw, fundingFeeratePerKw } = request;
     const { channels, randomBytes, chainHash, newScript, blockHeight } = this.#options;
     const estimated = withEstimate(this.#options.feeEstimate());
+    const isZeroFee = request.isSold !== true && this.#options.isZeroFeeWith?.(nodeId) === true;
     return channels.create({
       isOpener: true,
       isDualFunded: request.isDualFunded === true,
@@ -198,7 +203,7 @@ export class ChannelOpener {
       chainHash,
       temporaryChannelId: randomBytes(32),
       fundingSatoshis: amountSat,
-      ...offeredTerms(this.#options.featuresWith(nodeId), request),
+      ...offeredTerms(this.#options.featuresWith(nodeId), request, isZeroFee ? 'zero_fee' : 'anchors'),
       localAlias: this.#options.newAlias(),
       announce,
       ...estimated,

@@ -2,9 +2,11 @@
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import {
+  formatOf,
   hasVariation,
   variations,
   variedType,
+  type ChannelFormat,
   type Variation,
 } from '../../../../machines/channel/opening/channel-type.ts';
 import { wantsAnnouncement } from '../../../../machines/channel/opening/steps.ts';
@@ -14,28 +16,34 @@ import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 type Terms = Pick<ChannelData, 'features' | 'channelType' | 'isZeroConf'>;
 type OpenChannel = MessageOf<'open_channel'>;
 
-/** Other implementations may ask for these kinds of channel, which Runnel lacks. */
-const LACKING = ['option_simple_taproot', 'zero_fee_commitments'] as const;
-
 /** Returns the terms of a channel that this node opens. A private one hides its real id if the peer can do so. */
 export function offeredTerms(
   features: ChannelData['features'],
   { announce, isZeroConf = false }: { readonly announce: boolean; readonly isZeroConf?: boolean },
+  format: ChannelFormat,
 ): Terms {
   const isWanted: Record<Variation, boolean> = {
     option_scid_alias: !announce && hasNegotiated({ features }, 'option_scid_alias'),
     option_zeroconf: isZeroConf,
   };
-  return { features, ...variedType(variations.filter((name) => isWanted[name])), ...(isZeroConf && { isZeroConf }) };
+  return {
+    features,
+    ...variedType(
+      variations.filter((name) => isWanted[name]),
+      format,
+    ),
+    ...(isZeroConf && { isZeroConf }),
+  };
 }
 
 /** Returns the reason why this node refuses the channel type that a peer asks for (BOLT 2, "The open_channel Message"). */
-export function typeRefusal(message: OpenChannel, isTrusted: boolean): string | undefined {
+export function typeRefusal(message: OpenChannel, isTrusted: boolean, takesZeroFee: boolean): string | undefined {
   const { channelType = new Uint8Array(), nextLocalNonce } = message;
   // Taproot channels had other bits before they were specified, but always the nonce.
-  const lacking = nextLocalNonce === undefined ? LACKING.find((name) => hasFeature(channelType, name)) : LACKING[0];
-  if (lacking !== undefined)
-    return `the accepter does not support the channel_type ${lacking}: open a channel with option_anchors`;
+  if (nextLocalNonce !== undefined || hasFeature(channelType, 'option_simple_taproot'))
+    return 'the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors';
+  if (formatOf(message) === 'zero_fee' && !takesZeroFee)
+    return 'the accepter does not support the channel_type zero_fee_commitments with its chain backend: open a channel with option_anchors';
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
     return (
       'the accepter takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
@@ -53,6 +61,9 @@ export function typeRefusal(message: OpenChannel, isTrusted: boolean): string | 
 export function acceptedTerms(features: ChannelData['features'], message: OpenChannel, isTrusted: boolean): Terms {
   const isZeroConf =
     isTrusted && (hasVariation(message, 'option_zeroconf') || hasNegotiated({ features }, 'option_zeroconf'));
-  const type = variedType(variations.filter((name) => hasVariation(message, name)));
+  const type = variedType(
+    variations.filter((name) => hasVariation(message, name)),
+    formatOf(message),
+  );
   return { features, ...type, ...(isZeroConf && { isZeroConf }) };
 }

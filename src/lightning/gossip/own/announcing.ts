@@ -18,6 +18,8 @@ export interface AnnouncingOptions extends Pick<
   | 'channelPolicy'
   | 'legacyClose'
   | 'isProvider'
+  | 'chain'
+  | 'relaysZeroFee'
 > {
   readonly tor?: (() => { readonly mode: string; readonly onionAddresses: readonly string[] }) | undefined;
   readonly self: NodeId;

@@ -110,7 +110,7 @@ describe('a channel backup', () => {
   it('of another seed, network or version is refused with that reason', () => {
     expect(codeOf(encodeBackup(contentOf('bob', []), ownerOf('bob'), nonce))).toBe('backup_of_another_seed');
     expect(codeOf(encodeBackup(content, ownerOf('alice', 'signet'), nonce))).toBe('backup_of_another_network');
-    expect(codeOf(text.replace(' v1 ', ' v3 '))).toBe('backup_version');
+    expect(codeOf(text.replace(' v1 ', ' v4 '))).toBe('backup_version');
     expect(codeOf(text, { ...alice, nodeId: ownerOf('bob').nodeId })).toBe('backup_damaged');
   });
 

@@ -181,7 +181,10 @@ function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Sho
             Announced: announced ? 'yes' : 'no',
             'Alias that we made': detail.localScidAlias,
             'Alias that the peer made': detail.remoteScidAlias,
-            'Commitment feerate': `${feeratePerKw} sat/kw`,
+            Type: detail.channelType?.join(', '),
+            'Commitment feerate': detail.channelType?.includes('zero_fee_commitments')
+              ? 'none: whoever broadcasts a commitment pays for it'
+              : `${feeratePerKw} sat/kw`,
           }}
         />
         <div class="grid">
