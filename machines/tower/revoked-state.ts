@@ -1,3 +1,7 @@
+/**
+ * A tower of somebody else gets a signed penalty for each revoked commitment. These functions say what a node must keep
+ * of a commitment to sign that later, and at which feerate.
+ */
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { sumOf, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
 import type { JusticeKit } from '../../protocols/watchtower/lnd-blob.ts';
@@ -6,10 +10,6 @@ import { commitmentSpec } from '../channel/commitments/balances.ts';
 import { previousRemoteCommitment } from '../channel/commitments/requests.ts';
 import { isAwaitingRevocation, negotiated } from '../channel/context.ts';
 import type { ChannelData, NegotiatedChannel } from '../channel/data.ts';
-/**
- * A tower of somebody else gets a signed penalty for each revoked commitment. These functions say what a node must keep
- * of a commitment to sign that later, and at which feerate.
- */
 import { formatOf } from '../channel/opening/channel-type.ts';
 import { buildCommitment } from '../commitment/commitment-transaction.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';

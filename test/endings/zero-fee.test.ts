@@ -1,16 +1,18 @@
-/** Channels with zero-fee commitments end in each way, between two whole nodes. */
 import { describe, expect, it } from 'vitest';
+import { formatOf } from '../../machines/channel/opening/channel-type.ts';
 import { SHARED_ANCHOR_SCRIPT } from '../../machines/commitment/scripts.ts';
 import { sumOf } from '../../protocols/units.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../src/bitcoin/wallet/transaction-builder.ts';
 import { auditLines, verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { balanceFaults } from '../../src/devnet/testing/simulated/invariants/balances.ts';
+/** Channels with zero-fee commitments end in each way, between two whole nodes. */
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { missingMsat } from '../harness/audit/story-faults.ts';
 import { expiryOf, hold } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
-import { channelOf, isClosed, quiet, settled, tell } from '../harness/endings/endings.ts';
+import { channelOf, isClosed, openBetween, quiet, settled, tell } from '../harness/endings/endings.ts';
 import { forceClose } from '../harness/endings/forwarding-line.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import { lock, splice, SPLICE_IN } from '../harness/endings/splices.ts';
@@ -91,6 +93,21 @@ describe('a channel with zero-fee commitments', () => {
     await quiet(mesh);
     expect(await faultsAfterEnd(pair, /^$/)).toEqual([]);
     expect(pair.offered.size).toBe(2);
+  });
+
+  it('can be opened by the protocol for dual funding', async () => {
+    const mesh = await Mesh.create({ seed: 'dual', nodes: ['opener', 'accepter'], zeroFee: true });
+    const [opener, accepter] = [mesh.named('opener'), mesh.named('accepter')];
+    for (const node of mesh.nodes) {
+      node.crash();
+      node.options = { dualFunding: true };
+      node.start();
+    }
+    await mesh.runFor(1_000);
+    await openBetween(mesh, opener, accepter, 1_000_000n, 0n);
+    const { data } = channelOf(accepter, opener);
+    expect([formatOf(data), data.dualFunding !== undefined, mesh.problems]).toEqual(['zero_fee', true, []]);
+    mesh.end();
   });
 
   it('is closed by force through a full mempool, with HTLCs and dust in both directions', async () => {

@@ -1,3 +1,4 @@
+/** Says where each world begins, and what the owners of its two ends may ask for. */
 import type { ChannelSnapshot } from '../../machines/channel/channel.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';

@@ -1,14 +1,14 @@
-import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
-import { commitmentFee } from '../../commitment/fees.ts';
-import type { HtlcRows } from '../../htlc/htlc-table.ts';
-import { htlcSums, stageIn } from '../commitments/balances.ts';
-import type { ChannelData, NegotiatedChannel } from '../data.ts';
 /**
  * Bounds what a commitment of the peer gives to miners: its fee, and the HTLCs that are too small for an output. No
  * penalty reaches that money. A peer can keep such a commitment, pay us its balance, and then broadcast it, so the bound
  * must hold before we sign. See BOLT 2, "Updating Fees: update_fee", and "Bounding exposure to trimmed in-flight HTLCs:
  * max_dust_htlc_exposure_msat".
  */
+import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { commitmentFee } from '../../commitment/fees.ts';
+import type { HtlcRows } from '../../htlc/htlc-table.ts';
+import { htlcSums, stageIn } from '../commitments/balances.ts';
+import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';

@@ -1,4 +1,3 @@
-import { hasNegotiated } from '../../../machines/channel/features.ts';
 /**
  * Chooses the version of an audit file. A reader of version 1 would call a file wrong that names splices or a cold
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
@@ -6,6 +5,7 @@ import { hasNegotiated } from '../../../machines/channel/features.ts';
  * digests of onions, and version 5 for zero-fee commitments. All other files keep version 1, so that every reader opens
  * them.
  */
+import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';

@@ -2,7 +2,7 @@ import { equals } from 'uint8arrays';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
-import type { OutputRow } from '../../../../machines/onchain/output.ts';
+import { isSharedAnchor, type OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
@@ -33,7 +33,7 @@ export function closingTree(
 ): ClosingNode | undefined {
   const { data } = subject.snapshot;
   if (closing === undefined || data.funding === undefined) return undefined;
-  const rows = rowsOf(subject, here.height);
+  const rows = rowsOf(subject, here);
   const watched = outputs.flatMap((view, index) => {
     const row = rows[index];
     return row === undefined ? [] : [{ row, view }];
@@ -205,7 +205,7 @@ function spender(scene: Scene, row: OutputRow, { transaction, spendingTxid, kind
   const feeSat = here.feeOf(spendingTxid);
   const punisher = here.punisherOf(row);
   const isOfOthers = punisher === 'tower' || punisher === 'stranger';
-  const what = isOfOthers ? othersPenalty[punisher] : whatSpends(by, kind, made.length > 0);
+  const what = isOfOthers ? othersPenalty[punisher] : whatSpends(by, row, made.length > 0);
   return [
     {
       kind: 'transaction',
@@ -228,7 +228,9 @@ const othersPenalty = {
   stranger: 'a transaction with the revocation key, not to this wallet',
 } as const;
 
-function whatSpends(by: 'us' | 'peer', kind: PendingOutput['kind'], hasSecondStage: boolean): string {
+function whatSpends(by: 'us' | 'peer', row: OutputRow, hasSecondStage: boolean): string {
+  const { kind } = row;
+  if (by === 'peer' && isSharedAnchor(row)) return 'a transaction that spends the shared anchor';
   if (by === 'peer')
     return kind === 'revoked_htlc' && hasSecondStage ? "the cheater's HTLC transaction" : "the peer's transaction";
   if (hasSecondStage) return 'our HTLC transaction';

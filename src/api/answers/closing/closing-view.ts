@@ -11,6 +11,7 @@ import { leadingClose, simpleClosing } from '../../../../machines/channel/simple
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import { ownersAnchor, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
+import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
@@ -38,6 +39,8 @@ export interface PendingSubject {
 
 /** The views of a channel need this from the node. */
 export interface Here extends Omit<Outlook, 'cheatersDelay'> {
+  /** See `withOwnChild`. Without a wallet nobody can tell who has spent a shared anchor. */
+  readonly withOwnChild?: (row: OutputRow) => OutputRow;
   /** The amount that the transaction with this txid brought to the wallet. */
   readonly gainOf: (txid: DisplayTxid) => Sat | undefined;
   /** The fee that our confirmed transaction with this txid paid for taking outputs of channels. */

@@ -129,6 +129,7 @@ export function hereOf(node: EndingParts): Here {
     sweepOf: (outpoint) => node.sweeper.status(outpoint),
     isPostponed: (outpoint) => node.sweeper.isPostponed(outpoint),
     punisherOf: (row) => punisherOf(row, node.wallet.history),
+    withOwnChild: (row) => withOwnChild(row, node.wallet.history),
     gainOf: (txid) => nets().get(txid),
     feeOf: (txid) => fees().get(txid),
     shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
@@ -151,10 +152,8 @@ const allOutputs = (node: OwnChannels): OutputRow[] => [
 ];
 
 export function subjectOf(node: EndingParts, { snapshot, htlcs, live, error }: ShownChannel): PendingSubject {
-  const { data } = snapshot;
-  const outputs = data.outputs?.map((row) => withOwnChild(row, node.wallet.history));
   return {
-    snapshot: { ...snapshot, data: { ...data, outputs } },
+    snapshot,
     htlcs,
     own: live && ownCommitment(live),
     isInDoubt: live !== undefined && node.doubts.stateOf(live) !== 'trusted',

@@ -40,7 +40,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
   const lifecycle = lifecycleOf(value);
   const closing = closingOf(subject, from);
   const numHtlcs = settlementOf(snapshot, htlcs).pending.length;
-  const outputs = outputViews(rowsOf(subject, from.height), outlookOf(data, from));
+  const outputs = outputViews(rowsOf(subject, from), outlookOf(data, from));
   const contestedSat = contestedOf(subject, outputs);
   const fees = feesOf(subject, outputs, from);
   const opening = isPendingOpen(lifecycle);
@@ -135,9 +135,9 @@ function progress(closing: Closing | undefined, outputs: readonly PendingOutput[
 /** The watched outputs. While our commitment waits for a block, these are the outputs that it will have. */
 export function rowsOf(
   { snapshot: { data, value }, htlcs, own }: PendingSubject,
-  height: number,
+  { height, withOwnChild = (row) => row }: Here,
 ): readonly OutputRow[] {
-  if (lifecycleOf(value) !== 'failed' || own === undefined) return data.outputs;
+  if (lifecycleOf(value) !== 'failed' || own === undefined) return data.outputs.map(withOwnChild);
   return outputsOfCommitment(own, 'local', htlcs, height).map((row) => ({ ...row, state: 'unconfirmed' }));
 }
 

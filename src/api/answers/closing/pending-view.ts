@@ -264,7 +264,7 @@ function outcome(scene: Scene): string {
       if (row.kind === 'revoked_htlc' && child !== undefined) {
         return "the cheater's HTLC transaction spent it, and we take its output";
       }
-      if (isSharedAnchor(row)) return 'the peer or somebody else took it';
+      if (isSharedAnchor(row)) return 'spent, as anybody may do';
       if (row.kind !== 'htlc') return 'the peer took it';
       if (row.htlc?.direction === 'received') return 'the peer took it back after its expiry';
       return row.paymentPreimage === undefined ? 'the peer took it' : 'the peer took it with the preimage';

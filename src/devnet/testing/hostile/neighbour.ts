@@ -1,3 +1,7 @@
+/**
+ * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
+ * of a node, does nothing by itself, and keeps every commitment that it ever had.
+ */
 import type { Transaction } from 'bitcoinjs-lib';
 import {
   channelAt,
@@ -13,10 +17,6 @@ import type { CommitmentSignatures } from '../../../../machines/channel/data.ts'
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
-/**
- * Plays a neighbour of the victim on the wire. It is the channel's chart without a node around it: it costs a fraction
- * of a node, does nothing by itself, and keeps every commitment that it ever had.
- */
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';

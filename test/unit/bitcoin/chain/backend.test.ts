@@ -65,6 +65,24 @@ async function check(
 }
 
 describe('a backend', () => {
+  it.each([
+    [280_100, false],
+    [290_000, true],
+  ])('of version %i relays zero-fee commitments: %s', async (version, relaysZeroFee) => {
+    const info = {
+      chain: 'regtest',
+      blocks: 1,
+      headers: 1,
+      bestblockhash: '00'.repeat(32),
+      initialblockdownload: false,
+    };
+    const rpc: ChainRpc = {
+      call: async (method) => (method === 'getnetworkinfo' ? { version, subversion: '' } : info),
+    };
+    const check = { rpc, clock: new VirtualClock(0), network: 'regtest', onWaiting: () => {} } as const;
+    expect(await requireBackend(check)).toEqual({ relaysZeroFee });
+  });
+
   it('that is ready is taken at once', async () => {
     const { said, outcome } = await check('main', [{}]);
     expect([outcome(), said]).toEqual(['usable', []]);

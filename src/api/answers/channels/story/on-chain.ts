@@ -1,5 +1,5 @@
 /** Words the outputs that a channel left on chain: what an entry did to them, and what they wait for. */
-import type { OutputRow } from '../../../../../machines/onchain/output.ts';
+import { isSharedAnchor, type OutputRow } from '../../../../../machines/onchain/output.ts';
 import { outpointKey } from '../../../../bitcoin/sweep/sweep.ts';
 import { listed } from '../../../../common/listed.ts';
 import { heightOfDepth, whatOf, type PendingOutput } from '../../closing/pending-view.ts';
@@ -47,6 +47,7 @@ function newsOf(
     if (view?.takenByTower === true) return `a tower's penalty took ${THEM}`;
     const isPenalty = row.kind.startsWith('revoked');
     if (view?.holder === 'us') return `our ${isPenalty ? 'penalty' : 'transaction'} took ${THEM}`;
+    if (isSharedAnchor(row)) return `a transaction took ${THEM}`;
     // Anybody may take an anchor, and whoever has the revocation key a revoked output.
     if (row.kind === 'anchor' || row.spend.by === 'us') return `somebody else took ${THEM}`;
     return `${peer} took ${THEM}`;
