@@ -55,13 +55,14 @@ async function check(
     },
   };
   let outcome: unknown = 'pending';
+  let found: unknown;
   requireBackend({ rpc, clock, network, onWaiting: (what) => said.push(what), signal }).then(
-    () => (outcome = 'usable'),
+    (backend) => ([outcome, found] = ['usable', backend]),
     (error: unknown) => (outcome = error),
   );
   const wait = (ms: number): Promise<unknown> => clock.run({ untilMs: clock.now() + ms });
   await wait(10_000);
-  return { said, wait, outcome: () => outcome };
+  return { said, wait, outcome: () => outcome, found: () => found };
 }
 
 describe('a backend', () => {
@@ -69,18 +70,7 @@ describe('a backend', () => {
     [280_100, false],
     [290_000, true],
   ])('of version %i relays zero-fee commitments: %s', async (version, relaysZeroFee) => {
-    const info = {
-      chain: 'regtest',
-      blocks: 1,
-      headers: 1,
-      bestblockhash: '00'.repeat(32),
-      initialblockdownload: false,
-    };
-    const rpc: ChainRpc = {
-      call: async (method) => (method === 'getnetworkinfo' ? { version, subversion: '' } : info),
-    };
-    const check = { rpc, clock: new VirtualClock(0), network: 'regtest', onWaiting: () => {} } as const;
-    expect(await requireBackend(check)).toEqual({ relaysZeroFee });
+    expect((await check('main', [{}], { version })).found()).toEqual({ relaysZeroFee });
   });
 
   it('that is ready is taken at once', async () => {
