@@ -62,7 +62,11 @@ export class ForeignWorld {
   }
 
   /** All have coins; nobody is connected. */
-  static async start(program: ForeignProgram, extraArgs: readonly string[] = []): Promise<ForeignWorld> {
+  static async start(
+    program: ForeignProgram,
+    extraArgs: readonly string[] = [],
+    runnelFlags: readonly string[] = [],
+  ): Promise<ForeignWorld> {
     compilePrograms();
     const folder = mkdtempSync(join(tmpdir(), `runnel-${program.name}-`));
     const group = new ProcessGroup(() => {});
@@ -71,7 +75,7 @@ export class ForeignWorld {
       await bitcoind.chain.mine(FIRST_USABLE_HEIGHT);
       const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder, extraArgs });
       const foreign = await program.start({ process, chain: bitcoind.ofForeign.chain });
-      const runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain);
+      const runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain, 'runnel', runnelFlags);
       const ldk = (name: string, seed: number): Promise<LdkNode> =>
         LdkNode.start({ name, chain: bitcoind.chain.rpc, seed });
       const ldks = { near: await ldk('near', 1), far: await ldk('far', 2) };
@@ -360,6 +364,7 @@ export async function startRunnel(
   folder: string,
   chain: ChainProcess,
   name = 'runnel',
+  flags: readonly string[] = [],
 ): Promise<NodeProcess> {
   const [port = 0, lightningPort = 0] = await freePorts(2);
   return NodeProcess.start(group, {
@@ -370,6 +375,6 @@ export async function startRunnel(
     lightningPort,
     apiPort: 0,
     chain,
-    flags: ['--lightning-gossip-flush-ms', '200', '--log-level', 'debug'],
+    flags: ['--lightning-gossip-flush-ms', '200', '--log-level', 'debug', ...flags],
   });
 }
