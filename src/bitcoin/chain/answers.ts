@@ -59,6 +59,10 @@ export const answers = {
   anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
   smartFee: z.object({ feerate: z.number().optional() }),
   mempoolInfo: z.object({ mempoolminfee: z.number() }),
+  /** `getmempoolinfo` of Bitcoin Knots. */
+  trucPolicy: z.object({ truc_policy: z.string().optional() }),
+  /** `testmempoolaccept` */
+  verdicts: z.array(z.object({ 'reject-reason': z.string().optional() })),
   spenders: z.array(z.object({ spendingtxid: hashSchema.optional() })),
   package: z.object({
     package_msg: z.string(),

@@ -11,11 +11,10 @@ import {
   WrongNetworkError,
 } from './errors.ts';
 import { checkIdentity, type WantedChain } from './identity.ts';
+import { takesZeroFee } from './zero-fee-policy.ts';
 
 /** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
 const LEAST_VERSION = 280_000;
-/** Bitcoin Core 29 is the first to relay a parent without a fee whose anchor is dust. */
-const LEAST_ZERO_FEE_VERSION = 290_000;
 const RETRY_MS = 1_000;
 /** A message that has not changed is repeated at this interval. */
 const REPEAT_MS = 60_000;
@@ -50,9 +49,9 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
   for (;;) {
     signal?.throwIfAborted();
     try {
-      const { initialblockdownload, blocks, headers, version } = await checkBackend(rpc, check);
+      const { initialblockdownload, blocks, headers, program } = await checkBackend(rpc, check);
       // Regtest has no network to catch up with. There the flag only means that no block has come for a day.
-      if (!initialblockdownload || network === 'regtest') return { relaysZeroFee: version >= LEAST_ZERO_FEE_VERSION };
+      if (!initialblockdownload || network === 'regtest') return { relaysZeroFee: await takesZeroFee(rpc, program) };
       const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
       onLack?.(place);
       await wait('behind', `bitcoind still downloads the chain, and is at ${place}`);
@@ -81,13 +80,13 @@ export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promi
 export async function checkBackend(
   rpc: ChainRpc,
   wanted: WantedChain,
-): Promise<z.infer<typeof answers.progress> & { readonly version: number }> {
+): Promise<z.infer<typeof answers.progress> & { readonly program: z.infer<typeof answers.networkInfo> }> {
   const program = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
   if (program.version < LEAST_VERSION) throw new BackendTooOldError(program.version, LEAST_VERSION);
   const progress = await ask(rpc, answers.progress, 'getblockchaininfo');
   if (progress.chain !== wanted.network) throw new WrongNetworkError(wanted.network, progress.chain);
   await checkIdentity(rpc, wanted, program, progress);
-  return { ...progress, version: program.version };
+  return { ...progress, program };
 }
 
 /**

@@ -32,7 +32,7 @@ export interface BackupOwner {
   readonly cipher: BackupCipher;
 }
 
-function versionOf({ channels, streams }: BackupContent): number {
+function versionOf({ channels = [], streams }: BackupContent): number {
   if (channels.some(({ channelType }) => channelType !== undefined)) return VERSIONS.withTypes;
   return streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
 }

@@ -99,7 +99,7 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
     code: 'cannot_broadcast',
     message:
       'its commitments have no fee, and this chain backend cannot relay them: the node cannot force close the channel, can lose its HTLCs, and accepts no new ones',
-    advice: 'run the node with bitcoind 29 or later, or close the channel while its peer is online',
+    advice: 'run the node with Bitcoin Core 29 or later, or close the channel while its peer is online',
   },
   fallenBehind: {
     code: 'state_lost',

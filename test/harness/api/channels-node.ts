@@ -59,7 +59,12 @@ function nodeOf(bench: Bench): ApiNode {
       stepOf: () => undefined,
     },
     balanceFees: { choose: () => {}, policyChanged: () => {}, waiting: () => undefined },
-    sweeper: { status: () => undefined, isPostponed: () => false, raiseFee: async () => undefined },
+    sweeper: {
+      status: () => undefined,
+      isPostponed: () => false,
+      takesBalance: () => false,
+      raiseFee: async () => undefined,
+    },
     alarms: new Alarms({ logger: silentLog }),
     streams: { all: () => [] },
     streamStore: { endedWith: () => [] },

@@ -73,6 +73,16 @@ describe('a backend', () => {
     expect((await check('main', [{}], { version })).found()).toEqual({ relaysZeroFee });
   });
 
+  it.each([
+    ['accept', 'missing-inputs', false],
+    ['enforce', 'dust-nonzero', false],
+    ['enforce', 'missing-inputs', true],
+  ])('of Knots with truc_policy %s that says %s relays them: %s', async (policy, reason, relaysZeroFee) => {
+    const answers = { getmempoolinfo: { truc_policy: policy }, testmempoolaccept: [{ 'reject-reason': reason }] };
+    const { found } = await check('regtest', [{}], { subversion: '/Satoshi:29.5.1/Knots:20260508/', answers });
+    expect(found()).toEqual({ relaysZeroFee });
+  });
+
   it('that is ready is taken at once', async () => {
     const { said, outcome } = await check('main', [{}]);
     expect([outcome(), said]).toEqual(['usable', []]);

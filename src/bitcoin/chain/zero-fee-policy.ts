@@ -1,0 +1,42 @@
+/** Finds out whether a bitcoind relays a commitment without a fee together with its child. */
+import { Transaction } from 'bitcoinjs-lib';
+import type { z } from 'zod';
+import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
+import { p2wpkh, SHARED_ANCHOR_SCRIPT } from '../../../machines/commitment/scripts.ts';
+import { answers, ask } from './answers.ts';
+import type { ChainRpc } from './chain.ts';
+import { ChainForbiddenError, ChainRpcError } from './errors.ts';
+
+/** Bitcoin Core 29 is the first to relay a parent without a fee whose anchor is dust. */
+const LEAST_VERSION = 290_000;
+
+/**
+ * Bitcoin Knots does so only with `-corepolicy`, so it is asked. A backend that refuses the question counts as one that
+ * does not. Rejects if the backend does not answer.
+ */
+export async function takesZeroFee(
+  rpc: ChainRpc,
+  { version, subversion = '' }: z.infer<typeof answers.networkInfo>,
+): Promise<boolean> {
+  if (version < LEAST_VERSION) return false;
+  if (!/knots/i.test(subversion)) return true;
+  try {
+    if ((await ask(rpc, answers.trucPolicy, 'getmempoolinfo')).truc_policy !== 'enforce') return false;
+    const [verdict] = await ask(rpc, answers.verdicts, 'testmempoolaccept', [[withDustAnchor().toHex()]]);
+    // The outputs are judged before the input is looked for.
+    return verdict?.['reject-reason'] === 'missing-inputs';
+  } catch (error) {
+    if (error instanceof ChainForbiddenError || error instanceof ChainRpcError) return false;
+    throw error;
+  }
+}
+
+/** Returns a transaction with an anchor of 1 sat. The output that it spends does not exist. */
+function withDustAnchor(): Transaction {
+  const transaction = new Transaction();
+  transaction.version = TRUC_VERSION;
+  transaction.addInput(new Uint8Array(32).fill(1), 0);
+  transaction.addOutput(SHARED_ANCHOR_SCRIPT, 1n);
+  transaction.addOutput(p2wpkh(new Uint8Array(33)), 100_000n);
+  return transaction;
+}
