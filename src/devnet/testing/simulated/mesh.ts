@@ -30,7 +30,7 @@ export interface MeshOptions {
   readonly policyOf?: (name: string) => Partial<ChannelPolicy>;
   /** No node offers option_simple_close. */
   readonly legacyClose?: boolean;
-  /** All nodes open channels with zero-fee commitments. */
+  /** All nodes open channels with zero-fee commitments. The default of `chainBackend` is then `bitcoind`. */
   readonly zeroFee?: boolean;
   /** All nodes have these rules for stream channels in place of regtest's. */
   readonly streamMargins?: Partial<StreamMargins>;
@@ -103,7 +103,8 @@ export class Mesh {
     streamMargins = {},
     startMs = START_MS,
     chain,
-    chainBackend = Mesh.usualChainBackend,
+    zeroFee = false,
+    chainBackend = zeroFee ? 'bitcoind' : Mesh.usualChainBackend,
     isStrict = true,
     hasBlockNotices = false,
     watchesConduct = false,
