@@ -82,6 +82,11 @@ export const channelMachine = channelSetup.createMachine({
           { guard: 'isFoundInBlock', target: '.fallenBehind', actions: ['noteFoundSplice', 'tellSplicedUnseen'] },
           { actions: 'forgetFoundSplice' },
         ],
+        fundingFound: {
+          guard: 'isLostFunding',
+          target: '.fallenBehind',
+          actions: ['takeUpFoundFunding', 'tellFundedUnseen', 'tellFirstDepth'],
+        },
         outputRuledOut: [
           { guard: 'rulesOutSplice', actions: ['tellFoundEnding', 'forgetFoundSplice'] },
           { actions: 'ruleOutOutput' },

@@ -148,6 +148,8 @@ export interface ChannelData extends SpliceData {
   readonly dualFunding?: DualFunding | undefined;
   /** Any one of these may open such a channel. Each replaces those before it. Absent once the channel has settled on one. */
   readonly openingAttempts?: readonly Splice[] | undefined;
+  /** Such a channel has lost its state from before it settled on one, so only the chain can show its funding. */
+  readonly seeksFunding?: true;
   readonly fundingSatoshis: Sat;
   readonly openingFeeratePerKw: number;
   readonly local: SideParameters;

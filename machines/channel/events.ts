@@ -53,6 +53,7 @@ export type ExternalChannelEvent =
   | { readonly type: 'fundingUnavailable'; readonly reason: string }
   /** A block holds this one of the transactions that may open a dual-funded channel. Its `fundingDepth` follows. */
   | { readonly type: 'attemptConfirmed'; readonly txid: Txid }
+  | FundingFound
   | FundingDepth
   | FundingSpent
   | SpliceFound
@@ -136,6 +137,12 @@ export interface FundingDepth {
   readonly transactionIndex: number;
   readonly amountSat: Sat;
   readonly script: Uint8Array;
+}
+
+/** A block holds this output with the funding script of a dual-funded channel, whose row may lack the right attempt. */
+export interface FundingFound extends Omit<FundingDepth, 'type' | 'depth'> {
+  readonly type: 'fundingFound';
+  readonly funding: Funding;
 }
 
 export interface FundingSpent {

@@ -1,17 +1,16 @@
 /** A spliced channel has several fundings on which a revoked commitment could confirm. Towers must cover each. */
 import { scidToParts } from '../../protocols/gossip/short-channel-id.ts';
 import type { ChannelData, Funding, NegotiatedChannel } from '../channel/data.ts';
+import { hasSigned } from '../channel/splice/attempts.ts';
 import { beforeLastSplice, onSplice, splicesOf } from '../channel/splice/fundings.ts';
-import type { Splice } from '../channel/splice/splice-data.ts';
 
 /** A reorg may bring a former funding back until its splice has this depth (BOLT 5, "General Nomenclature"). */
 export const FORMER_FUNDING_BLOCKS = 100;
 
-/** No block can hold an attempt before this node has signed it, and until then the channel may forget it. */
-const isSigned = ({ signsFirst, localSignatures, remoteSignatures }: Splice): boolean =>
-  remoteSignatures !== undefined || (signsFirst && localSignatures !== undefined);
-
-/** Returns the outputs that a tower of the owner must watch while the best block has this height. */
+/**
+ * Returns the outputs that a tower of the owner must watch while the best block has this height. The attempts of a dual
+ * funding are not among them, since no commitment is revoked before the channel has settled on one.
+ */
 export function fundingsToCover(data: ChannelData, height: number): Funding[] {
   const { funding, formerFundings = [], confirmation, unlockedSplice } = data;
   if (funding === undefined) return [];
@@ -21,7 +20,7 @@ export function fundingsToCover(data: ChannelData, height: number): Funding[] {
     return spentAt === undefined || height - spentAt + 1 < FORMER_FUNDING_BLOCKS;
   });
   // A channel that has taken up a splice without a lock has it among the attempts too.
-  const attempts = (unlockedSplice?.splices ?? splicesOf(data)).filter(isSigned);
+  const attempts = (unlockedSplice?.splices ?? splicesOf(data)).filter(hasSigned);
   const present = unlockedSplice === undefined ? [funding] : [];
   return [...present, ...[...attempts, ...formers].map((each) => each.funding)];
 }

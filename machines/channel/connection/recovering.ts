@@ -1,13 +1,16 @@
 import { newChannelData } from '../channel.ts';
 import type { ChannelData, ChannelFailure, Funding, SideParameters } from '../data.ts';
-import { channelIdOfFunding } from '../opening/channel-id.ts';
+import { signedOpenings } from '../dual-funding/fundings.ts';
+import { channelIdOfBasepoints, channelIdOfFunding } from '../opening/channel-id.ts';
 import { formatOf, variedType } from '../opening/channel-type.ts';
 import type { ChannelPolicy } from '../policy.ts';
+import { isOpeningTogether } from '../splice/attempts.ts';
 import { onFirstFunding } from '../splice/fundings.ts';
 
 /**
  * These facts about a funded channel never change and are no secret. With the seed they are enough to find the peer's
- * commitment in the chain and to take its `to_remote`, whatever the state of the channel was.
+ * commitment in the chain and to take its `to_remote`, whatever the state of the channel was. With `seeksFunding`, the
+ * funding and its amounts are those of one attempt, and another may confirm.
  */
 export interface StaticChannel extends Pick<
   ChannelData,
@@ -17,6 +20,8 @@ export interface StaticChannel extends Pick<
   | 'remoteNodeId'
   | 'announce'
   | 'channelType'
+  | 'dualFunding'
+  | 'seeksFunding'
   | 'fundingSatoshis'
   | 'shortChannelId'
   | 'local'
@@ -26,11 +31,15 @@ export interface StaticChannel extends Pick<
   readonly remote: SideParameters;
 }
 
-/** Returns undefined for a channel without a funding outpoint. A splice changes nothing here. */
+/** Tells whether the channel has a funding outpoint that this node has agreed to. Until then it may be forgotten. */
+export const isStatic = (data: ChannelData): boolean =>
+  isOpeningTogether(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
+
+/** Returns undefined unless the channel `isStatic`. A splice changes nothing here. */
 export function staticChannelOf(channel: ChannelData): StaticChannel | undefined {
   const data = onFirstFunding(channel);
   const { funding, remote } = data;
-  if (funding === undefined || remote === undefined) return undefined;
+  if (funding === undefined || remote === undefined || !isStatic(data)) return undefined;
   return {
     channelIndex: data.channelIndex,
     isOpener: data.isOpener,
@@ -39,6 +48,8 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     announce: data.announce,
     // Only the format matters for a restore, and earlier versions refuse a backup with a field that they do not know.
     ...variedType([], formatOf(data)),
+    ...(data.dualFunding && { dualFunding: data.dualFunding }),
+    ...((isOpeningTogether(data) || data.seeksFunding === true) && { seeksFunding: true }),
     fundingSatoshis: data.fundingSatoshis,
     shortChannelId: data.shortChannelId,
     local: data.local,
@@ -47,6 +58,16 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     remote,
   };
 }
+
+export const staticChannelId = ({
+  dualFunding,
+  funding,
+  local,
+  remote,
+}: Pick<StaticChannel, 'dualFunding' | 'funding' | 'local' | 'remote'>): Uint8Array =>
+  dualFunding === undefined
+    ? channelIdOfFunding(funding.txid, funding.outputIndex)
+    : channelIdOfBasepoints(local.revocationBasepoint, remote.revocationBasepoint);
 
 /** This error asks the peer to fail the channel (BOLT 2, "Message Retransmission"). */
 const recovered: ChannelFailure = {
@@ -63,7 +84,7 @@ export function recoveredChannelData(
   { local, remote, funding, shortChannelId, localShutdownScript, ...channel }: StaticChannel,
   node: { readonly localNodeId: Uint8Array; readonly chainHash: Uint8Array; readonly policy: ChannelPolicy },
 ): ChannelData {
-  const channelId = channelIdOfFunding(funding.txid, funding.outputIndex);
+  const channelId = staticChannelId({ ...channel, funding, local, remote });
   const fresh = newChannelData({
     ...channel,
     ...node,

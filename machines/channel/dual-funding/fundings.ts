@@ -1,8 +1,9 @@
+import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
 /**
  * Until a dual-funded channel is ready, any of its signed attempts may confirm. The row describes one of them: the one
  * that a block holds, or else the last that this node has signed. So all else works as it does with one funding.
  */
-import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
+import { fundingOutput } from '../../commitment/funding.ts';
 import { negotiated } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { minimumDepthFor, type ChannelPolicy } from '../policy.ts';
@@ -42,6 +43,21 @@ export const depthFor = ({ minimumDepth }: ChannelData, capacitySat: Sat, policy
 /** Returns the transactions that may open the channel. Without our signatures, none that has coins of ours can. */
 export const signedOpenings = (data: ChannelData): Splice[] =>
   isOpeningTogether(data) ? attemptsOf(data).filter(hasSigned) : [];
+
+/** All attempts to open a channel pay to this script. */
+export const fundingScriptOf = ({ local, remote }: Pick<NegotiatedChannel, 'local' | 'remote'>): Uint8Array =>
+  fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey;
+
+/** Returns the channel on each transaction that may open it, signed or not. */
+export const onEachOpening = (data: ChannelData): NegotiatedChannel[] =>
+  (data.openingAttempts ?? []).map((attempt) => onAttempt(data, attempt));
+
+/** Returns what each side has put into the transaction that opened the channel. A push does not count. */
+export function firstContributions(data: ChannelData): { readonly localSat: Sat; readonly remoteSat: Sat } {
+  const capacitySat = data.formerFundings?.[0]?.fundingSatoshis ?? data.fundingSatoshis;
+  const localSat = data.dualFunding?.localContributionSat ?? (data.isOpener ? capacitySat : 0n);
+  return { localSat, remoteSat: capacitySat - localSat };
+}
 
 /** Tells whether this node has put money into the transaction that opens the channel. */
 export const hasOwnFunds = ({ isOpener, dualFunding }: Pick<ChannelData, 'isOpener' | 'dualFunding'>): boolean =>

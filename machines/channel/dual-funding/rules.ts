@@ -1,4 +1,3 @@
-/** These are the rules of BOLT 2, "Channel Establishment v2", beyond those of the first protocol and of a splice. */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext } from '../context.ts';
 import { openingRules } from '../opening/rules.ts';
@@ -6,6 +5,8 @@ import { isOpeningDecided, isOpeningTogether } from '../splice/attempts.ts';
 import { capacityFault } from '../splice/rules.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
+/** These are the rules of BOLT 2, "Channel Establishment v2", beyond those of the first protocol and of a splice. */
+import { isLargeEnough, mayFindFunding } from './found-fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
 
 function acceptViolation(context: ChannelContext, message: MessageOf<'accept_channel2'>): Verdict {
@@ -28,5 +29,7 @@ export const dualFundingGuards = {
   isOpeningDecided: ({ context }) => isOpeningDecided(context.data),
   hasAttempt: ({ context }) => (context.data.openingAttempts?.length ?? 0) > 0,
   hasNoAttemptLeft: ({ context }) => context.data.openingAttempts?.length === 0,
+  isLostFunding: ({ context: { data }, event }) =>
+    event.type === 'fundingFound' && mayFindFunding(data) && isLargeEnough(data, event.amountSat),
   isFundingDeep: ({ context: { data } }) => (data.confirmation?.depth ?? 0) >= Math.max(1, data.minimumDepth),
 } satisfies Guards;

@@ -1,3 +1,4 @@
+import { assertEvent } from 'xstate';
 import type { Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { negotiated, type ChannelContext, type Step } from '../context.ts';
@@ -9,6 +10,7 @@ import { abandon, ANNOUNCE_CHANNEL, sideOf, wantsAnnouncement } from '../opening
 import { attemptWithTxid, attemptsOf } from '../splice/attempts.ts';
 import { acceptance, agreedOn, begin, constructionOf, NO_PART, send } from '../splice/steps.ts';
 import { always, step, tell, type EventOf } from '../stepping.ts';
+import { FUNDED_UNSEEN, takeUpFoundFunding } from './found-fundings.ts';
 import { depthFor, fundedBy } from './fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
 
@@ -117,6 +119,13 @@ export const dualFundingActions = {
   tellTermsAgreed: tell(() => ({ type: 'termsAgreed' })),
   contribute: step('spliceApproved', contribute),
   takeUpAttempt: step('attemptConfirmed', takeUpAttempt),
+  takeUpFoundFunding: step('fundingFound', takeUpFoundFunding),
+  tellFundedUnseen: tell(() => ({ type: 'fallBehind', failure: FUNDED_UNSEEN })),
+  tellFirstDepth: tell(({ event }) => {
+    assertEvent(event, 'fundingFound');
+    const { funding: _funding, ...place } = event;
+    return { ...place, type: 'fundingDepth', depth: 1 };
+  }),
   settleOnFunding: always(({ data }) =>
     data.openingAttempts === undefined ? {} : { data: { openingAttempts: undefined, abortedSplices: undefined } },
   ),

@@ -141,6 +141,7 @@ export const funding = channelSetup.createStateConfig({
       { actions: 'noteSpliceDepth' },
     ],
     attemptConfirmed: { guard: and(['isOpeningTogether', 'isUnconfirmed']), actions: 'takeUpAttempt' },
+    fundingFound: { guard: 'isLostFunding', target: '.single' },
     fundingDepth: [
       { guard: and(['hasAttempt', isEnding, 'isUnconfirmed']), actions: 'tellFundingChanged' },
       { guard: and(['hasAttempt', not(isEnding), 'isUnfunded']), actions: 'broadcastSplice' },

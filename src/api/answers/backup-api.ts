@@ -1,7 +1,7 @@
-import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { channelIdIn } from '../../lightning/backup/backup-writer.ts';
 import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { aliasOf } from './channels/shown-channel.ts';
@@ -29,7 +29,7 @@ export function backupApi(node: ApiNode): Pick<NodeApi, 'exportbackup' | 'verify
         channels: content.channels.map((channel) => {
           const { funding, shortChannelId } = channel;
           return {
-            channelId: hexOf(channelIdOfFunding(funding.txid, funding.outputIndex)),
+            channelId: channelIdIn(channel),
             ...(shortChannelId !== undefined && { shortChannelId: formatScid(shortChannelId) }),
             nodeId: hexOf(channel.remoteNodeId),
             addresses: [...channel.addresses],

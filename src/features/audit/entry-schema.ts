@@ -4,7 +4,7 @@ import { promptAnswers } from '../../../machines/channel/events.ts';
 import type { JournalEntry, JournalEvent } from '../../lightning/channels/journal.ts';
 import { channelData, channelSnapshot, features, htlcRemoval, outputHtlc, policy, secretStore } from './data-schema.ts';
 import { AuditError } from './errors.ts';
-import { amount, bytes, count, message, object, script, text, timeMs, transaction } from './field-schema.ts';
+import { amount, bytes, count, funding, message, object, script, text, timeMs, transaction } from './field-schema.ts';
 import { checkFields, ownPart, foundSpliceFields, requestFields } from './splice-schema.ts';
 
 type Type = JournalEvent['type'];
@@ -42,6 +42,13 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   fundingReady: event('fundingReady', { transaction, txid: bytes(32), outputIndex: count }),
   fundingUnavailable: event('fundingUnavailable', { reason: text }),
   attemptConfirmed: event('attemptConfirmed', { txid: bytes(32) }),
+  fundingFound: event('fundingFound', {
+    funding,
+    blockHeight: count,
+    transactionIndex: count,
+    amountSat: amount,
+    script,
+  }),
   fundingDepth: event('fundingDepth', {
     depth: count,
     blockHeight: count,

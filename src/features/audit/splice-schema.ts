@@ -192,6 +192,7 @@ export const spliceFields = {
   }).optional(),
   splices: splices.optional(),
   dualFunding: object<DualFunding>({ localContributionSat: amount, localFeeSat: amount }).optional(),
+  seeksFunding: z.literal(true).optional(),
   openingAttempts: z
     .array(splice)
     .max(MAX_REPLACEMENTS + 1)

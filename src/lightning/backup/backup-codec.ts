@@ -15,8 +15,8 @@ import { BackupError } from './errors.ts';
 export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
 
 /**
- * A backup with stream channels has version 2, and one that names a channel's type has version 3. Versions of Runnel
- * that do not know such channels then ask for a later one, and still read all other backups.
+ * A backup with stream channels has version 2, and one that names a channel's type or a dual funding has version 3.
+ * Versions of Runnel that do not know such channels then ask for a later one, and still read all other backups.
  */
 const VERSIONS = { plain: 1, withStreams: 2, withTypes: 3 } as const;
 const LATEST = VERSIONS.withTypes;
@@ -33,7 +33,8 @@ export interface BackupOwner {
 }
 
 function versionOf({ channels = [], streams }: BackupContent): number {
-  if (channels.some(({ channelType }) => channelType !== undefined)) return VERSIONS.withTypes;
+  if (channels.some(({ channelType, dualFunding }) => (channelType ?? dualFunding) !== undefined))
+    return VERSIONS.withTypes;
   return streams === undefined ? VERSIONS.plain : VERSIONS.withStreams;
 }
 

@@ -71,6 +71,9 @@ const channel = z.strictObject({
   announce: z.boolean(),
   // The field is left out for a channel with anchors.
   channelType: bytes(1, 8).optional(),
+  // Only a dual-funded channel has these two.
+  dualFunding: z.strictObject({ localContributionSat: amount(MAX_SAT), localFeeSat: amount(MAX_SAT) }).optional(),
+  seeksFunding: z.literal(true).optional(),
   fundingSatoshis: amount(MAX_SAT),
   funding: z.strictObject({ txid: bytes(32), outputIndex: integer(0xffff) }),
   // The field is left out while no block holds the funding transaction.

@@ -1,6 +1,9 @@
-import { staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
+import { isStatic, staticChannelId, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasCommitments } from '../../../machines/channel/lifecycle.ts';
 import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
+import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
@@ -40,13 +43,14 @@ export interface BackupWriterOptions {
 
 /**
  * Keeps the backup file in step with the channels. The file is written when a channel is added, confirmed or over, or
- * when its peer has a new address, but never for a payment. This happens after the turn is in the database and before
- * any of its effects leave the node. So every funding transaction that is broadcast has its channel in the backup.
+ * when it has another funding or its peer a new address, but never for a payment. This happens after the turn is in the
+ * database and before any of its effects leave the node. So every funding transaction that is broadcast, or whose
+ * signatures the peer gets, has its channel in the backup.
  */
 export class BackupWriter {
   readonly #options: BackupWriterOptions;
-  /** The channels in the backup with their short channel ids, if they have one, and the addresses of each peer. */
-  readonly #listed = new Map<number, bigint | undefined>();
+  /** The channels in the backup as they were when it changed for them, and the addresses of each peer. */
+  readonly #listed = new Map<number, Listed>();
   readonly #addresses = new Map<NodeId, string>();
   #isDue = false;
   #hasFailed = false;
@@ -82,12 +86,14 @@ export class BackupWriter {
 
   /** Call this after the commit of each turn that touched the channel. */
   note({ index, lifecycle, data }: LiveChannel): void {
-    if (!hasCommitments(lifecycle)) {
+    if (!hasCommitments(lifecycle) || !isStatic(data)) {
       if (this.#listed.delete(index)) this.#demand();
       return;
     }
-    if (this.#listed.has(index) && this.#listed.get(index) === data.shortChannelId) return;
-    this.#listed.set(index, data.shortChannelId);
+    const listed = this.#listed.get(index);
+    if (listed !== undefined && isListedAs(data, listed)) return;
+    const { funding, shortChannelId } = data;
+    this.#listed.set(index, { funding, shortChannelId, isOpening: isOpeningTogether(data) });
     this.#demand();
   }
 
@@ -184,11 +190,23 @@ export class BackupWriter {
   }
 }
 
-/** Returns the id of a channel in a backup, in hex. */
-export const channelIdIn = ({ funding }: KnownInBackup): string =>
-  hexOf(channelIdOfFunding(funding.txid, funding.outputIndex));
+type Listed = Pick<ChannelData, 'funding' | 'shortChannelId'> & { readonly isOpening: boolean };
 
-function notRestored(lost: readonly KnownInBackup[]): BackupError {
+const isListedAs = (data: ChannelData, { funding, shortChannelId, isOpening }: Listed): boolean =>
+  data.shortChannelId === shortChannelId &&
+  isOpeningTogether(data) === isOpening &&
+  funding !== undefined &&
+  isSameOutpoint(funding, data.funding);
+
+/** Returns the id of a channel in a backup, in hex. */
+export const channelIdIn = (channel: BackupChannel | BackupStream): string =>
+  hexOf(
+    'local' in channel
+      ? staticChannelId(channel)
+      : channelIdOfFunding(channel.funding.txid, channel.funding.outputIndex),
+  );
+
+function notRestored(lost: readonly (BackupChannel | BackupStream)[]): BackupError {
   const channelIds = lost.map(channelIdIn);
   const few = `${channelIds.slice(0, 3).join(', ')}${lost.length > 3 ? ', …' : ''}`;
   return new BackupError(

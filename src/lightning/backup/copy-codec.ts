@@ -1,5 +1,6 @@
-/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
 import { concat, fromString } from 'uint8arrays';
+/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
+import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
@@ -30,12 +31,12 @@ export const digestOf = ({ channels, streams }: BackupContent): string =>
   hexOf(sha256(fromString(encodeJson({ channels, streams }))));
 
 /**
- * Returns the backup without the channels that peers opened and that no block has confirmed. Strangers can make those
+ * Returns the backup without the channels that peers alone fund and that no block has confirmed. Strangers can make those
  * for nothing, and the node may forget them, so an old copy would show them as lost.
  */
 export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   ...content,
-  channels: content.channels.filter(({ isOpener, shortChannelId }) => isOpener || shortChannelId !== undefined),
+  channels: content.channels.filter((channel) => hasOwnFunds(channel) || channel.shortChannelId !== undefined),
 });
 
 /**

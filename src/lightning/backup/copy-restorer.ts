@@ -1,5 +1,5 @@
+import { fundingScriptOf } from '../../../machines/channel/dual-funding/fundings.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
-import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Chain, ChainEvent } from '../../bitcoin/chain/chain.ts';
@@ -15,8 +15,9 @@ import type { LightningOptions } from '../options.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
 import { fromBackup } from '../streams/backup.ts';
 import type { Streams } from '../streams/streams.ts';
-import type { BackupContent } from './backup-content.ts';
-import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
+import type { BackupChannel, BackupContent } from './backup-content.ts';
+import type { BackupStream } from './backup-stream.ts';
+import { channelIdIn } from './backup-writer.ts';
 import type { Backups } from './backups.ts';
 import { decodeCopy } from './copy-codec.ts';
 import type { CopyStore, FoundCopy } from './copy-store.ts';
@@ -55,6 +56,9 @@ interface Job {
 }
 
 const lostIn = ({ restored, streams }: RestorePlan) => [...restored, ...streams];
+
+const soughtScript = (lost: BackupChannel | BackupStream): Uint8Array | undefined =>
+  'seeksFunding' in lost ? fundingScriptOf(lost) : undefined;
 
 /**
  * Restores the channels that a peer's copy has and the node lacks, one copy after the other, while the node runs.
@@ -167,15 +171,14 @@ export class CopyRestorer {
     const openedAt = Math.min(feed.height, ...lost.map(({ openedAtHeight }) => openedAtHeight));
     const from = await startChain.blockAt(Math.max(0, openedAt - MAX_REORG_DEPTH));
     const scripts = [
-      ...wanted.restored.map(
-        ({ local, remote }) => fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey,
-      ),
+      ...wanted.restored.map(fundingScriptOf),
       ...wanted.streams.flatMap((stream) => scriptsOfStream(fromBackup(stream, signer.streams).terms)),
     ];
     const history = new FundingHistory(
       lost.map(({ funding }) => funding),
       scripts,
       wanted.restored.map(({ local }) => local.fundingPubkey),
+      lost.flatMap((each) => soughtScript(each) ?? []),
       from,
     );
     job.history = history;
@@ -212,8 +215,9 @@ export class CopyRestorer {
   /** Adds the lost channels, and takes them through the blocks that concern them. Returns what it has added. */
   #adopt(content: BackupContent, history: FundingHistory, turn: Turn): RestorePlan {
     const { backups, channels, streams, feed, chainHash, signer } = this.#options;
-    const isUnfunded = (lost: KnownInBackup & { readonly openedAtHeight: number }): boolean =>
-      history.tip.height - lost.openedAtHeight >= FUNDING_TIMEOUT_BLOCKS && !history.isConfirmed(lost.funding);
+    const isUnfunded = (lost: BackupChannel | BackupStream): boolean =>
+      history.tip.height - lost.openedAtHeight >= FUNDING_TIMEOUT_BLOCKS &&
+      !history.isConfirmed(lost.funding, soughtScript(lost));
     for (const lost of lostIn(this.#plan(content))) if (isUnfunded(lost)) this.#unfunded.add(lost.channelIndex);
     const plan = this.#plan(content);
     // What a channel watches in one block follows from the blocks before it, so each step is handled before the next.

@@ -1,6 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import { negotiated } from '../../../machines/channel/context.ts';
 import type { Funding } from '../../../machines/channel/data.ts';
-import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
+import { isLargeEnough, isLostAttempt, mayFindFunding } from '../../../machines/channel/dual-funding/found-fundings.ts';
+import { fundingScriptOf, signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import { peerKeyIn, possibleFundings } from '../../../machines/channel/ending/found-splices.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -28,6 +30,8 @@ export class BlockWatch {
   readonly #spendable = new Map<string, LiveChannel[]>();
   /** These outputs of splices that the node did not know may be fundings. Only the witness of a spend tells. */
   readonly #possible = new Map<string, LiveChannel[]>();
+  /** These channels may find a funding that their rows lack, by its script. */
+  readonly #scripts = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
   /** Pending splices spend these coins. */
   readonly #coins = new Map<string, PendingSplice[]>();
@@ -36,7 +40,9 @@ export class BlockWatch {
   constructor(channels: Iterable<LiveChannel>) {
     for (const channel of channels) {
       const { outputs } = channel.data;
-      for (const { funding } of [channel.data, ...signedOpenings(channel.data)])
+      if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
+      // The funding in such a row may change within the block, so the channel gets each output as one that was found.
+      for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...signedOpenings(channel.data)])
         if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);
@@ -53,7 +59,7 @@ export class BlockWatch {
 
   /** The channels whose funding output the transaction spends. */
   fundingsSpentBy({ ins }: Transaction): LiveChannel[] {
-    if (this.#fundings.size === 0) return [];
+    if (this.#spendable.size === 0) return [];
     return ins.flatMap((input) => {
       const key = keyOf(input.hash, input.index);
       const found = this.#possible.get(key)?.filter((channel) => hasFundingKey(input, channel)) ?? [];
@@ -110,6 +116,22 @@ export class BlockWatch {
     const txid = transaction.getHash();
     return transaction.outs.flatMap((output, outputIndex) =>
       (this.#fundings.get(keyOf(txid, outputIndex)) ?? []).map((channel) => ({ channel, output })),
+    );
+  }
+
+  /** Returns the outputs that may be fundings which their channels have lost, and watches them from here on. */
+  fundingsFoundIn(
+    transaction: Transaction,
+  ): { readonly channel: LiveChannel; readonly funding: Funding; readonly output: Transaction['outs'][number] }[] {
+    if (this.#scripts.size === 0) return [];
+    return transaction.outs.flatMap((output, outputIndex) =>
+      (this.#scripts.get(hexOf(output.script)) ?? [])
+        .filter(({ data }) => isLargeEnough(data, output.value) && isLostAttempt(data, transaction))
+        .map((channel) => {
+          const txid = transaction.getHash();
+          add(this.#spendable, keyOf(txid, outputIndex), channel);
+          return { channel, funding: { txid, outputIndex }, output };
+        }),
     );
   }
 

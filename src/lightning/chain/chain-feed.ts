@@ -170,6 +170,11 @@ export class ChainFeed {
         tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
         confirmed.add(channel);
       }
+      for (const { channel, funding, output } of watch.fundingsFoundIn(transaction)) {
+        const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
+        tell(channel, { type: 'fundingFound', funding, ...place }, turn);
+        confirmed.add(channel);
+      }
     }
     for (const channel of channels) {
       if (!confirmed.has(channel) && !isBuried) this.#deepen(channel, height, turn);

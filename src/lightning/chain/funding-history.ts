@@ -1,4 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays/equals';
 import type { Funding } from '../../../machines/channel/data.ts';
 import { peerKeyIn } from '../../../machines/channel/ending/found-splices.ts';
 import { isP2wsh } from '../../../machines/commitment/scripts.ts';
@@ -17,8 +18,9 @@ export interface Excerpt {
  * after a splice. A restored channel has no HTLCs, so nothing further concerns it.
  */
 export class FundingHistory {
-  readonly #fundingTxids: ReadonlySet<string>;
-  readonly #fundings: ReadonlySet<string>;
+  readonly #fundingTxids: Set<string>;
+  readonly #fundings: Set<string>;
+  readonly #sought: ReadonlySet<string>;
   readonly #fundingKeys: readonly Uint8Array[];
   /** The txids of the transactions that spend a funding output, splices included. */
   readonly #endings = new Set<string>();
@@ -26,13 +28,18 @@ export class FundingHistory {
   #excerpts: Excerpt[] = [];
   #tip: BlockRef;
 
-  /** `scripts` are those of the funding outputs, and `fundingKeys` are ours in the Lightning channels among them. */
+  /**
+   * `scripts` are those of the funding outputs, and `fundingKeys` are ours in the Lightning channels among them. Each
+   * output with one of the `sought` scripts counts as a funding too.
+   */
   constructor(
     fundings: readonly Funding[],
     scripts: readonly Uint8Array[],
     fundingKeys: readonly Uint8Array[],
+    sought: readonly Uint8Array[],
     from: BlockRef,
   ) {
+    this.#sought = new Set(sought.map(hexOf));
     this.#fundingKeys = fundingKeys;
     this.#scripts = [...scripts];
     this.#fundingTxids = new Set(fundings.map(({ txid }) => hexOf(txid)));
@@ -57,11 +64,11 @@ export class FundingHistory {
     return hasTip ? this.#excerpts : [...this.#excerpts, { height, transactions: new Map() }];
   }
 
-  isConfirmed({ txid }: Funding): boolean {
-    const wanted = hexOf(txid);
-    return this.#excerpts.some(({ transactions }) =>
-      [...transactions.values()].some((transaction) => hexOf(transaction.getHash()) === wanted),
-    );
+  /** Tells whether a block holds the funding, or else an output with the script that is sought in its place. */
+  isConfirmed({ txid }: Funding, sought?: Uint8Array): boolean {
+    const isFunding = (transaction: Transaction): boolean =>
+      equals(transaction.getHash(), txid) || transaction.outs.some(({ script }) => sought && equals(script, sought));
+    return this.#excerpts.some(({ transactions }) => [...transactions.values()].some(isFunding));
   }
 
   take(event: ChainEvent): void {
@@ -79,6 +86,11 @@ export class FundingHistory {
         this.#endings.add(txid);
         // Channels claim only P2WSH outputs. Any other output of a close may be an address that is paid in every block.
         this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
+      }
+      for (const [outputIndex, { script }] of this.#sought.size === 0 ? [] : transaction.outs.entries()) {
+        if (!this.#sought.has(hexOf(script))) continue;
+        this.#fundingTxids.add(txid);
+        this.#fundings.add(`${txid}:${outputIndex}`);
       }
       if (this.#fundingTxids.has(txid) || [txid, ...spent.map((each) => each.txid)].some((id) => this.#endings.has(id)))
         transactions.set(place, transaction);

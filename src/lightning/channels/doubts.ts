@@ -3,6 +3,7 @@ import { equals } from 'uint8arrays';
 import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/rules.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
+import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
 import { unsecuredSat } from '../../../machines/onchain/claims.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
@@ -82,7 +83,7 @@ export class Doubts {
       funding?.outputIndex === input.index && equals(funding.txid, input.hash);
     // A commitment is offered again with each block, also when a splice or a reorg has changed the channel's funding.
     const channel = this.#channels().find(({ data }) =>
-      [data, ...(data.splices ?? []), ...(data.formerFundings ?? [])].some(isInput),
+      [data, ...attemptsOf(data), ...(data.formerFundings ?? [])].some(isInput),
     );
     if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
     const { index, data } = channel;

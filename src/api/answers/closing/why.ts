@@ -135,6 +135,8 @@ function evidenceOf(
       return { text: 'the peer proposed no closing transaction, so this node did', sequence };
     case 'outdated':
       return { text: 'a tower of this node or the peer knew a later state of the channel than the disk', sequence };
+    case 'fundingFound':
+      return { text: `block ${event.blockHeight} holds a funding that this node has no commitment on`, sequence };
     case 'spliceFound':
       return { text: `block ${event.blockHeight} holds a splice that this node does not remember`, sequence };
     case 'recover':

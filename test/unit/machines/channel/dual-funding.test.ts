@@ -137,6 +137,24 @@ describe('the replacement of a dual funding', () => {
     expect([pair.alice.state('lifecycle'), pair.bob.state('lifecycle')]).toEqual(['normal', 'normal']);
   });
 
+  it.each(['bob tx_ack_rbf', 'bob commitment_signed', undefined])(
+    'ends before %s arrives if a block holds an attempt that the node has lost',
+    (until) => {
+      const pair = replacing(until);
+      const { alice } = pair;
+      const { depth: _depth, ...place } = fundingDepth(pair, 1);
+      const funding = { txid: new Uint8Array(32).fill(7), outputIndex: 1 };
+      alice.send({ ...place, type: 'fundingFound', funding });
+      expect(['lifecycle', 'connection', 'funding'].map((region) => alice.state(region as 'funding'))).toEqual([
+        'fallenBehind',
+        'refusing',
+        'single',
+      ]);
+      expect(alice.data).toMatchObject({ funding, confirmation: { depth: 1 }, localSignatures: undefined });
+      expect(alice.told('broadcastCommitment')).toEqual([]);
+    },
+  );
+
   it('is declined by a side that has signed one which its peer has given up', () => {
     const pair = replacing('bob commitment_signed');
     pair.deliverOne(pair.alice);

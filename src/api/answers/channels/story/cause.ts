@@ -77,6 +77,8 @@ export function causeOf(scene: Scene): string | undefined {
         : `the funding transaction has ${confirmations(event.depth)}`;
     case 'fundingSpent':
       return spendWords(scene, event);
+    case 'fundingFound':
+      return `block ${event.blockHeight} holds a funding of the channel that this node has no commitment on`;
     case 'spliceFound':
       return event.depth === 0
         ? `a reorg took a splice that this node did not remember out of block ${event.blockHeight}`

@@ -34,6 +34,7 @@ const occasions: Readonly<Record<string, Condition>> = {
   knowsSecondPoint: linked,
   fundingSpent: funded,
   spliceFound: funded,
+  fundingFound: funded,
   fundingTimedOut: funded,
   fundingDoubleSpent: funded,
   isUnconfirmed: mayBeUnconfirmed,
