@@ -1,10 +1,11 @@
-/** Reads a channel for the books, with its funding and its splices. */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+/** Reads a channel for the books, with its funding and its splices. */
+import { firstContributions, hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
-import { sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import { sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { decodeMessage } from '../../../protocols/wire/messages.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { heightOf, ownSplicesOf, type OwnSplice } from '../../lightning/channels/splicing/own-splices.ts';
@@ -14,8 +15,9 @@ import type { WalletTransactions } from './wallet-entries.ts';
 export interface BookedChannel extends ChannelSnapshot {
   readonly account: string;
   readonly peer: NodeId;
-  readonly firstCapacitySat: Sat;
-  /** Our share before any payment: the capacity less the push for the opener, and the push for the accepter. */
+  /** This node has put so much into the funding that opened the channel. */
+  readonly contributedMsat: Msat;
+  /** Our share before any payment: our contribution, less the push for the opener, and plus the push for the accepter. */
   readonly firstMsat: Msat;
   /** If this is false, `firstMsat` assumes that nothing was pushed. */
   readonly isPushKnown: boolean;
@@ -42,14 +44,14 @@ export function bookedChannel(
   const first = onFirstFunding(data);
   const funded = fundingOf(first, first !== data, wallet);
   if (funded === undefined && data.nextLocalHtlcId === 0n && data.nextRemoteHtlcId === 0n) return undefined;
-  const unpushedMsat = data.isOpener ? toMsat(first.fundingSatoshis) : 0n;
-  const firstMsat = data.isRecovered ? undefined : (store.firstLocalMsat(index) ?? firstOfJournal(store, first));
+  const contributedMsat = toMsat(firstContributions(data).localSat);
+  const firstMsat = data.dualFunding === undefined ? firstAfterPush(store, first) : contributedMsat;
   return {
     ...snapshot,
     account: hexOf(channelIdOf(data)),
     peer: hexOf(data.remoteNodeId),
-    firstCapacitySat: first.fundingSatoshis,
-    firstMsat: firstMsat ?? unpushedMsat,
+    contributedMsat,
+    firstMsat: firstMsat ?? contributedMsat,
     isPushKnown: firstMsat !== undefined,
     funded,
     splices: bookedSplices(data, wallet),
@@ -60,11 +62,14 @@ export function bookedChannel(
 function fundingOf(data: ChannelData, isSpliced: boolean, wallet: WalletTransactions): Confirmed | undefined {
   if (data.funding === undefined) return undefined;
   const reference = displayTxid(data.funding.txid);
-  const own = data.isOpener ? wallet.get(reference) : undefined;
+  const own = hasOwnFunds(data) ? wallet.get(reference) : undefined;
   const known = isSpliced ? heightOf(data.shortChannelId) : data.confirmation?.blockHeight;
   const blockHeight = own?.blockHeight ?? known ?? data.fundingSpend?.blockHeight;
   return blockHeight === undefined ? undefined : { reference, blockHeight };
 }
+
+const firstAfterPush = (store: ChannelStore, data: ChannelData): Msat | undefined =>
+  data.isRecovered ? undefined : (store.firstLocalMsat(data.channelIndex) ?? firstOfJournal(store, data));
 
 /** Earlier versions noted the push only in the journal. */
 function firstOfJournal(store: ChannelStore, data: ChannelData): Msat | undefined {
@@ -82,16 +87,12 @@ export const fundingEntries = (channel: BookedChannel): ChainEntry[] => [
   ...channel.splices.flatMap((each) => spliceEntries(each, { account: channel.account, counterparty: channel.peer })),
 ];
 
-/** Capacity and push count from the block that holds the funding, since the wallet has its coins until then. */
-function openingEntries({ data, account, peer, firstCapacitySat, firstMsat, funded }: BookedChannel): ChainEntry[] {
+/** Contribution and push count from the block that holds the funding, since the wallet has its coins until then. */
+function openingEntries({ account, peer, contributedMsat, firstMsat, funded }: BookedChannel): ChainEntry[] {
   if (funded === undefined) return [];
   const common = { account, counterparty: peer, ...funded };
-  if (!data.isOpener) return [{ kind: 'push', amountMsat: firstMsat, ...common }];
-  const capacityMsat = toMsat(firstCapacitySat);
-  return [
-    { kind: 'channelOpen', amountMsat: capacityMsat, ...common },
-    { kind: 'push', amountMsat: firstMsat - capacityMsat, ...common },
-  ];
+  const push: ChainEntry = { kind: 'push', amountMsat: firstMsat - contributedMsat, ...common };
+  return contributedMsat === 0n ? [push] : [{ kind: 'channelOpen', amountMsat: contributedMsat, ...common }, push];
 }
 
 // Books the splices of a channel. A splice counts from its block, as the wallet's coins do, and not from its lock.

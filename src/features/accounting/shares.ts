@@ -1,3 +1,4 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
 /**
  * Reads our share of each channel at a time off its journal, without a look at the entries of the books.
  *
@@ -6,7 +7,7 @@
  *
  * A share leaves splices out. The journal has them from their lock, and the books from their block.
  */
-import type { ChannelData } from '../../../machines/channel/data.ts';
+import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
@@ -101,7 +102,9 @@ async function stateAt(store: ChannelStore, index: number, timeMs: number): Prom
   }
   const replayed = (await replayTo(store, index, earlier))?.channel;
   if (replayed === undefined) return 'dropped';
-  return replayed.data.funding === undefined ? 'unopened' : { data: replayed.data, htlcs: [...replayed.htlcs.rows()] };
+  // The balances of a dual funding are those of one attempt, until the channel has settled on the one that counts.
+  const isUnopened = replayed.data.funding === undefined || isOpeningTogether(replayed.data);
+  return isUnopened ? 'unopened' : { data: replayed.data, htlcs: [...replayed.htlcs.rows()] };
 }
 
 const keyOf = ({ direction, id }: Pick<Leg, 'direction' | 'id'>): string => htlcKey(direction, id);

@@ -79,9 +79,10 @@ function entriesOf(
   if (blockHeight === undefined) return [];
   const common = { account: WALLET, reference, blockHeight, label };
   const restMsat = toMsat(receivedSat - spentSat) + sumOf(transfers.map(({ amountMsat }) => amountMsat));
-  // The wallet knows a fee only if all inputs are its own. A sweep pays nobody else, so what it lacks is its fee.
-  const isSweep = transfers.some(({ kind }) => kind === 'sweep') && restMsat < 0n;
-  const feeMsat = feeSat === undefined ? (isSweep ? -restMsat : 0n) : toMsat(feeSat);
+  // The wallet knows a fee only if all inputs are its own. In a sweep and in a dual funding it pays nobody else, so
+  // what it lacks is its fee.
+  const isRestFee = transfers.some(({ kind }) => kind === 'sweep' || kind === 'channelOpen') && restMsat < 0n;
+  const feeMsat = feeSat === undefined ? (isRestFee ? -restMsat : 0n) : toMsat(feeSat);
   const outsideMsat = restMsat + feeMsat;
   const outside: ChainEntry = { kind: outsideMsat > 0n ? 'deposit' : 'withdrawal', amountMsat: outsideMsat, ...common };
   if (transfers.length === 0) return [outside, { kind: 'walletFee', amountMsat: -feeMsat, ...common }];

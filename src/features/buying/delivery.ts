@@ -3,7 +3,7 @@ import { isBeforeClose, isOpen, takesUpdates } from '../../../machines/channel/l
 import { DELIVERY_BLOCKS } from '../../../machines/liquidity/purchase.machine.ts';
 import { isFinished, isPending, type Purchase, type PurchaseEvent } from '../../../machines/liquidity/purchase.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { sumOf } from '../../../protocols/units.ts';
+import { sumOf, type Sat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { leaseStartHeight } from '../selling/lease.ts';
 import type { BuyerParts } from './parts.ts';
@@ -12,6 +12,10 @@ import { isDeep, type Trust } from './trust.ts';
 
 /** An overdue channel is given up after so many more blocks, as BOLT 2 lets a node forget any funding. */
 const GIVE_UP_BLOCKS = 2_016;
+
+/** What this node has added to a dual funding is not the provider's delivery. */
+const providedSat = ({ fundingSatoshis, dualFunding }: LiveChannel['data']): Sat =>
+  fundingSatoshis - (dualFunding?.localContributionSat ?? 0n);
 
 /** Runs at the end of each turn, so a purchase is written together with the payment or channel that changed it. */
 export function followDelivery(parts: BuyerParts, purchases: Purchases, trust: Trust, watched: Purchase): void {
@@ -41,7 +45,7 @@ export function followDelivery(parts: BuyerParts, purchases: Purchases, trust: T
     const hasLeaseMoved = isPending(purchase) && purchase.leaseEndHeight !== startHeight + purchase.leaseBlocks;
     if (channelIndex !== purchase.channelIndex || purchase.state === 'paid' || hasLeaseMoved) {
       const channelId = data.channelId && hexOf(data.channelId);
-      send({ type: 'opened', channelIndex, channelId, capacitySat: data.fundingSatoshis, height: startHeight });
+      send({ type: 'opened', channelIndex, channelId, capacitySat: providedSat(data), height: startHeight });
     }
     const atRiskMsat = trust.atRiskMsat(channel);
     if (atRiskMsat !== purchase.atRiskMsat) send({ type: 'riskChanged', atRiskMsat });
@@ -98,10 +102,10 @@ function orderedChannel(parts: BuyerParts, purchases: Purchases, order: Purchase
   const others = purchases.all().filter((each) => each !== order && each.provider === provider);
   const all = parts.channels.ofPeer(provider).filter((channel) => {
     const { index, data, lifecycle, isConfirmed } = channel;
-    if (data.isOpener || index < firstChannelIndex || data.fundingSatoshis < capacitySat) return false;
+    if (data.isOpener || index < firstChannelIndex || providedSat(data) < capacitySat) return false;
     if (lifecycle === 'opening' || !(isConfirmed || isOpen(lifecycle) || takesUpdates(lifecycle))) return false;
     const suitsBetter = (other: Purchase): boolean =>
-      isPending(other) && other.capacitySat === data.fundingSatoshis && other.capacitySat > capacitySat;
+      isPending(other) && other.capacitySat === providedSat(data) && other.capacitySat > capacitySat;
     return !others.some((other) => other.channelIndex === index || suitsBetter(other));
   });
   const fitting = all.filter(({ data }) => data.isJit !== true);

@@ -42,9 +42,9 @@ function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boo
   return height - confirmation.blockHeight + 1 < minimumDepthFor(data.fundingSatoshis, policy);
 }
 
-/** Tells whether the peer could undo the funding, and with it our balance. It cannot undo a funding of our wallet. */
+/** Tells whether the peer could undo the funding, and with it our balance. It cannot undo a funding of our wallet alone. */
 export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): boolean =>
-  isFundingUnsafe(data, conditions) && (!data.isOpener || data.formerFundings !== undefined);
+  isFundingUnsafe(data, conditions) && (!data.isOpener || (data.dualFunding ?? data.formerFundings) !== undefined);
 
 /** The owner opens or sells zero-conf channels and names the peers that may. Any provider opens one just in time. */
 export const isChosenFunding = (data: ChannelData, conditions: Conditions): boolean =>

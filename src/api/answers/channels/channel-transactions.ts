@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
-import { onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
+import { signedOpenings } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { feeOf, onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
@@ -25,7 +26,7 @@ export interface ChannelTransactions {
   readonly channel: WalletTransaction['channels'][number];
   readonly roles: ReadonlyMap<DisplayTxid, ChannelRole>;
   readonly outputs: readonly OutputRow[];
-  /** This node paid so much of the fees of the channel's splices and its close. The wallet cannot know that. */
+  /** This node paid so much of the fees of a dual funding, of splices and of the close. The wallet cannot know that. */
   readonly feesSat: ReadonlyMap<DisplayTxid, Sat>;
 }
 
@@ -58,6 +59,13 @@ export function transactionsOf(node: ApiNode, { snapshot, live }: ShownChannel):
     fundingSpend === undefined ? live?.waitingClose?.transaction : Transaction.fromBuffer(fundingSpend.transaction);
   if (close !== undefined) roles.set(close.getId(), 'channelClose');
   if (funding !== undefined) roles.set(displayTxid(funding.txid), 'channelOpen');
+  // A backup may have the fee of another attempt than the one that has confirmed.
+  if (funding !== undefined && data.dualFunding?.localFeeSat && data.seeksFunding !== true)
+    feesSat.set(displayTxid(funding.txid), data.dualFunding.localFeeSat);
+  for (const { funding: attempt, contribution } of signedOpenings(data)) {
+    roles.set(displayTxid(attempt.txid), 'channelOpen');
+    feesSat.set(displayTxid(attempt.txid), feeOf(contribution));
+  }
   const ownFeeSat = close === undefined ? 0n : ownFeeOf(data, close);
   if (close !== undefined && ownFeeSat > 0n) feesSat.set(close.getId(), ownFeeSat);
   for (const { txid, kind, feeSat } of ownSplicesOf(data)) {
