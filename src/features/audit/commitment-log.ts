@@ -20,6 +20,8 @@ export interface LoggedCommitment {
  */
 export class CommitmentLog {
   readonly #commitments = new Map<number, readonly LoggedCommitment[]>();
+  /** The file begins with a checkpoint, and not with the opening. */
+  isCutShort = false;
   #first: number | undefined;
   #last: number | undefined;
 
@@ -65,7 +67,7 @@ export function differenceOf(owners: CommitmentLog, signers: CommitmentLog): Log
   for (let number = Math.max(a.first, b.first); number <= Math.min(a.last, b.last); number++) {
     const [owned, signed] = [owners.get(number), signers.get(number)];
     // A checkpoint does not have all fundings of its commitment, and the last one of a file may still get a splice.
-    const isSignersWhole = number < b.last && (number > b.first || number === 0);
+    const isSignersWhole = number < b.last && (number > b.first || !signers.isCutShort);
     const isDisjoint = !owned.some((one) => signed.some((other) => isOnSameFunding(one, other)));
     const isMissed = isSignersWhole || (isDisjoint && number > a.first && number > b.first);
     for (const one of owned) {

@@ -3,7 +3,9 @@ import { feerateOf } from '../../../machines/channel/commitments/balances.ts';
 import { localCommitment, type CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, CommitmentSignatures } from '../../../machines/channel/data.ts';
-import { onEachFunding, spliceNamed } from '../../../machines/channel/splice/fundings.ts';
+import { onEachOpening } from '../../../machines/channel/dual-funding/fundings.ts';
+import { attemptWithTxid, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import type { Txid } from '../../../protocols/units.ts';
@@ -41,7 +43,7 @@ function localIn({ entry, before }: ReplayStep, replay: ChannelReplay): Committe
     if (known === undefined) throw new AuditError('audit_replay', `the point of commitment ${number} is not known`);
     return known;
   };
-  return onEachFunding(negotiated(data)).flatMap((channel) => {
+  return (isOpeningTogether(data) ? onEachOpening(data) : onEachFunding(negotiated(data))).flatMap((channel) => {
     const { funding, localSignatures, localCommitmentNumber } = channel;
     if (funding === undefined || localSignatures === undefined) return [];
     const hadIt =
@@ -68,7 +70,7 @@ function remoteIn({ entry, before, effects, sent }: ReplayStep, { data }: Channe
 }
 
 const fundingNamed = (data: ChannelData, txid: Txid): Pick<ChannelData, 'localSignatures'> | undefined =>
-  data.funding !== undefined && equals(data.funding.txid, txid) ? data : spliceNamed(data, txid);
+  attemptWithTxid(data, txid) ?? (data.funding !== undefined && equals(data.funding.txid, txid) ? data : undefined);
 
 function signaturesIn(message: Message): CommitmentSignatures[] {
   if (message.type === 'commitment_signed') return [message];

@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import type { SideParameters } from '../../../machines/channel/data.ts';
+import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { encodeJson } from '../../../protocols/json.ts';
@@ -80,6 +81,8 @@ export interface VerifiedFile {
   readonly report: AuditReport;
   /** Undefined if the header is wrong. */
   readonly header: AuditHeader | undefined;
+  /** The file ends where another attempt of a dual funding may still confirm, so its header may name a losing one. */
+  readonly isUnsettled: boolean;
   readonly logs: Readonly<Record<Side, CommitmentLog>>;
 }
 
@@ -88,11 +91,14 @@ type Pair = readonly [VerifiedFile, VerifiedFile];
 export function verifiedFile(verify: Verify): VerifiedFile {
   const logs = { local: new CommitmentLog(), remote: new CommitmentLog() };
   let header: AuditHeader | undefined;
+  let isUnsettled = false;
   const report = verify({
+    onEntry: (_entry, { data }) => void (isUnsettled = isOpeningTogether(data) || data.seeksFunding === true),
     onHeader: (read) => void (header = read),
     onCommitted: (each) => logs[each.owner].add(each),
   });
-  return { verify, report, header, logs };
+  for (const log of Object.values(logs)) log.isCutShort = header?.firstSequence !== 0;
+  return { verify, report, header, isUnsettled, logs };
 }
 
 /** Verifies both files, and compares the commitments in one with those in the other. */
@@ -140,10 +146,9 @@ function failureOf(pair: Pair): CompareReport['failure'] {
   // Each file is signed only with its own node's keys. So the node could have invented the other end's keys.
   const isOneChannel =
     same([keysOf(mine.local), keysOf(mine.remote)], [keysOf(theirs.remote), keysOf(theirs.local)]) &&
-    same(
-      [mine.funding, mine.fundingSatoshis, mine.isOpener],
-      [theirs.funding, theirs.fundingSatoshis, !theirs.isOpener],
-    );
+    mine.isOpener !== theirs.isOpener &&
+    (pair.some(({ isUnsettled }) => isUnsettled) ||
+      same([mine.funding, mine.fundingSatoshis], [theirs.funding, theirs.fundingSatoshis]));
   return isOneChannel
     ? failureOfSplices(a, b)
     : otherChannel(
@@ -151,7 +156,7 @@ function failureOf(pair: Pair): CompareReport['failure'] {
       );
 }
 
-/** A file that begins with a checkpoint has only its node's word for the splices before that. */
+/** A file that begins with a checkpoint has only its node's word for the contributions before that. */
 function failureOfSplices({ fundings = [] }: AuditReport, other: AuditReport): CompareReport['failure'] {
   const theirs = new Map(other.fundings?.map((each) => [each.outpoint, each]));
   const disputed = fundings.find(({ outpoint, capacitySat, nodeContributionSat, peerContributionSat }) => {

@@ -1,4 +1,5 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onEachOpening } from '../../../machines/channel/dual-funding/fundings.ts';
 import { onSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { ANCHOR_SAT, commitmentFee, MAX_SHARED_ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
@@ -14,6 +15,7 @@ import { AuditError } from './errors.ts';
 export function expectWhole(data: ChannelData): void {
   expectWholeOn(data);
   for (const splice of splicesOf(data)) expectWholeOn(onSplice(data, splice));
+  onEachOpening(data).forEach(expectWholeOn);
 }
 
 function expectWholeOn(data: ChannelData): void {

@@ -4,9 +4,16 @@ import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { closingRequest } from '../../../machines/channel/closing/transaction.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { fundedBy } from '../../../machines/channel/dual-funding/fundings.ts';
 import { isMutualClose, revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { isSignedByPeer } from '../../../machines/channel/simple-close/rules.ts';
-import { lockedSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import {
+  attemptName,
+  attemptsOf,
+  attemptWithTxid,
+  isOpeningTogether,
+} from '../../../machines/channel/splice/attempts.ts';
+import { lockedSplice } from '../../../machines/channel/splice/fundings.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
 import { closingSignedByRemote } from '../../../machines/commitment/closing-transaction.ts';
 import { isSettled, isStateOf } from '../../../machines/htlc/htlc-states.ts';
@@ -14,6 +21,7 @@ import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import { AuditError } from './errors.ts';
 import { readSpend } from './spend.ts';
 
@@ -24,7 +32,8 @@ import { readSpend } from './spend.ts';
  */
 export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
   // If a channel was restored from a backup, nobody has signed its balances or HTLCs.
-  if (!data.isRecovered && data.localSignatures === undefined && !isSettledByOutputs(data))
+  if (isOpeningTogether(data)) expectOnAttempt({ value, data, htlcs });
+  else if (!data.isRecovered && data.localSignatures === undefined && !isSettledByOutputs(data))
     throw unproven('it lacks the peer’s signature of the latest commitment');
   if (data.isRecovered && (data.localSignatures !== undefined || htlcs.length > 0))
     throw unproven('a channel that came back from a backup knows of no commitment');
@@ -37,6 +46,19 @@ export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
   expectAgreedClosing(data);
   expectCheater({ value, data });
   expectSignedSplices({ value, data });
+}
+
+/** Until a dual-funded channel has settled on its funding, its row only repeats one attempt, and it has had no update. */
+function expectOnAttempt({ value, data, htlcs }: ChannelSnapshot): void {
+  const attempt = data.funding && attemptWithTxid(data, data.funding.txid);
+  if (attempt === undefined) throw unproven('its funding is not among the attempts to open the channel');
+  const { localSignatures: _signatures, ...due } = fundedBy(data, attempt);
+  const isOther = (key: keyof typeof due): boolean => encodeJson(data[key]) !== encodeJson(due[key]);
+  const hasUpdates = htlcs.length > 0 || data.localCommitmentNumber + data.remoteCommitmentNumber > 0;
+  if (hasUpdates || (Object.keys(due) as (keyof typeof due)[]).some(isOther))
+    throw unproven('its balances are not the contributions to its funding');
+  if (data.localSignatures === undefined && !matchesState('signing', value.funding ?? 'single'))
+    throw unproven('it lacks the peer’s signature of the latest commitment');
 }
 
 /**
@@ -52,12 +74,12 @@ function expectSignedSplices({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
     matchesState({ signing }, value.funding ?? 'single'),
   );
   const locked = lockedSplice(data);
-  for (const splice of splicesOf(data)) {
-    const name = `the splice ${displayTxid(splice.funding.txid)}`;
-    const isDue = locked === undefined ? !isAwaited || splice !== data.splices?.at(-1) : splice === locked;
+  for (const splice of attemptsOf(data)) {
+    const name = `the ${attemptName(data)} ${displayTxid(splice.funding.txid)}`;
+    const isDue = locked === undefined ? !isAwaited || splice !== attemptsOf(data).at(-1) : splice === locked;
     if (isDue && splice.localSignatures === undefined)
       throw unproven(`it lacks the peer’s signature of the latest commitment on ${name}`);
-    if (splice.remoteSignatures === undefined) continue;
+    if (splice.remoteSignatures === undefined || isOpeningTogether(data)) continue;
     const signing = signingOf(data, splice);
     const { sharedSighash } = inputsOf(signing);
     if (

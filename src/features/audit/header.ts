@@ -22,7 +22,8 @@ const DOMAIN = new TextEncoder().encode('runnel audit header\n');
 
 /**
  * Holds the first line of an audit file: the channel, and where its journal begins and ends. The funding, its amount and
- * both sides' parameters are those of the opening, which no splice changes. The short channel id is the present one.
+ * both sides' parameters are those of the opening, which no splice changes. While a dual funding may still be
+ * replaced, they are those of the attempt that the channel's row describes. The short channel id is the present one.
  */
 export interface AuditHeader {
   readonly format: typeof AUDIT_FORMAT;

@@ -27,7 +27,7 @@ export interface AuditReport {
   /** What happened up to the last entry that holds, and where the money went. */
   readonly story?: AsJson<ChannelStory>;
   readonly channel?: AuditedChannel;
-  /** A channel with splices has its fundings here, from the opening on, as of the last entry that holds. */
+  /** A channel with splices or a dual funding has its fundings here, from the opening on, as of the last entry that holds. */
   readonly fundings?: readonly AuditedFunding[];
   /**
    * The channel after the last entry that holds. The amounts are those of the node's latest commitment, which the peer
@@ -104,7 +104,7 @@ export function reportOf(audited: Audited): AuditReport {
     holds: failure === undefined,
     ...(facts && { story: asJson(storyOf(facts, failure)) }),
     ...(header && { channel: channelOf({ ...header, ...splices.present }, replay?.data.shortChannelId) }),
-    ...(fundings.length > 1 && { fundings }),
+    ...(splices.hasContributions && { fundings }),
     ...(replay && failure === undefined && { state: stateOf(replay) }),
     ...(header &&
       times && {

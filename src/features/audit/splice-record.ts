@@ -1,14 +1,11 @@
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
+import { firstContributions } from '../../../machines/channel/dual-funding/fundings.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
-import {
-  capacityAfter,
-  feeOf,
-  shortChannelIdOf,
-  spliceNamed,
-  splicesOf,
-} from '../../../machines/channel/splice/fundings.ts';
+import { attemptsOf, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { capacityAfter, feeOf, shortChannelIdOf, spliceNamed } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
@@ -24,19 +21,24 @@ export interface AuditedFunding {
   readonly capacitySat: string;
   readonly nodeContributionSat: string;
   readonly peerContributionSat: string;
-  /** The node paid this part of a splice's fee. */
+  /** The node paid this part of the fee of a splice or a dual funding. */
   readonly nodeFeeSat?: string;
-  /** The transaction of a splice was complete in this entry. It is absent if the file begins later. */
+  /** The transaction was complete in this entry. It is absent if the file begins later. */
   readonly sequence?: number;
 }
 
 const numSplicesOf = ({ formerFundings = [] }: ChannelData): number => formerFundings.length;
 
-/** Notes what a journal proves about its splices, entry by entry, after the replay has accepted each. */
+/** A channel that has lost its state does not know the contributions to the attempt that has confirmed. */
+const isDualFunded = ({ dualFunding, isRecovered }: ChannelData): boolean => dualFunding !== undefined && !isRecovered;
+
+/** Notes what a journal proves about its splices and its dual funding, entry by entry, after the replay has accepted each. */
 export class SpliceRecord {
   #data: ChannelData | undefined;
   /** So many splices lie before the file's first entry. */
   #numEarlier = 0;
+  /** The file begins after a dual-funded channel has settled on its funding. */
+  #wasFundedEarlier = false;
   #wasAnnounced = false;
   #wasUndone = false;
   readonly #sequences = new Map<DisplayTxid, number>();
@@ -47,9 +49,10 @@ export class SpliceRecord {
     this.#data = data;
     if (before === undefined) {
       this.#numEarlier = numSplicesOf(data);
+      this.#wasFundedEarlier = isDualFunded(data) && !isOpeningTogether(data);
       return;
     }
-    const added = splicesOf(data).length > splicesOf(before).length ? data.splices?.at(-1) : undefined;
+    const added = attemptsOf(data).length > attemptsOf(before).length ? attemptsOf(data).at(-1) : undefined;
     const numLocked = numSplicesOf(data) - numSplicesOf(before);
     if (added !== undefined && numLocked === 0) this.#sequences.set(displayTxid(added.funding.txid), entry.sequence);
     if (numLocked < 0 && before.unlockedSplice === undefined) this.#wasUndone = true;
@@ -75,6 +78,11 @@ export class SpliceRecord {
     return funding && remote && { funding, fundingSatoshis, remote };
   }
 
+  /** There is more to say of the fundings than that the opener brought the capacity. */
+  get hasContributions(): boolean {
+    return this.#data !== undefined && (isDualFunded(this.#data) || this.fundings.length > 1);
+  }
+
   get fundings(): AuditedFunding[] {
     return (this.#data === undefined ? [] : fundingLineOf(this.#data)).map((each) => {
       const { funding, shortChannelId, status, localFeeSat } = each;
@@ -93,19 +101,29 @@ export class SpliceRecord {
     });
   }
 
-  /** Returns the facts about splices that the file cannot prove. */
+  /** Returns the facts about the fundings that the file cannot prove. */
   get notChecked(): string[] {
     const earlier = this.#numEarlier === 1 ? 'the splice' : `the ${this.#numEarlier} splices`;
+    const data = this.#data;
+    if (data === undefined) return [];
     return [
-      this.fundings.length > 1 &&
+      isDualFunded(data) &&
+        "that the coins in the dual funding exist, and that the peer's witnesses for its own coins are valid",
+      isOpeningTogether(data) &&
+        data.localSignatures === undefined &&
+        'the contributions and the balances: the two sides have not signed a funding yet',
+      this.#wasFundedEarlier &&
+        "who contributed what to the dual funding, and its fee: that lies before the first entry. Compare with the peer's own export",
+      !isOpeningTogether(data) &&
+        this.fundings.length > 1 &&
         "that the chain holds the splices, that the coins in them exist, and that the peer's witnesses for its own coins are valid",
       this.#numEarlier > 0 &&
-        `${earlier} before the first entry, and so that the present funding descends from the one that the channel id names: the chain shows that, and the peer's own export the contributions`,
+        `${earlier} before the first entry, and so that the present funding descends from the one that opened the channel: the chain shows that, and the peer's own export the contributions`,
       ...[...this.#unsigned].map(
         (txid) =>
           `that the peer signed the splice ${txid}: the file lacks its tx_signatures. Unless the chain holds that transaction, whoever made the file could have invented it, with the peer's new funding key and all that this key signs`,
       ),
-      this.#data?.foundSplices !== undefined &&
+      data.foundSplices !== undefined &&
         "who contributed what to the splices that the node found on chain after it had lost state, and that a new funding key in them is the peer's",
       this.#wasUndone && 'the balances after a reorg removed a locked splice: the peer has not signed them',
     ].filter((fact) => fact !== false);
@@ -114,7 +132,7 @@ export class SpliceRecord {
 
 // Lists the fundings of a channel from its opening on.
 
-/** The last three are those of splices that are not locked. A `signing` one lacks the peer's tx_signatures. */
+/** The last three are those of attempts that may still lose. A `signing` one lacks the peer's tx_signatures. */
 export type FundingStatus = 'former' | 'current' | 'signing' | 'pending' | 'confirmed';
 
 interface ListedFunding {
@@ -122,31 +140,35 @@ interface ListedFunding {
   readonly shortChannelId: bigint | undefined;
   readonly status: FundingStatus;
   readonly capacitySat: Sat;
-  /** Each side added this to the channel, or took it out if it is negative. The opener brought the first capacity. */
+  /** Each side added this to the channel, or took it out if it is negative. */
   readonly localContributionSat: Sat;
   readonly remoteContributionSat: Sat;
-  /** This node paid this part of a splice's fee. */
+  /** This node paid this part of the fee of a splice or a dual funding. */
   readonly localFeeSat: Sat | undefined;
 }
 
-/** Returns the former fundings, the current one, and the splices that compete to replace it. */
+/** Returns the former fundings, the current one, and the attempts that compete to become the next. */
 function fundingLineOf(data: ChannelData): ListedFunding[] {
-  const { funding, formerFundings = [], isOpener } = data;
+  const { funding, formerFundings = [], dualFunding } = data;
   if (funding === undefined) return [];
-  const locked = [...formerFundings, { ...data, funding }].map((each, place): ListedFunding => {
-    const spent = formerFundings[place - 1];
-    return {
-      funding: each.funding,
-      shortChannelId: each.shortChannelId,
-      status: place < formerFundings.length ? 'former' : 'current',
-      capacitySat: each.fundingSatoshis,
-      localContributionSat: spent?.localContributionSat ?? (isOpener ? each.fundingSatoshis : 0n),
-      remoteContributionSat: spent?.remoteContributionSat ?? (isOpener ? 0n : each.fundingSatoshis),
-      localFeeSat: spent?.localFeeSat,
-    };
-  });
+  const first = firstContributions(data);
+  const locked = (isOpeningTogether(data) ? [] : [...formerFundings, { ...data, funding }]).map(
+    (each, place): ListedFunding => {
+      const spent = formerFundings[place - 1];
+      return {
+        funding: each.funding,
+        shortChannelId: each.shortChannelId,
+        status: place < formerFundings.length ? 'former' : 'current',
+        capacitySat: each.fundingSatoshis,
+        localContributionSat: spent?.localContributionSat ?? first.localSat,
+        remoteContributionSat: spent?.remoteContributionSat ?? first.remoteSat,
+        localFeeSat: (spent ?? dualFunding)?.localFeeSat,
+      };
+    },
+  );
   // The row keeps its splices after another transaction has spent the funding, for the case of a reorg.
-  const pending = (data.fundingSpend === undefined ? splicesOf(data) : []).map((splice): ListedFunding => ({
+  const attempts = isOpeningTogether(data) ? openingsOf(data) : data.fundingSpend === undefined ? attemptsOf(data) : [];
+  const pending = attempts.map((splice): ListedFunding => ({
     funding: splice.funding,
     shortChannelId: shortChannelIdOf(splice),
     status: statusOf(splice),
@@ -157,6 +179,12 @@ function fundingLineOf(data: ChannelData): ListedFunding[] {
   }));
   return [...locked, ...pending];
 }
+
+/** The confirmation of the attempt that a block holds is in the row. */
+const openingsOf = (data: ChannelData): Splice[] =>
+  attemptsOf(data).map((each) =>
+    isSameOutpoint(each.funding, data.funding) ? { ...each, confirmation: data.confirmation } : each,
+  );
 
 function statusOf({ confirmation, remoteSignatures }: Splice): FundingStatus {
   if (confirmation !== undefined) return 'confirmed';

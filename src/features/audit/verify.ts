@@ -1,13 +1,18 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { newChannelData } from '../../../machines/channel/channel.ts';
-import { recoveredChannelData, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
+import {
+  recoveredChannelData,
+  staticChannelId,
+  staticChannelOf,
+} from '../../../machines/channel/connection/recovering.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { channelIdOfBasepoints, channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
+import { firstContributions } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { capacityAfter, onFirstFunding, splicesOf } from '../../../machines/channel/splice/fundings.ts';
-import type { Splice, SpliceRequest } from '../../../machines/channel/splice/splice-data.ts';
+import { attemptName, attemptsOf, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { capacityAfter, onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import type { OwnPart, Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { inputSpending } from '../../../machines/onchain/spend.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
@@ -121,6 +126,7 @@ class Audit {
     if (entry.event.type === 'created') expectFresh(entry.event.data, entry.event.policy);
     if (entries === 0 && entry.event.type === 'checkpoint') expectProven(entry.event.snapshot);
     if (entry.event.type === 'splice') expectOwnCoins(entry.event);
+    if (entry.event.type === 'spliceApproved' && entry.event.part !== undefined) expectOwnCoins(entry.event.part);
     this.#expectPreimage(entry);
     const step = this.#replay.step({ entry, hash }, text);
     const { data } = this.#replay;
@@ -258,7 +264,7 @@ const staticKeys = [
 /** Checks that the header names the channel of the journal, by every field that never changes. Throws `AuditError`. */
 function expectSameChannel(header: AuditHeader, last: ChannelData): void {
   const data = { ...onFirstFunding(last), shortChannelId: last.shortChannelId };
-  const { channelId, funding, withheld } = header;
+  const { channelId, withheld } = header;
   for (const key of staticKeys) {
     // A reorg or a splice may have moved the channel after the last exported entry.
     if (same(header[key], data[key]) || (key === 'shortChannelId' && withheld !== undefined)) continue;
@@ -267,24 +273,20 @@ function expectSameChannel(header: AuditHeader, last: ChannelData): void {
       `the header has ${key} ${shown(header[key])}, and the journal ${shown(data[key])}`,
     );
   }
-  const [source, expected] =
-    last.dualFunding === undefined
-      ? ['funding outpoint', channelIdOfFunding(funding.txid, funding.outputIndex)]
-      : [
-          'revocation basepoints',
-          channelIdOfBasepoints(header.local.revocationBasepoint, header.remote.revocationBasepoint),
-        ];
-  if (!same(expected, channelId))
+  const { dualFunding } = last;
+  const source = dualFunding === undefined ? 'funding outpoint' : 'revocation basepoints';
+  if (!same(staticChannelId({ ...header, dualFunding }), channelId))
     throw new AuditError('audit_parameters', `the channel id is not that of the ${source}`);
 }
 
 const same = (a: unknown, b: unknown): boolean => shown(a) === shown(b);
 const shown = (value: unknown): string => (value === undefined ? 'none' : encodeJson(value));
 
-// Checks that splices move the money that a journal says they move, independently of the code that builds them.
+// Checks that splices and dual fundings move the money that a journal says they move, independently of the code that
+// builds them.
 
 /** Checks the coins that a request brings, since the node's fee follows from their amounts. Throws `AuditError`. */
-function expectOwnCoins({ contribution: { inputs }, previousTransactions }: SpliceRequest): void {
+function expectOwnCoins({ contribution: { inputs }, previousTransactions }: OwnPart): void {
   if (inputs.length !== previousTransactions.length)
     throw wrong(`expected a transaction for each of ${inputs.length} coins, got ${previousTransactions.length}`);
   for (const [place, { txid, outputIndex, amountSat, script }] of inputs.entries()) {
@@ -295,16 +297,22 @@ function expectOwnCoins({ contribution: { inputs }, previousTransactions }: Spli
   }
 }
 
-/** Checks the splices that an entry has brought. `before` is undefined for a file's first entry. Throws `AuditError`. */
+/** Checks the attempts that an entry has brought. `before` is undefined for a file's first entry. Throws `AuditError`. */
 function expectSoundSplices(data: ChannelData, before: ChannelData | undefined): void {
   if (before === undefined) expectContributionsAddUp(data);
-  for (const splice of splicesOf(data)) {
-    if (before?.splices?.some(({ transaction }) => transaction === splice.transaction) !== true)
+  for (const splice of attemptsOf(data)) {
+    if (before === undefined || !attemptsOf(before).some(({ transaction }) => transaction === splice.transaction))
       expectSound(data, splice);
   }
 }
 
-function expectContributionsAddUp({ formerFundings = [], fundingSatoshis }: ChannelData): void {
+function expectContributionsAddUp(data: ChannelData): void {
+  const { formerFundings = [], fundingSatoshis, isRecovered } = data;
+  const { localSat, remoteSat } = firstContributions(data);
+  if (remoteSat < 0n && !isRecovered)
+    throw wrong(
+      `expected a contribution of at most the first capacity of ${localSat + remoteSat} sat, got ${localSat}`,
+    );
   for (const [place, former] of formerFundings.entries()) {
     const dueSat = former.fundingSatoshis + former.localContributionSat + former.remoteContributionSat;
     const nextSat = formerFundings[place + 1]?.fundingSatoshis ?? fundingSatoshis;
@@ -313,13 +321,13 @@ function expectContributionsAddUp({ formerFundings = [], fundingSatoshis }: Chan
   }
 }
 
-/** A splice spends the funding output, and pays the capacity and both contributions to the two funding keys. */
+/** An attempt pays the capacity and both contributions to the two funding keys. A splice spends the funding output. */
 function expectSound(data: ChannelData, splice: Splice): void {
   const { funding, remoteFundingPubkey } = splice;
-  const name = `the splice ${displayTxid(funding.txid)}`;
+  const name = `the ${attemptName(data)} ${displayTxid(funding.txid)}`;
   const transaction = read(splice.transaction);
   if (!equals(transaction.getHash(), funding.txid)) throw wrong(`${name} has the bytes of another transaction`);
-  if (inputSpending({ outpoint: data.funding }, transaction) === undefined)
+  if (!isOpeningTogether(data) && inputSpending({ outpoint: data.funding }, transaction) === undefined)
     throw wrong(`${name} does not spend the funding output`);
   const output = transaction.outs[funding.outputIndex];
   const capacitySat = capacityAfter(data, splice);

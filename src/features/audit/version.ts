@@ -2,8 +2,8 @@
  * Chooses the version of an audit file. A reader of version 1 would call a file wrong that names splices or a cold
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
- * digests of onions, and version 5 for zero-fee commitments. All other files keep version 1, so that every reader opens
- * them.
+ * digests of onions, and version 5 for zero-fee commitments and dual funding. All other files keep version 1, so that
+ * every reader opens them.
  */
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
@@ -45,10 +45,11 @@ function needsVersion3(event: JournalEvent): boolean {
   );
 }
 
-/** A journal begins with one of these two events, and a channel keeps its format. */
+/** A journal begins with one of these two events, and a channel keeps its format and the way in which it was funded. */
 function needsVersion5(event: JournalEvent): boolean {
-  if (event.type === 'created') return formatOf(event.data) === 'zero_fee';
-  return event.type === 'checkpoint' && formatOf(event.snapshot.data) === 'zero_fee';
+  if (event.type !== 'created' && event.type !== 'checkpoint') return false;
+  const { data } = event.type === 'created' ? event : event.snapshot;
+  return formatOf(data) === 'zero_fee' || data.dualFunding !== undefined;
 }
 
 /** A journal that needs a later version than this shows that in its first entry. */

@@ -1,6 +1,7 @@
 import { localCommitment, remoteCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { onEachOpening } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
@@ -57,13 +58,13 @@ export function expectLatestSigned(
   htlcs: HtlcTable,
   pointOf: (commitmentNumber: number) => Uint8Array | undefined,
 ): void {
-  if (data.localSignatures === undefined) return;
+  const fundings = data.localSignatures === undefined ? [] : onEachFunding(negotiated(data));
   const point = (number: number): Uint8Array => {
     const known = pointOf(number);
     if (known === undefined) throw new ReplayError(`the checkpoint lacks the point of commitment ${number}`);
     return known;
   };
-  for (const channel of onEachFunding(negotiated(data))) {
+  for (const channel of [...fundings, ...onEachOpening(data)]) {
     if (channel.localSignatures === undefined) continue;
     const { parameters, commitmentNumber, keys, spec } = localCommitment(channel, htlcs, point, 'latest');
     const { signature, htlcSignatures } = channel.localSignatures;

@@ -12,6 +12,7 @@ const party = z.enum(parties).meta({
 const flow = z.object({
   opener: z.enum(['node', 'peer']),
   fundingMsat: msat,
+  accepterMsat: msat.optional().meta({ description: 'Part of a dual funding that the accepter put in' }),
   splices: z.array(
     z.object({
       capacityMsat: msat.meta({ description: 'Capacity after the splice' }),

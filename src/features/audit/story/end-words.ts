@@ -1,6 +1,7 @@
-/** Tells how a channel stands or has ended, and what became of its HTLCs and its money. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasForceClosed, isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+/** Tells how a channel stands or has ended, and what became of its HTLCs and its money. */
+import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import { hasLostState, totalOf, wasUsed } from './flow.ts';
@@ -41,6 +42,8 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
   }
   if (hasLostState(snapshot))
     return ['This node has lost state', 'this node does not know the balances, and waits for the peer to force close'];
+  if (lifecycle === 'failed' && isOpeningTogether(data) && !isFunded)
+    return ['The opening has failed', 'the channel failed before a block held its funding, so no money has moved'];
   if (lifecycle === 'failed' && data.localSignatures === undefined)
     return ['The channel has failed', 'the channel failed, and this node has no commitment to broadcast'];
   if (lifecycle === 'failed')

@@ -1,6 +1,7 @@
-/** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
 import { stageIn } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+/** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
+import { firstContributions } from '../../../../machines/channel/dual-funding/fundings.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { capacityAfter } from '../../../../machines/channel/splice/fundings.ts';
 import { sumOf, toMsat, type Msat } from '../../../../protocols/units.ts';
@@ -67,6 +68,7 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
       flow: {
         opener: data.isOpener ? 'node' : 'peer',
         fundingMsat: firstCapacityOf(data),
+        ...(addedMsat(data) > 0n && { accepterMsat: addedMsat(data) }),
         splices,
         end: ending ? END_NAMES[ending] : fault === undefined ? 'Balances now' : `Balances at entry ${last}`,
         shares,
@@ -86,7 +88,7 @@ function faultText({ sequence, code }: StoryFault): string {
 }
 
 function caveatOf({ first, snapshot }: ChannelFacts, ending: Ending | undefined, fees: SweepFees): string {
-  const { formerFundings = [] } = snapshot.data;
+  const { formerFundings = [], dualFunding } = snapshot.data;
   const isOnChain = ending !== undefined && ending !== 'cooperative';
   const hidden = listed(
     [
@@ -96,7 +98,7 @@ function caveatOf({ first, snapshot }: ChannelFacts, ending: Ending | undefined,
       formerFundings.some(({ remoteContributionSat }) => remoteContributionSat < 0n) &&
         "how much of the peer's splice out was its fee",
       ending !== undefined && 'what a wallet added to raise a fee',
-      'the fee of the funding',
+      dualFunding === undefined ? 'the fee of the funding' : "the peer's part of the funding's fee",
     ],
     'or',
   );
@@ -107,16 +109,33 @@ function caveatOf({ first, snapshot }: ChannelFacts, ending: Ending | undefined,
 
 // Tells the opening of a channel, its payments and its splices.
 
+/** Returns what the accepter has put into a dual funding. A channel that has lost its state cannot be sure of that. */
+function addedMsat(data: ChannelData): Msat {
+  const { localSat, remoteSat } = firstContributions(data);
+  return data.isRecovered ? 0n : toMsat(data.isOpener ? remoteSat : localSat);
+}
+
 function openingText({ first, start, snapshot: { data } }: ChannelFacts, isFunded: boolean): string {
+  const { dualFunding } = data;
   const [opener, other] = data.isOpener ? [NAMES.node, NAMES.peer] : [NAMES.peer, NAMES.node];
-  const opened = `${opener} ${isFunded ? 'opened' : 'began to open'} the channel with ${sat(firstCapacityOf(data))}`;
-  if (data.isRecovered)
-    return `${sentence(opened)} This node lost its state, and restored the channel from a backup, which holds no payments.`;
+  const began = `${opener} ${isFunded ? 'opened' : 'began to open'} the channel with`;
+  const feeSat = dualFunding?.localFeeSat ?? 0n;
+  const amount = sat(firstCapacityOf(data) - addedMsat(data));
+  if (data.isRecovered) {
+    const loss = start.isRecovered
+      ? 'restored the channel from a backup, which holds no payments'
+      : 'found the funding in the chain';
+    return `${sentence(`${began} ${dualFunding ? 'a capacity of ' : ''}${amount}`)} This node lost its state, and ${loss}.`;
+  }
+  const added =
+    addedMsat(data) > 0n ? `, and ${other} ${isFunded ? 'added' : 'agreed to add'} ${sat(addedMsat(data))}` : '';
+  const fee = isFunded && feeSat > 0n ? `; this node paid ${sat(toMsat(feeSat))} of the fee from its wallet` : '';
+  const opened = `${began} ${amount}${added}${fee}`;
   if (first > 0) {
     const balances = `this node had ${sat(start.toLocalMsat)} and the peer ${sat(start.toRemoteMsat)}`;
     return `${sentence(opened)} The entries before ${first} were dropped; at that entry, ${balances}.`;
   }
-  const pushedMsat = data.isOpener ? start.toRemoteMsat : start.toLocalMsat;
+  const pushedMsat = dualFunding ? 0n : data.isOpener ? start.toRemoteMsat : start.toLocalMsat;
   return sentence(isFunded && pushedMsat > 0n ? `${opened}, and gave ${sat(pushedMsat)} of it to ${other}` : opened);
 }
 
@@ -146,13 +165,14 @@ function paymentsText(facts: ChannelFacts): string | undefined {
 /** Tells the payments of a journal that was not read whole, from the balances at its two ends. */
 function netText({ start, snapshot: { data } }: ChannelFacts, lateMsat: Msat): string {
   const numHtlcs = data.nextLocalHtlcId + data.nextRemoteHtlcId - start.nextLocalHtlcId - start.nextRemoteHtlcId;
-  const gainMsat = withoutSplices(data) - withoutSplices(start) + lateMsat;
+  const gainMsat = withoutFundings(data) - withoutFundings(start) + lateMsat;
   const net = gainMsat < 0n ? `this node paid the peer ${sat(-gainMsat)}` : `the peer paid this node ${sat(gainMsat)}`;
   return `the two sides offered ${counted(Number(numHtlcs), 'HTLC')}, and on balance ${net}`;
 }
 
-const withoutSplices = ({ toLocalMsat, formerFundings = [] }: ChannelData): Msat =>
-  toLocalMsat - toMsat(sumOf(formerFundings.map(({ localContributionSat }) => localContributionSat)));
+/** A replacement may change our contribution to a dual funding, which is no payment. */
+const withoutFundings = ({ toLocalMsat, dualFunding, formerFundings = [] }: ChannelData): Msat =>
+  toLocalMsat - toMsat(sumOf([dualFunding, ...formerFundings].map((each) => each?.localContributionSat ?? 0n)));
 
 function splicesText(data: ChannelData): string | undefined {
   const { formerFundings = [], foundSplices, fundingSpend, fundingSatoshis } = data;

@@ -27,6 +27,8 @@ export type Party = (typeof parties)[number];
 export interface Flow {
   readonly opener: 'node' | 'peer';
   readonly fundingMsat: Msat;
+  /** The accepter has put in this part of a dual funding. */
+  readonly accepterMsat?: Msat;
   readonly splices: FlowSplice[];
   /** Names the transaction that ended the channel, or the balances if none has. */
   readonly end: string;

@@ -90,8 +90,15 @@ export function layoutOf(flow: Flow, width: number): FlowLayout {
 
   let capacityMsat = msatOf(flow.fundingMsat);
   let bottom = TOP;
-  head(0, 'Funding', capacityMsat, `by ${moverOf(flow.opener)}`);
-  shapes.push({ path: box(0, TOP, BAR, thick(capacityMsat)), class: flow.opener });
+  const accepterMsat = msatOf(flow.accepterMsat);
+  const openerHeight = thick(capacityMsat - accepterMsat);
+  head(0, 'Funding', capacityMsat, `by ${accepterMsat > 0n ? 'both sides' : moverOf(flow.opener)}`);
+  shapes.push({ path: box(0, TOP, BAR, openerHeight), class: flow.opener });
+  if (accepterMsat > 0n)
+    shapes.push({
+      path: box(0, TOP + openerHeight, BAR, thick(accepterMsat)),
+      class: flow.opener === 'node' ? 'peer' : 'node',
+    });
   const trunk = (from: number): void =>
     void shapes.push({ path: box(from + BAR, TOP, column - BAR, thick(capacityMsat)), class: 'band trunk' });
   trunk(0);
