@@ -6,7 +6,13 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { btcToSat } from './amounts.ts';
 import { answers, ask, type TxOut } from './answers.ts';
 import type { BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
-import { BroadcastRejectedError, ChainAnswerError, ChainRpcError, FeeEstimateUnavailableError } from './errors.ts';
+import {
+  BroadcastRejectedError,
+  ChainAnswerError,
+  ChainRpcError,
+  FeeEstimateUnavailableError,
+  paysTooLittle,
+} from './errors.ts';
 import { followChain, type BlockNotices, type Following } from './follower.ts';
 
 export const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
@@ -31,6 +37,8 @@ const MISSING_INPUTS = 'bad-txns-inputs-missingorspent';
  */
 const UNEVALUATED = 'unevaluated';
 const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-validated']);
+/** `package_msg` begins with this text if a package cannot replace its rivals in the mempool. */
+const PACKAGE_REPLACEMENT_FAILED = 'package RBF failed';
 /**
  * This value of bitcoind's `maxfeerate` allows every feerate. The default of 0.1 BTC/kvB protects people from typing
  * mistakes, but bitcoind applies it to a child alone. A child that pays for a large commitment exceeds it although the
@@ -147,7 +155,9 @@ export class RpcChain implements Chain {
     if (rest.length < transactions.length) return this.submitPackage(rest);
     const reasons = rest.map((transaction) => [transaction, refusals.get(transaction.getId()) ?? UNEVALUATED] as const);
     const [refused, reason] = reasons.find(([, text]) => !NOT_JUDGED.has(text)) ?? [first, message];
-    throw new BroadcastRejectedError(refused.getId(), reason);
+    // A parent keeps the verdict that it got alone, also where its child pays enough and only a rival keeps both out.
+    const hasRival = paysTooLittle(reason) && message.startsWith(PACKAGE_REPLACEMENT_FAILED);
+    throw new BroadcastRejectedError(refused.getId(), hasRival ? message : reason);
   }
 
   async outputAt(

@@ -133,6 +133,8 @@ export class Broadcaster {
     const isRival = refused === child && reason.includes(REPLACEMENT_REASON);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? child : refused)?.name ?? '';
+    // An earlier refusal of the child's fee must not go on raising that fee.
+    if (child !== undefined && child.name !== name) this.#rejections.delete(child.name);
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
     this.#note(name, txid, { kind, isOutbid, isCoinTaken: reason.includes(NEW_INPUT_REASON), reason }, height);
   }
