@@ -121,7 +121,8 @@ export const balanceChart = outputSetup.createMachine({
     unconfirmed,
     waiting: {
       description:
-        'The output cannot be spent before its delay is over: to_self_delay for to_local, one block for to_remote. ' +
+        'The output cannot be spent before its delay is over: to_self_delay for to_local, and one block for ' +
+        'to_remote unless the commitment is a zero-fee one. ' +
         '(BOLT 5, "Unilateral Close Handling: Local Commitment Transaction")',
       on: { blockConnected: { guard: 'isMature', target: 'claimable' }, blockDisconnected: orphaned, ...spent },
     },
@@ -254,15 +255,17 @@ export const penaltyChart = outputSetup.createMachine({
 
 export const anchorChart = outputSetup.createMachine({
   id: 'anchor output',
-  description: 'The anchor of this node. It is of use only while the commitment waits for a block: it raises the fee.',
+  description:
+    'The anchor of this node, or the one that both sides share. It is of use only while the commitment waits for ' +
+    'a block: it raises the fee.',
   context: ({ input }) => input,
   initial: 'waiting',
   states: {
     unconfirmed,
     waiting: {
       description:
-        'The anchor is worth less than the fee to spend it, so this node leaves it. After 16 blocks anyone may take ' +
-        'it. ' +
+        'The anchor is worth less than the fee to spend it, so this node leaves it. Anyone may take a shared ' +
+        'anchor at once, and any other after 16 blocks. ' +
         '(BOLT 5, "Unilateral Close Handling: Local Commitment Transaction")',
       on: { blockConnected: { guard: 'isIrrevocable', target: 'resolved' }, blockDisconnected: orphaned, ...spent },
     },

@@ -110,8 +110,8 @@ export const closing = channelSetup.createStateConfig({
     },
     remote: {
       description:
-        'A block holds a commitment that the peer had not revoked. This node gets its balance after one block, and ' +
-        'claims HTLCs directly. ' +
+        'A block holds a commitment that the peer had not revoked. This node gets its balance after one block, or ' +
+        'at once from a zero-fee commitment, and claims HTLCs directly. ' +
         '(BOLT 5, "Unilateral Close Handling: Remote Commitment Transaction")',
       initial: 'current',
       states: {
