@@ -118,7 +118,7 @@ export interface CommitmentBump {
   };
   /** The commitment and its child must replace transactions in the mempool that pay this fee together. */
   readonly displacedSat?: Sat;
-  /** Undefined where the commitment pays us nothing. */
+  /** Undefined where the commitment has no anchor that we can spend. Then it pays us nothing. */
   readonly anchor: Claim | undefined;
   /** Our output in the peer's commitment, if it has no delay. The child spends it too, and so needs no coin. */
   readonly balance?: Claim | undefined;

@@ -69,7 +69,7 @@ export function bumpOf(
     isInMempool: commitment.getId() === inMempool?.getId(),
     ownTxid: own.getId(),
     feeSat: commitment.outs.reduce((left, { value }) => left - value, data.fundingSatoshis),
-    anchor: hasFeerate || toLocal !== undefined || htlcs.length > 0 ? anchorIn(commitment, data) : undefined,
+    anchor: anchorIn(commitment, data),
     ...(balance && { balance }),
     ...(!hasFeerate && data.failure?.code === 'peer_error' && { isPeersTurn: true }),
     ownSat: sumOf(inOwn) + (toLocal?.amountSat ?? 0n),

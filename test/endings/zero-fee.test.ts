@@ -1,22 +1,27 @@
+/** Channels with zero-fee commitments end in each way, between two whole nodes. */
 import { describe, expect, it } from 'vitest';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';
-import { SHARED_ANCHOR_SCRIPT } from '../../machines/commitment/scripts.ts';
 import { sumOf } from '../../protocols/units.ts';
-import { REPLACEABLE, unsignedTransaction } from '../../src/bitcoin/wallet/transaction-builder.ts';
 import { auditLines, verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { balanceFaults } from '../../src/devnet/testing/simulated/invariants/balances.ts';
-/** Channels with zero-fee commitments end in each way, between two whole nodes. */
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { missingMsat } from '../harness/audit/story-faults.ts';
 import { expiryOf, hold } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
-import { channelOf, isClosed, openBetween, quiet, settled, tell } from '../harness/endings/endings.ts';
-import { forceClose } from '../harness/endings/forwarding-line.ts';
+import { channelOf, isClosed, openBetween, quiet, settled } from '../harness/endings/endings.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import { lock, splice, SPLICE_IN } from '../harness/endings/splices.ts';
-import { faultsAfterEnd, zeroFeePair } from '../harness/endings/zero-fee.ts';
+import {
+  closeByForce,
+  copyOf,
+  faultsAfterEnd,
+  isSpent,
+  lifecycleOf,
+  pinOwnCommitment,
+  zeroFeePair,
+} from '../harness/endings/zero-fee.ts';
 import {
   closingOf,
   drain,
@@ -31,48 +36,11 @@ import {
 import { Guarded } from '../harness/towers/guarded.ts';
 import { Hosted } from '../harness/towers/hosted.ts';
 
-const lifecycleOf = (node: MeshNode, peer: MeshNode) => channelOf(node, peer).value.lifecycle;
-const isSpent = ({ opener, accepter }: Trial): boolean =>
-  [opener, accepter].some((node) => node.isUp && [...node.node.channels.all()][0]?.data.fundingSpend !== undefined);
-
-async function closeByForce({ mesh, opener, accepter }: Trial, node: MeshNode): Promise<void> {
-  await tell(mesh, node, node === opener ? accepter : opener, forceClose);
-  await quiet(mesh);
-}
-
 /** The opener pays an amount that is no whole number of satoshis, so that the anchor is not empty. */
 async function pay(pair: Trial, amountMsat = 50_000_500n): Promise<void> {
   const { mesh, opener, accepter, accepterHolds } = pair;
   await accepterHolds.answer(mesh, await hold(pair, opener, accepterHolds, amountMsat));
   await settled(mesh, opener, accepter);
-}
-
-/** The opener's node ends, and its commitment waits in the mempool with a large child that pays 1.2 sat/vB. */
-async function pinOwnCommitment({ mesh, opener, accepter }: Trial): Promise<void> {
-  const { commitment, anchor } = copyOf(opener, accepter);
-  const { wallet } = opener.node;
-  const coin = wallet.listUnspent()[0]!;
-  const outputs = Array.from({ length: 28 }, () => ({
-    script: wallet.payoutScript(),
-    amountSat: (coin.amountSat - 1_500n) / 28n,
-  }));
-  const inputs = [{ txid: commitment.getId(), outputIndex: anchor }, coin];
-  const child = unsignedTransaction(
-    inputs.map((input) => ({ ...input, sequence: REPLACEABLE })),
-    outputs,
-    0,
-  );
-  child.version = 3;
-  wallet.signInputs(child);
-  await opener.node.options.chain.submitPackage([commitment, child]);
-  opener.crash();
-  await quiet(mesh);
-}
-
-function copyOf(node: MeshNode, peer: MeshNode) {
-  const copy = copyCommitment(channelOf(node, peer), node.node.options.signer, () => undefined);
-  const anchor = copy.commitment.outs.findIndex(({ script }) => script.length === SHARED_ANCHOR_SCRIPT.length);
-  return { ...copy, anchor };
 }
 
 describe('a channel with zero-fee commitments', () => {

@@ -29,8 +29,7 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
 export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveChannel): Warned {
   const { feeSat, htlcs } = reserve.forceClose(channel);
   const { availableSat } = wallet.feeReserve();
-  if (htlcs.length === 0)
-    return formatRulesOf(channel.data).hasFeerate ? {} : zeroFeeWarning(channel, feeSat, availableSat);
+  if (htlcs.length === 0) return formatRulesOf(channel.data).hasFeerate ? {} : zeroFeeWarning(feeSat, availableSat);
   if (availableSat >= feeSat) return {};
   const amountSat = toSatFloor(sumOf(htlcs.map(({ amountMsat }) => amountMsat)));
   const height = Math.min(...htlcs.map(({ cltvExpiry }) => cltvExpiry));
@@ -40,15 +39,10 @@ export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveCha
 }
 
 /** Warns if this node will not get a commitment without a fee and without HTLCs into a block. */
-function zeroFeeWarning({ data }: LiveChannel, feeSat: Sat, availableSat: Sat): Warned {
-  const start = 'the commitment has no fee of its own, and';
-  if (toSatFloor(data.toLocalMsat) < data.local.dustLimitSatoshis)
-    return {
-      reserveWarning: `${start} pays this node nothing, so the channel stays until the peer broadcasts its own`,
-    };
+function zeroFeeWarning(feeSat: Sat, availableSat: Sat): Warned {
   if (availableSat >= feeSat) return {};
   return {
-    reserveWarning: `${start} the wallet has ${availableSat} of the ${feeSat} sat that it may need. Send coins to an address of \`runnel newaddress\`, or wait for the peer's commitment`,
+    reserveWarning: `the commitment has no fee of its own, and the wallet has ${availableSat} of the ${feeSat} sat that it may need. Send coins to an address of \`runnel newaddress\`, or wait for the peer's commitment`,
   };
 }
 

@@ -36,6 +36,11 @@ const HTLC_TRANSACTION_WEIGHT = 1_102;
 const LEAST_BUDGET_PER_KW = 300;
 /** A peer that has failed a zero-fee channel gets so many blocks to pay for its commitment, which pays us at once. */
 const PEERS_TURN_BLOCKS = 3;
+/**
+ * The node pays up to this much for its own zero-fee commitment, however little that pays it. A peer that has lost its
+ * state has no other way to its money.
+ */
+const LEAST_ZERO_FEE_BUDGET_SAT = 2_500n;
 
 /** Returns the job that takes these claims. Claims with a paired output must come first. */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
@@ -76,14 +81,18 @@ function withLeastBudget(job: Job): Job {
 export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
   isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
 
+const leastBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
+  commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? LEAST_ZERO_FEE_BUDGET_SAT : 0n;
+
 /** Returns the job that pays for a commitment through its anchor. */
 export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, height: number): Job {
   const { ownSat, unearnedSat = 0n, splice, balance } = parent;
+  const usualSat = maxOf(budgetSat(ownSat - unearnedSat, false), leastBudgetSat(parent));
   return {
     claims: balance === undefined ? [anchor] : [anchor, { channelIndex: anchor.channelIndex, claim: balance }],
     parent,
     deadline: parent.deadline,
-    budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : budgetSat(ownSat - unearnedSat, false),
+    budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : usualSat,
     hasteBudgetSat: budgetSat(parent.valueAtStakeSat, false),
     isFunded: true,
   };
@@ -107,7 +116,8 @@ export const isDivisible = ({ claims, parent }: Job): boolean => parent === unde
 
 /** Returns all that depends on the transaction: the most that the owner may choose to pay for it. */
 export function worthSat({ claims, parent }: Job): Sat {
-  return parent?.ownSat ?? claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
+  if (parent !== undefined) return maxOf(parent.ownSat, leastBudgetSat(parent));
+  return claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
 }
 
 /** Returns the weight of the job's transaction, if one coin is enough for the fee. */
@@ -169,6 +179,15 @@ export function budgetFeerates(job: Job): FeerateLimits {
   const feerateFor = (feeSat: Sat): number =>
     parent === undefined ? feerateOf(feeSat, weight) : parentFeerate(parent, feeSat, weight);
   return { most: feerateFor(budgetSat), inHaste: feerateFor(hasteBudgetSat) };
+}
+
+/**
+ * Returns the highest feerate to which a refused transaction rises. Anybody can bid on a shared anchor and take the bid
+ * back, so our balance does not count against a rival there.
+ */
+export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
+  const { most, inHaste } = budgetFeerates(job);
+  return isOutbid && job.claims[0]?.claim.witness.kind === 'shared_anchor' ? Math.min(most, inHaste) : most;
 }
 
 /** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */

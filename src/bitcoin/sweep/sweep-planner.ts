@@ -21,6 +21,7 @@ import {
   claimJob,
   displacingFeerate,
   effectiveFeerate,
+  highestBid,
   isDivisible,
   isTooEarly,
   largerHalf,
@@ -220,8 +221,8 @@ export class SweepPlanner {
       // The fee that the rival in the mempool pays is unknown. So the feerate grows by half, once per block, until it
       // is enough.
       if (sweep.madeHeight >= round.height) return;
-      const raised = Math.min(Math.max(wanted, Math.ceil(sweep.feeratePerKw * 1.5)), budgetFeerates(job).most);
-      this.#make(job, raised, round, sweep);
+      const raised = Math.max(wanted, Math.min(Math.ceil(sweep.feeratePerKw * 1.5), highestBid(job, rejection)));
+      if (raised > sweep.feeratePerKw) this.#make(job, raised, round, sweep);
     } else if (isOutpaid(sweep, claims)) {
       this.#make(job, Math.max(wanted, sweep.feeratePerKw), round, sweep);
     } else if (isWorthReplacing(sweep.feeratePerKw, wanted, blocksLeft({ ...round, deadline: job.deadline }))) {

@@ -48,7 +48,7 @@ export interface EndingsOptions {
   /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
   readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
   readonly canRelayCommitment: (channel: LiveChannel) => boolean;
-  readonly sweeper: Pick<Sweeper, 'update'>;
+  readonly sweeper: Pick<Sweeper, 'update' | 'takesBalance'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
@@ -223,9 +223,14 @@ export class Endings {
     return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
   }
 
-  /** A child pays to the wallet, so it leaves alone a balance that is to go to cold storage. The wallet has its reserve then. */
+  /**
+   * A child pays to the wallet, so it leaves alone a balance that is to go to cold storage. The wallet has its reserve then,
+   * unless it only expects that reserve from this very child.
+   */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
-    const isCold = each.bump.balance !== undefined && this.#options.sweepScript(channel) !== undefined;
+    const { sweepScript, sweeper } = this.#options;
+    const { balance, ownTxid } = each.bump;
+    const isCold = balance !== undefined && !sweeper.takesBalance(ownTxid) && sweepScript(channel) !== undefined;
     return isCold ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
   }
 

@@ -241,12 +241,7 @@ export class Funding {
       isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
     );
     // A force close waits as long as its channel does, whatever the chain says to a commitment that a splice competes with.
-    // A zero-fee commitment that pays us nothing is for the peer to broadcast.
-    const commitments = [...this.#options.channels.all()].flatMap(({ bump }) =>
-      bump === undefined || (bump.anchor === undefined && bump.commitment.version === TRUC_VERSION)
-        ? []
-        : bump.commitment,
-    );
+    const commitments = [...this.#options.channels.all()].flatMap(({ bump }) => bump?.commitment ?? []);
     for (const transaction of [...payable, ...commitments])
       newest.set(transaction.ins.map(outpointOf).join(), transaction);
     this.#unconfirmed.update([...newest.values(), ...this.#options.wallet.unconfirmedTransactions()], height);
