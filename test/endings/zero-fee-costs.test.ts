@@ -7,9 +7,9 @@ import { apiOfNode } from '../harness/api/api-of.ts';
 import { coldPayments, nameCold } from '../harness/cold/cold-wallet.ts';
 import { expiryOf, hold, Holder } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
-import { channelOf, isClosed, quiet, tell, usable } from '../harness/endings/endings.ts';
+import { channelOf, isClosed, quiet, usable } from '../harness/endings/endings.ts';
 import { closeByForce, isSpent, lifecycleOf, pinOwnCommitment, zeroFeePair } from '../harness/endings/zero-fee.ts';
-import { drain, mineAbove, mineOnly, mineUntil, paidSat, type Trial } from '../harness/mesh/adversity.ts';
+import { drain, mineAbove, mineOnly, mineUntil, paidSat } from '../harness/mesh/adversity.ts';
 
 /** Returns the node's spend of its first output in a transaction. */
 function childOf({ node: { wallet } }: MeshNode, parent: Transaction, feeSat: bigint): Transaction {
@@ -22,14 +22,6 @@ function childOf({ node: { wallet } }: MeshNode, parent: Transaction, feeSat: bi
   );
   wallet.signInputs(child);
   return child;
-}
-
-/** The opener fails the channel with an `error`, and broadcasts nothing. */
-async function failAndLeave({ mesh, opener, accepter }: Trial): Promise<void> {
-  const channelId = channelOf(accepter, opener).data.channelId!;
-  opener.crash();
-  await tell(mesh, accepter, opener, { type: 'error', channelId, data: new Uint8Array() });
-  await quiet(mesh);
 }
 
 describe('the child of a zero-fee commitment', () => {
@@ -88,7 +80,8 @@ describe('the child of a zero-fee commitment', () => {
     const { mesh, opener, accepter } = pair;
     await mesh.chain.setFees({ estimate: 5_000 });
     const before = accepter.node.wallet.availableForFeesSat();
-    await failAndLeave(pair);
+    opener.crash();
+    await closeByForce(pair, accepter);
     for (let blocks = 0; blocks < 6; blocks++) await mineAbove(mesh, 4_900);
     expect(accepter.node.wallet.balance().confirmedSat).toBe(walletSat(accepter));
     expect(accepter.node.wallet.availableForFeesSat()).toBeGreaterThan(before - 10_000n);
