@@ -3,8 +3,10 @@ import { fromString } from 'uint8arrays';
 import { printableText } from '../../protocols/wire/text.ts';
 import { channelIdOf, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
+import { hasOwnFunds } from './dual-funding/fundings.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { ChannelEvent } from './events.ts';
+import { isOpeningTogether } from './splice/attempts.ts';
 import type { ChannelViolation } from './violation.ts';
 
 /** A channel that its owner closes by force has this failure code. */
@@ -16,9 +18,14 @@ const PLACE_NEEDED = 'place_needed';
 /** A dual-funded channel that ended before this node signed its funding has this failure code. */
 export const ABORTED = 'opening_aborted';
 
-/** Tells whether nothing of an abandoned channel is to be remembered. */
-export const isForgotten = ({ failure }: ChannelData): boolean =>
-  failure?.code === PLACE_NEEDED || failure?.code === ABORTED;
+/**
+ * Tells whether nothing of an abandoned channel is to be remembered. The journal of a dual funding holds whole
+ * transactions of the peer, which can void any number of such openings with one coin.
+ */
+export const isForgotten = (data: ChannelData): boolean =>
+  data.failure?.code === PLACE_NEEDED ||
+  data.failure?.code === ABORTED ||
+  (isOpeningTogether(data) && !hasOwnFunds(data) && data.shortChannelId === undefined);
 
 export function failureOf(event: ChannelEvent): ChannelFailure {
   if (event.type === 'fail' || event.type === 'fallBehind') return event.failure;

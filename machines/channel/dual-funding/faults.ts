@@ -6,18 +6,21 @@ import type { Fault } from '../../interactive/rules.ts';
 import { negotiated } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
+import type { ChannelPolicy } from '../policy.ts';
 import { attemptsOf } from '../splice/attempts.ts';
 import { reserveFor } from '../splice/fundings.ts';
 import type { Amounts } from '../splice/rules.ts';
 
 /** Returns what speaks against these contributions to the funding. */
-export function amountsFault(data: ChannelData, amounts: Amounts): Fault {
+export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSatoshis }: ChannelPolicy): Fault {
   const [first] = attemptsOf(data);
   const openerSat = data.isOpener ? amounts.local : amounts.remote;
   if (amounts.local < 0n || amounts.remote < 0n) return 'expected no negative contribution';
   // This node has decided on its own amount by the opener's. A replacement may still take its fee from that.
   if (!data.isOpener && amounts.local > 0n && first !== undefined && openerSat * 10n < first.remoteContributionSat * 9n)
     return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
+  if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
+    return `expected you to contribute about ${minFundingSatoshis} sat or more, got ${openerSat}`;
   // An opener below its reserve cannot pay for the output of any HTLC, so nobody could use the channel.
   const leastSat =
     reserveFor(amounts.local + amounts.remote, negotiated(data)) + openerCost(formatOf(data), data.feeratePerKw, 0);
@@ -27,6 +30,9 @@ export function amountsFault(data: ChannelData, amounts: Amounts): Fault {
 
 /** At most one of the attempts may confirm (BOLT 2, "The tx_complete Message", in "Funding Composition"). */
 export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
+  // Only later blocks are searched for the coins of a new attempt, so this node would never learn that it is void.
+  if (attemptsOf(data).some(({ rival }) => rival !== undefined))
+    return 'a block has spent a coin of the funding otherwise: open a new channel';
   const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>
     Transaction.fromBuffer(transaction).ins.some(({ hash: txid, index: outputIndex }) =>
       inputs.some((each) => isSameOutpoint(each, { txid, outputIndex })),

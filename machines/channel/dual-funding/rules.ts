@@ -1,5 +1,6 @@
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext } from '../context.ts';
+import type { ChannelData } from '../data.ts';
 import { openingRules } from '../opening/rules.ts';
 import { isOpeningDecided, isOpeningTogether } from '../splice/attempts.ts';
 import { capacityFault } from '../splice/rules.ts';
@@ -19,9 +20,22 @@ function acceptViolation(context: ChannelContext, message: MessageOf<'accept_cha
   );
 }
 
+const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
+  (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
+
+/**
+ * With the second channel_ready this node drops its commitments on all other attempts, one of which may confirm after
+ * a reorg. The peer repeats the message on each connection (BOLT 2, "Message Retransmission").
+ */
+const readyViolation = ({ data }: ChannelContext): Verdict =>
+  isOpeningTogether(data) && data.localReady && !isFundingDeep(data)
+    ? new ChannelViolation('ready_after_reorg', 'expected channel_ready once the funding is deep again after the reorg')
+    : undefined;
+
 export const dualFundingRules = {
   open_channel2: (context, message) => openingRules.open_channel(context, asOpenChannel(message, context.data.local)),
   accept_channel2: acceptViolation,
+  channel_ready: readyViolation,
 } satisfies Partial<Rules>;
 
 export const dualFundingGuards = {
@@ -31,5 +45,5 @@ export const dualFundingGuards = {
   hasNoAttemptLeft: ({ context }) => context.data.openingAttempts?.length === 0,
   isLostFunding: ({ context: { data }, event }) =>
     event.type === 'fundingFound' && mayFindFunding(data) && isLargeEnough(data, event.amountSat),
-  isFundingDeep: ({ context: { data } }) => (data.confirmation?.depth ?? 0) >= Math.max(1, data.minimumDepth),
+  isFundingDeep: ({ context }) => isFundingDeep(context.data),
 } satisfies Guards;

@@ -375,7 +375,6 @@ export const openingRules = {
   accept_channel: ({ data, environment }, message) => acceptChannelViolation(data, environment.policy, message),
   funding_created: fundingCreatedViolation,
   funding_signed: fundingSignedViolation,
-  channel_ready: () => undefined,
 } satisfies Partial<Rules>;
 
 export const openingGuards = {

@@ -94,7 +94,7 @@ export function proposalFault(channel: SplicedChannel, message: Proposal): Fault
   return (
     attemptFault(channel, feerateIn(message)) ??
     capacityFault(channel, amounts) ??
-    (isOpeningTogether(data) ? amountsFault(data, amounts) : undefined)
+    (isOpeningTogether(data) ? amountsFault(data, amounts, channel.environment.policy) : undefined)
   );
 }
 
@@ -105,7 +105,8 @@ export function requestFault(
 ): Fault {
   const { data } = channel;
   const amounts = { local: amountSat, remote: data.openingAttempts?.at(-1)?.remoteContributionSat ?? 0n };
-  if (isOpeningTogether(data)) return attemptFault(channel, feeratePerKw) ?? amountsFault(data, amounts);
+  if (isOpeningTogether(data))
+    return attemptFault(channel, feeratePerKw) ?? amountsFault(data, amounts, channel.environment.policy);
   if (!hasNegotiated(data, 'option_splice') || !hasNegotiated(data, 'option_quiesce'))
     return 'the peer does not offer splicing';
   if (data.splices !== undefined && data.isZeroConf === true)
@@ -212,7 +213,7 @@ export function constructionFault(channel: SplicedChannel): Fault {
     repetitionFault(data, unsignedTransaction(built).getHash(), amounts.local) ??
     capacityFault(channel, amounts) ??
     (isOpeningTogether(data)
-      ? (amountsFault(data, amounts) ?? conflictFault(data, built))
+      ? (amountsFault(data, amounts, channel.environment.policy) ?? conflictFault(data, built))
       : (balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
         balanceFault(channel, amounts, 'local', hasOutputs('local'))))
   );

@@ -110,10 +110,12 @@ export class PeerManager {
 
   /**
    * Connects anew, with or without option_dual_fund. With it, open_channel must not be sent (BOLT 2, "The open_channel2
-   * Message"), though only that message can do what some openings need. Throws `PeerError`.
+   * Message"), though only that message can do what some openings need. A connection that this node could not make
+   * again stays as it is, and the peer decides whether it takes the opening. Throws `PeerError`.
    */
   async renegotiate(nodeId: NodeId, fundsTogether: boolean): Promise<void> {
-    const address = this.address(nodeId) ?? this.saidAddress(nodeId);
+    const address = this.address(nodeId);
+    if (address === undefined && this.#peers.get(nodeId)?.info.inbound === true) return;
     if (!fundsTogether) this.#withoutDualFunding.add(nodeId);
     try {
       await this.disconnect(nodeId, 'the channel has to be opened by the other protocol');

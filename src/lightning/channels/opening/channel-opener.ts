@@ -96,6 +96,8 @@ export class ChannelOpener {
   readonly #options: ChannelOpenerOptions;
   /** Each batch, by the index of each of its channels. */
   readonly #batches = new Map<number, Batch>();
+  /** This is the last opening that was asked for with each peer that offers both protocols, until it has ended. */
+  readonly #lastOpenings = new Map<NodeId, Promise<unknown>>();
 
   constructor(options: ChannelOpenerOptions) {
     this.#options = options;
@@ -106,8 +108,21 @@ export class ChannelOpener {
    * order of the requests. Throws `OpenError` with each peer's reason if the opening fails.
    */
   async open(asked: readonly OpenRequest[], fundOutside?: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
-    const hasChoice = asked.some(({ nodeId }) => this.#options.peers.canFundTogether(nodeId));
-    const requests = hasChoice ? await this.#chooseProtocol(asked, fundOutside !== undefined) : asked;
+    const nodeIds = asked
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => this.#lastOpenings.has(nodeId) || this.#options.peers.canFundTogether(nodeId));
+    if (nodeIds.length === 0) return this.#open(asked, fundOutside);
+    // The choice of the protocol may end the connection, so it waits for the earlier openings with these peers.
+    const opening = Promise.allSettled(nodeIds.flatMap((nodeId) => this.#lastOpenings.get(nodeId) ?? []))
+      .then(() => this.#chooseProtocol(asked, fundOutside !== undefined))
+      .then((requests) => this.#open(requests, fundOutside));
+    for (const nodeId of nodeIds) this.#lastOpenings.set(nodeId, opening);
+    return opening.finally(() => {
+      for (const nodeId of nodeIds) if (this.#lastOpenings.get(nodeId) === opening) this.#lastOpenings.delete(nodeId);
+    });
+  }
+
+  #open(requests: readonly OpenRequest[], fundOutside: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
     return new Promise((resolve, reject) => {
       this.#options.dispatcher
         .inTurn((turn) => this.begin(requests, turn, { resolve, reject, fundOutside }))

@@ -15,6 +15,7 @@ import {
   type ChainView,
 } from '../../../../machines/channel/splice/confirmable.ts';
 import type { SpliceCheck, SpliceConstruction } from '../../../../machines/channel/splice/splice-data.ts';
+import { isSameOutpoint } from '../../../../machines/interactive/construction.ts';
 import type { Fault } from '../../../../machines/interactive/rules.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
@@ -30,7 +31,7 @@ import type { Contributions } from '../opening/contributions.ts';
 import { refused, SpliceError } from './own-coins.ts';
 
 export interface SpliceCheckerOptions {
-  readonly channels: Pick<ChannelManager, 'get'>;
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly risk: Pick<RiskAccount, 'spliceFault'>;
   readonly ownParts: Pick<Contributions, 'partOf'>;
@@ -99,7 +100,7 @@ export class SpliceChecker {
     if (isOpening && coin === undefined)
       return { ...approval, part: await this.#options.ownParts.partOf(channel, check, await this.#chainView()) };
     const fault =
-      (isOpening ? undefined : this.#peerFault(channel)) ??
+      (isOpening ? this.#mergerFault(channel, coin) : this.#peerFault(channel)) ??
       (coin === undefined ? termsFault(check, await this.#chainView()) : await this.#coinFault(channel, coin));
     if (fault !== undefined) throw refused(fault);
     return approval;
@@ -108,6 +109,21 @@ export class SpliceChecker {
   #peerFault({ nodeId }: LiveChannel): Fault {
     if (this.#options.splicePeers?.includes(nodeId) !== false) return undefined;
     return 'this node takes splices only from the peers in its setting channel.splice_peers: ask its owner to add you';
+  }
+
+  /**
+   * Our signatures for two fundings must not complete one transaction. The wallet may give both the same change address,
+   * and the peer could then pay the change once and keep the other. Only the coins of dual fundings are refused, since
+   * a peer could otherwise ask of any coin whether it is ours.
+   */
+  #mergerFault({ data: { spliceRequest } }: LiveChannel, coin: Funding | undefined): Fault {
+    if ((spliceRequest?.contribution.inputs.length ?? 0) === 0) return undefined;
+    const isOurs = [...this.#options.channels.all()]
+      .flatMap(({ data }) => (isOpeningTogether(data) ? [data.spliceRequest, ...attemptsOf(data)] : []))
+      .some((part) => part?.contribution.inputs.some((each) => isSameOutpoint(each, coin)));
+    return isOurs
+      ? 'expected no coin of this node among your inputs: make one transaction for each channel'
+      : undefined;
   }
 
   async #chainView(): Promise<ChainView> {

@@ -125,6 +125,13 @@ describe('the replacement of a dual funding', () => {
     ]);
   });
 
+  it('cannot take the channel far below the least funding', () => {
+    const pair = opening(undefined, { contributionSat: 0n });
+    pair.alice.send(bumpCommand({ signer: pair.alice.signer, contributionSat: 5_000n }, 1_300));
+    talk(pair);
+    expect([numAttempts(pair.bob), complaintsOf(pair.bob)[0]]).toEqual([1, expect.stringContaining('about 20000 sat')]);
+  });
+
   it.each(['alice tx_init_rbf', 'bob commitment_signed'])('can be given up before %s arrives', (until) => {
     const pair = replacing(until);
     pair.alice.send({ type: 'abortSplice', reason: 'too slow' });

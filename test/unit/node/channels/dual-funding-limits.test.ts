@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import type { Message } from '../../../../protocols/wire/messages.ts';
+import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
+import { COIN_SAT, COINS_PER_NODE } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { apiOfNode } from '../../../harness/api/api-of.ts';
+import { rewrite, say } from '../../../harness/dishonest/splicing.ts';
+import { channelOf, isClosed, mine, quiet, tell, usable } from '../../../harness/endings/endings.ts';
+import { attemptsAt, dualPair, openDual, reservedAt, type DualPair } from '../../../harness/opening/dual.ts';
+import { pays } from '../../../harness/opening/trio.ts';
+
+const WALLET_SAT = COIN_SAT * BigInt(COINS_PER_NODE);
+const lostAt = ({ node }: MeshNode): bigint =>
+  node.wallet.listUnspent().reduce((left, coin) => left - coin.amountSat, WALLET_SAT);
+
+const bump = ({ mesh, opener }: DualPair, txid: string) =>
+  mesh.outcome(apiOfNode(opener.node).bumpfee({ txid, feeratePerKw: 1_300 })).finally(() => quiet(mesh));
+
+async function mineEmpty({ mesh }: DualPair, count: number): Promise<void> {
+  for (let blocks = 0; blocks < count; blocks++) mesh.chain.mineOnly([]);
+  await mesh.everybodySees();
+  await quiet(mesh);
+}
+
+/** The node keeps its messages of one type back, and takes no coins back. */
+function withhold(node: MeshNode, type: string): void {
+  node.loses = (each) => each === type;
+  node.node.dualFundings.watch = async () => {};
+}
+
+function hideFundings({ mesh }: DualPair): void {
+  for (const { node } of mesh.nodes) node.funding.broadcastDualFunding = () => {};
+}
+
+describe('a dual funding and a reorg', { timeout: 120_000 }, () => {
+  it('keeps all attempts if the peer sends channel_ready while no block holds one', async () => {
+    const pair = await dualPair('late ready', 400_000n);
+    const { mesh, opener, accepter } = pair;
+    await bump(pair, (await openDual(pair)).fundingTxid);
+    const [first] = attemptsAt(opener, accepter);
+    let ready: Message | undefined;
+    withhold(opener, 'channel_ready');
+    rewrite(opener, (message) => void (message.type === 'channel_ready' && (ready = message)));
+    await mesh.mine(3);
+    await quiet(mesh);
+    await mesh.reorg(3);
+    opener.loses = () => false;
+    say(opener, accepter, ready!);
+    await quiet(mesh);
+    opener.crash();
+    mesh.chain.mineOnly([first!]);
+    await mesh.mine(2);
+    await quiet(mesh);
+    const { data, isConfirmed } = channelOf(accepter, opener);
+    expect([data.funding!.txid, isConfirmed]).toEqual([first!.getHash(), true]);
+  });
+
+  it('follows a commitment that shares its block with an earlier attempt', async () => {
+    const pair = await dualPair('one block', 400_000n);
+    const { mesh, opener, accepter } = pair;
+    await bump(pair, (await openDual(pair)).fundingTxid);
+    const [first] = attemptsAt(opener, accepter);
+    accepter.crash();
+    mesh.chain.mineOnly([first!]);
+    await mesh.everybodySees();
+    await tell(mesh, opener, accepter, { type: 'forceClose' });
+    const { commitment } = channelOf(opener, accepter).bump!;
+    await mesh.reorg(1, [first!, commitment]);
+    accepter.start();
+    await mesh.everybodySees();
+    for (let blocks = 0; blocks < 3; blocks++) await mine(mesh);
+    expect(channelOf(accepter, opener).value.lifecycle).toEqual({ closing: { remote: 'current' } });
+    expect(lostAt(accepter)).toBeLessThan(3_000n);
+  });
+});
+
+describe('a peer that stalls a dual funding', { timeout: 120_000 }, () => {
+  it('gets no replacement once a block has our coin back, so the channel ends', async () => {
+    const pair = await dualPair('spent coin', 4_000_000n);
+    const { mesh, opener, accepter } = pair;
+    hideFundings(pair);
+    withhold(opener, 'error');
+    const { fundingTxid } = await openDual(pair);
+    await mineEmpty(pair, 6);
+    // The opener acts as if it had not seen the block with our coin.
+    const { channels, options } = opener.node;
+    const handle = channels.handle.bind(channels);
+    channels.handle = (each, turn) => void (each.event.type === 'rivalDepth' || handle(each, turn));
+    options.chain.unspentOutput = async () => ({ confirmations: 9 }) as never;
+    await mine(mesh);
+    const outcome = await bump(pair, fundingTxid).catch(String);
+    await mineEmpty(pair, 100);
+    expect([reservedAt(accepter), isClosed(accepter, opener)]).toEqual([0, true]);
+    expect(outcome).toContain('declined');
+  });
+
+  it('leaves nothing on the disk of a node that has added nothing', async () => {
+    const pair = await dualPair('voided');
+    const { mesh, opener, accepter } = pair;
+    await openDual(pair);
+    await tell(mesh, opener, accepter, { type: 'forceClose' });
+    await quiet(mesh);
+    for (let blocks = 0; blocks < 4; blocks++) await mine(mesh);
+    expect([isClosed(accepter, opener), accepter.node.channels.known().length]).toEqual([true, 0]);
+  });
+
+  it('cannot merge two fundings, which may pay their change to the same address', async () => {
+    const pair = await dualPair('merged', 800_000n, 'any');
+    const { opener, accepter } = pair;
+    hideFundings(pair);
+    let ours: Message | undefined;
+    rewrite(accepter, (message) => void (message.type === 'tx_add_input' && (ours ??= message)));
+    await openDual(pair, 400_000n);
+    rewrite(opener, (message) =>
+      message.type === 'tx_add_input' && ours?.type === 'tx_add_input'
+        ? { ...message, prevtx: ours.prevtx, prevtxVout: ours.prevtxVout }
+        : undefined,
+    );
+    await expect(openDual(pair, 400_000n)).rejects.toThrow('one transaction for each channel');
+  });
+});
+
+describe('an opening by the first protocol, while both nodes offer the second', { timeout: 120_000 }, () => {
+  const kindsAt = ({ node }: MeshNode): boolean[] =>
+    [...node.channels.all()].map(({ data }) => data.dualFunding !== undefined);
+
+  it('keeps the connection of a peer that this node cannot dial', async () => {
+    const { mesh, opener: dialler, accepter: node } = await dualPair('no address');
+    await quiet(mesh);
+    const { peers } = node.node;
+    expect([peers.fundsTogether(dialler.nodeId), peers.address(dialler.nodeId)]).toEqual([true, undefined]);
+    peers.connect = async (nodeId) => {
+      if (!peers.isUp(nodeId)) throw new Error('no address is known');
+    };
+    await openDual({ mesh, opener: node, accepter: dialler }, 500_000n, { pushMsat: 1_000n });
+    expect(kindsAt(node)).toEqual([false]);
+  });
+
+  it.each([0, 1])('ends no opening that is under way (the push has place %d)', async (place) => {
+    const pair = await dualPair('at once', 400_000n);
+    const { mesh, opener, accepter } = pair;
+    const api = apiOfNode(opener.node);
+    const request = { nodeId: accepter.nodeId, amountSat: 500_000n, feeratePerKw: 1_000, private: true };
+    await mesh.outcome(Promise.all([0, 1].map((at) => api.open({ ...request, pushMsat: at === place ? 1_000n : 0n }))));
+    await quiet(mesh);
+    await mesh.mine(3);
+    await usable(mesh);
+    expect(kindsAt(opener)).toEqual([place !== 0, place !== 1]);
+    expect(await pays(mesh, accepter, opener, 300_000_000n)).toBe('succeeded');
+    expect(journalFaults(mesh)).toEqual([]);
+  });
+});
