@@ -17,6 +17,8 @@ import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 const PATIENCE_MS = 60_000;
 
 export const ldkNodeProgram: string | undefined = process.env.RUNNEL_LDK_NODE || undefined;
+/** This program is around a later ldk-node, and opens and accepts channels with zero-fee commitments. */
+export const zeroFeeLdkProgram: string | undefined = process.env.RUNNEL_LDK_NEXT || undefined;
 
 /** The address is that for BOLT 8. */
 export interface Contact {
@@ -84,6 +86,13 @@ interface Requests {
   close: [];
   /** Counts the directions of a channel that the node's graph has as enabled. */
   policies: [{ shortChannelId: bigint }];
+  /** Only `zeroFeeLdkProgram` needs the methods from here on. */
+  forceClose: [];
+  /** The payment of this invoice waits for `settle` or `cancel`. */
+  holdInvoice: [{ amountMsat: Msat; paymentHash: string }];
+  isHeld: [{ paymentHash: string }];
+  settle: [{ preimage: string }];
+  cancel: [{ paymentHash: string }];
 }
 
 const amount = z.int().transform(BigInt);
@@ -114,6 +123,11 @@ const results = {
   spliceOut: z.null(),
   close: z.null(),
   policies: z.int(),
+  forceClose: z.null(),
+  holdInvoice: z.string(),
+  isHeld: z.boolean(),
+  settle: z.null(),
+  cancel: z.null(),
 } satisfies Record<keyof Requests, z.ZodType>;
 const answer = z.object({ result: z.unknown().optional(), error: z.string().optional() });
 
@@ -122,20 +136,24 @@ type Result<M extends keyof Requests> = z.output<(typeof results)[M]>;
 export interface LdkNodeProcess {
   readonly contact: Contact;
   call<M extends keyof Requests>(method: M, ...fields: Requests[M]): Promise<Result<M>>;
+  /** The program is in the group of this process. */
+  pid(): number | undefined;
   /** Kills the program, and starts it again. */
   restart(): Promise<void>;
+  kill(): Promise<void>;
 }
 
 export async function startLdkNode(
   group: ProcessGroup,
   { url, cookieFile }: Pick<ChainProcess, 'url' | 'cookieFile'>,
   own: LdkRole & Pick<LdkSettings, 'name' | 'dataDir'>,
+  program = ldkNodeProgram,
 ): Promise<LdkNodeProcess> {
-  if (ldkNodeProgram === undefined) throw new Error('RUNNEL_LDK_NODE names no program');
+  if (program === undefined) throw new Error('RUNNEL_LDK_NODE names no program');
   const { name, dataDir } = own;
   const [port = 0, controlPort = 0] = await freePorts(2);
   const settings: LdkSettings = { port, controlPort, rpcPort: Number(new URL(url).port), cookieFile, ...own };
-  const args = [ldkNodeProgram, jsonOf(settings)];
+  const args = [program, jsonOf(settings)];
 
   async function call<M extends keyof Requests>(method: M, ...fields: Requests[M]): Promise<Result<M>> {
     const socket = connect({ host: '127.0.0.1', port: controlPort, noDelay: true });
@@ -160,7 +178,8 @@ export async function startLdkNode(
     await child.kill();
     child = await run();
   };
-  return { contact: { nodeId: (await call('info')).nodeId, address: `127.0.0.1:${port}` }, call, restart };
+  const contact = { nodeId: (await call('info')).nodeId, address: `127.0.0.1:${port}` };
+  return { contact, call, restart, pid: () => child.pid, kill: () => child.kill() };
 }
 
 const jsonOf = (fields: object): string =>

@@ -24,7 +24,11 @@ export interface SharedBitcoind {
   stop(): void;
 }
 
-export async function startSharedBitcoind(group: ProcessGroup, folder: string): Promise<SharedBitcoind> {
+export async function startSharedBitcoind(
+  group: ProcessGroup,
+  folder: string,
+  extraArgs: readonly string[] = [],
+): Promise<SharedBitcoind> {
   const [port = 0, zmqBlockPort = 0, zmqTransactionPort = 0, runnelPort = 0, foreignPort = 0] = await freePorts(5);
   const dataDir = join(folder, 'bitcoind');
   const cookieFile = regtestCookieFile(dataDir);
@@ -32,6 +36,7 @@ export async function startSharedBitcoind(group: ProcessGroup, folder: string): 
   const args = [
     ...regtestArguments({ folder: dataDir, rpcPort: port }),
     ...sharingArguments(zmqBlockPort, zmqTransactionPort),
+    ...extraArgs,
   ];
   mkdirSync(dataDir, { recursive: true });
   const daemon = group.start({

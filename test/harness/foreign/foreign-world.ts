@@ -354,7 +354,7 @@ export class ForeignWorld {
   }
 }
 
-function replaceFolder(from: string, to: string): void {
+export function replaceFolder(from: string, to: string): void {
   rmSync(to, { recursive: true, force: true });
   cpSync(from, to, { recursive: true });
 }

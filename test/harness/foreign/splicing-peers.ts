@@ -167,7 +167,7 @@ export const splicingLdkNode: SplicingProgram = {
 };
 
 /** eclair splices from version 0.14 on. Its script has no option that tells the version, but its libraries' names do. */
-function isEarlierEclair(script: string): boolean {
+export function isEarlierEclair(script: string): boolean {
   const folder = join(realpathSync(script), '../../lib');
   return existsSync(folder) && readdirSync(folder).some((name) => /^eclair-core_[\d.]+-0\.(\d|1[0-3])\./.test(name));
 }
