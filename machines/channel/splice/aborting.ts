@@ -1,13 +1,14 @@
 /** Ends an attempt to splice, and says why. */
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { ChannelContext, Step } from '../context.ts';
+import type { ChannelEffect } from '../effects.ts';
 import type { ChannelEvent } from '../events.ts';
 import { violationIn } from '../rules.ts';
 import { always } from '../stepping.ts';
 import { isOpeningDecided, isOpeningTogether } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
 import { constructionFault, proposalFault } from './rules.ts';
-import { abortMessage, dropNegotiation, dropUnsigned } from './steps.ts';
+import { abortMessage, acceptance, dropNegotiation, dropUnsigned } from './steps.ts';
 
 const tooLate = ({ data }: ChannelContext): string =>
   isOpeningTogether(data) ? 'the funding can no longer be replaced' : 'a block holds the pending splice already';
@@ -35,11 +36,24 @@ function otherReason(context: ChannelContext, event: ChannelEvent): string {
   return isOpeningDecided(data) ? tooLate(context) : 'the connection to the peer ended';
 }
 
+/**
+ * Core Lightning fails a channel that it has opened if tx_abort is the answer to its tx_init_rbf (`handle_tx_abort` in
+ * openingd/dualopend.c). So this node acknowledges an opener's replacement before it declines it.
+ */
+function acknowledgement(context: ChannelContext, event: ChannelEvent): ChannelEffect[] {
+  const { isOpener, localReady, openingAttempts, spliceRequest, spliceConstruction } = context.data;
+  const last = openingAttempts?.at(-1);
+  const isUnanswered =
+    spliceRequest === undefined && (event.type === 'tx_init_rbf' || spliceConstruction !== undefined);
+  if (isOpener || localReady || !isUnanswered || last?.remoteSignatures === undefined) return [];
+  return [acceptance(context, last.contribution.amountSat)];
+}
+
 const aborting = (drop: (context: ChannelContext, reason: string) => Step) =>
   always((context, event) => {
     const reason = ownReason(context, event);
     const { effects = [], ...step } = drop(context, reason);
-    return { ...step, effects: [abortMessage(context.data, reason), ...effects] };
+    return { ...step, effects: [...acknowledgement(context, event), abortMessage(context.data, reason), ...effects] };
   });
 
 export const abortingActions = {

@@ -84,7 +84,8 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
   // The peer gives the attempt up when it sees the block too. It may be ready by the time that our answer would arrive.
-  if (asksForCommitment && isOpeningDecided(data)) return lock;
+  // Core Lightning also asks for a commitment that it has, and takes no channel_ready before our tx_signatures.
+  if (asksForCommitment && isOpeningDecided(data) && splice.remoteSignatures === undefined) return lock;
   const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {
     ...lock,

@@ -87,7 +87,10 @@ function noteProposal({ data }: ChannelContext, message: Proposal): Step {
 
 /** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
 export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
-  const common = { channelId: channelIdOf(data), ...(checksSplices(policy) && { requireConfirmedInputs: EMPTY }) };
+  // With this demand Core Lightning could replace no dual funding: it takes a coin that the mempool has spent for an
+  // unconfirmed one. This node checks each coin all the same.
+  const demand = checksSplices(policy) && !isOpeningTogether(data) && { requireConfirmedInputs: EMPTY };
+  const common = { channelId: channelIdOf(data), ...demand };
   const { fundingPubkey } = data.local;
   // Core Lightning refuses a tx_ack_rbf without a contribution.
   return send(
@@ -206,8 +209,15 @@ function commitToSplice({ data, htlcs }: ChannelContext): Step {
   };
 }
 
-/** The side whose inputs are worth less signs first (BOLT 2, "The tx_signatures Message"). */
-function signsFirst({ localNodeId, remoteNodeId }: ChannelData, built: Construction): boolean {
+/**
+ * The side whose inputs are worth less has to sign first (BOLT 2, "The tx_signatures Message"). The accepter of a channel
+ * always does, since Core Lightning's `fundchannel` waits for its signatures whatever the inputs are worth.
+ */
+function signsFirst(
+  { localNodeId, remoteNodeId, isOpener, openingAttempts }: ChannelData,
+  built: Construction,
+): boolean {
+  if (!isOpener && openingAttempts?.length === 0) return true;
   const oursSat = totalSat(addedBy(built, 'local').inputs);
   const theirsSat = totalSat(addedBy(built, 'remote').inputs);
   return oursSat === theirsSat ? compare(localNodeId, remoteNodeId) < 0 : oursSat < theirsSat;

@@ -4,8 +4,10 @@ import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import { hasOwnFunds, signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
+import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { attemptsOf, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { openerCost } from '../../../machines/commitment/fees.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { minOf, type Sat } from '../../../protocols/units.ts';
@@ -123,12 +125,22 @@ export class DualFundings {
     if (reason === undefined) return;
     const feeratePerKw = (await estimateFor(chain, CLOSING_TARGET_BLOCKS)) ?? attempt.feeratePerKw;
     if (channel.isConfirmed || this.#unspentCoin(attempt) === undefined) return;
-    const leastFeeSat = (weight: number): Sat => (isInMempool ? outbiddingSat(attempt, weight) : 0n);
-    const { transaction } = wallet.buildSplit({ coin, pieces: 1, feeratePerKw, leastFeeSat });
-    const txid = transaction.getId();
-    wallet.recordWithdrawal({ transaction, txid, changeIndex: undefined, outputIndexes: [0] }, true, true);
-    logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
-    await funding.broadcast(transaction);
+    const spend = (childFeeSat: Sat): Transaction => {
+      const leastFeeSat = (weight: number): Sat => (isInMempool ? outbiddingSat(attempt, childFeeSat, weight) : 0n);
+      const { transaction } = wallet.buildSplit({ coin, pieces: 1, feeratePerKw, leastFeeSat });
+      const txid = transaction.getId();
+      wallet.recordWithdrawal({ transaction, txid, changeIndex: undefined, outputIndexes: [0] }, true, true);
+      logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
+      return transaction;
+    };
+    const first = spend(0n);
+    await funding.broadcast(first).catch(async (error: unknown) => {
+      // Other nodes answer our error with their commitment. If that reaches the mempool first, it has to be outbid too.
+      const { txid, outputIndex } = attempt.funding;
+      const children = await chain.mempoolSpends([{ txid: displayTxid(txid), outputIndex }]);
+      if (children.length === 0 || !wallet.expects(first.getId()) || wallet.isBuiltOn(first.getId())) throw error;
+      await funding.broadcast(spend(openerCost(formatOf(channel.data), channel.data.feeratePerKw, 0)));
+    });
   }
 
   /** Returns our largest coin in the attempt, unless the wallet has spent one of them already. */
@@ -156,8 +168,8 @@ const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
   Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length;
 
 /** BIP 125, rules 3 and 4. With less, the transaction waits until the mempools have dropped the funding. */
-const outbiddingSat = ({ feeSat, contribution }: Splice, weight: number): Sat =>
+const outbiddingSat = ({ feeSat, contribution }: Splice, childFeeSat: Sat, weight: number): Sat =>
   minOf(
-    feeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW),
+    feeSat + childFeeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW),
     (contribution.amountSat * MAX_OUTBIDDING_PPM) / 1_000_000n,
   );
