@@ -14,6 +14,13 @@ import { FUNDED_UNSEEN, takeUpFoundFunding } from './found-fundings.ts';
 import { depthFor, fundedBy } from './fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
 
+/**
+ * accept_channel2 names this depth, and this node still sends channel_ready only at the depth of its policy. Core
+ * Lightning fails a channel whose accepter names more than it waits for itself (`handle_funding_depth` in
+ * openingd/dualopend.c).
+ */
+const NAMED_DEPTH = 1;
+
 /** Returns the fields that open_channel2 and accept_channel2 share. The peer's inputs must be confirmed, as in a splice. */
 function ownTerms({ data, environment }: ChannelContext, fundingSatoshis: Sat) {
   const { channelReserveSatoshis: _isFixed, ...local } = data.local;
@@ -93,7 +100,7 @@ function contribute(
   const answer =
     attemptsOf(data).length > 0
       ? acceptance(context, amountSat)
-      : send({ type: 'accept_channel2', ...ownTerms(context, amountSat), minimumDepth });
+      : send({ type: 'accept_channel2', ...ownTerms(context, amountSat), minimumDepth: NAMED_DEPTH });
   const { data: begun, effects = [] } = begin(agreedOn(next, spliceRequest, terms));
   return { data: { ...next, ...begun }, effects: terms.isInitiator ? effects : [answer, ...effects] };
 }

@@ -5,7 +5,7 @@ import { journalFaults } from '../../../../src/devnet/testing/simulated/invarian
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { apiOfNode } from '../../../harness/api/api-of.ts';
 import { rewrite } from '../../../harness/dishonest/splicing.ts';
-import { channelOf, loseFrom, quiet, usable } from '../../../harness/endings/endings.ts';
+import { channelOf, loseFrom, mine, quiet, usable } from '../../../harness/endings/endings.ts';
 import { commitmentsOn } from '../../../harness/endings/splices.ts';
 import { attemptsAt, dualPair, openDual, type DualPair } from '../../../harness/opening/dual.ts';
 
@@ -29,6 +29,19 @@ describe('the accepter of a dual-funded channel', { timeout: 120_000 }, () => {
     loseFrom(pair.opener, pair.accepter.nodeId, 'tx_signatures');
     await openDual(pair);
     expect(typesOf(said, /^tx_(add_input|signatures)/)).toEqual(['tx_add_input', 'tx_add_input', 'tx_signatures']);
+  });
+
+  it('names one confirmation, and waits for the three of its policy', async () => {
+    const pair = await dualPair('depth', 400_000n);
+    const said = saidBy(pair.accepter);
+    await openDual(pair);
+    expect(said).toContainEqual(expect.objectContaining({ type: 'accept_channel2', minimumDepth: 1 }));
+    const readies: number[] = [];
+    for (let block = 0; block < 3; block++) {
+      await mine(pair.mesh);
+      readies.push(typesOf(said, /^channel_ready/).length);
+    }
+    expect(readies).toEqual([0, 0, 1]);
   });
 
   it('does not demand confirmed inputs for a replacement', async () => {
