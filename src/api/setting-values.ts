@@ -2,6 +2,8 @@
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
 import { MAX_SATOSHIS } from '../../protocols/units.ts';
+import { InputError } from '../common/input/errors.ts';
+import { readSetting } from '../common/input/field-values.ts';
 import { isMultiaddr } from '../common/input/peer-address.ts';
 import { nodeId } from './fields.ts';
 
@@ -87,14 +89,30 @@ export const file = z.string().min(1, { error: 'expected a path' });
 
 export const toggle = z.boolean({ error: 'expected true or false' }).default(false);
 
+const CONTRIBUTION = 'expected <node id>=<amount> with the whole id, or any=<amount>';
+
 /** Reads `<node id>=<amount>` or `any=<amount>`, and returns it with the amount in sat. */
-export const contribution = z.string({ error: 'expected <node id>=<sat>' }).transform((text, context) => {
-  const [who = '', rest = '', more] = text.split('=').map((part) => part.trim());
+const contribution = z.string({ error: CONTRIBUTION }).transform((text, context) => {
+  const refuse = (message: string): never => {
+    context.issues.push({ code: 'custom', input: text, message });
+    return z.NEVER;
+  };
+  const [who = '', rest, more] = text.split('=').map((part) => part.trim());
   const peerId = who.toLowerCase() === 'any' ? 'any' : nodeId.safeParse(who).data;
-  const amountSat = amount(0n, MAX_SATOSHIS).safeParse(rest);
-  const isSplit = peerId !== undefined && rest !== '' && more === undefined;
-  if (isSplit && amountSat.success) return `${peerId}=${amountSat.data}`;
-  const message = (isSplit && amountSat.error?.issues[0]?.message) || 'expected <node id>=<sat>, or any=<sat>';
-  context.issues.push({ code: 'custom', input: text, message });
-  return z.NEVER;
+  // A flag or a variable is cut at each comma, also at those within a number.
+  if (/^[0-9]{3}(\s*sats?)?$/.test(text)) return refuse('expected amounts without commas, which separate the items');
+  if (peerId === undefined || rest === undefined || more !== undefined) return refuse(CONTRIBUTION);
+  try {
+    const amountSat = BigInt(String(readSetting('amountSat', undefined, rest)));
+    return amountSat > MAX_SATOSHIS ? refuse(`expected at most ${MAX_SATOSHIS} sat`) : `${peerId}=${amountSat}`;
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error;
+    return refuse(error.message);
+  }
+});
+
+export const contributions = list(contribution, 256, '<node id>=<sat>').superRefine((entries, context) => {
+  const peers = entries.map((entry) => entry.split('=')[0]);
+  const twice = peers.findIndex((each, place) => peers.indexOf(each) < place);
+  if (twice >= 0) context.addIssue({ code: 'custom', path: [twice], message: 'expected each peer once' });
 });

@@ -14,7 +14,7 @@ import { nodeId } from '../../api/fields.ts';
 import {
   integer,
   amount,
-  contribution,
+  contributions,
   list,
   MESH_EXAMPLE,
   LIGHTNING_EXAMPLE,
@@ -276,7 +276,7 @@ export const configSchema = z.strictObject({
       dualFunding: toggle.describe(
         'Open and accept channels that both sides can fund; channel.contribute turns this on',
       ),
-      contribute: list(contribution, 256, '<node id>=<sat>')
+      contribute: contributions
         .default([])
         .describe(
           'What this node adds to the channels that a peer opens, as <node id>=<sat>; any=<sat> holds for all other peers',

@@ -30,6 +30,34 @@ function problems(sources: Omit<Parameters<typeof loadConfig>[0], 'dataDir'> = {
   throw new Error('the configuration was accepted');
 }
 
+describe('channel.contribute', () => {
+  const ruleOf = (sources = {}): readonly string[] => loadConfig({ dataDir, ...sources }).config.channel.contribute;
+  const flag = (...texts: string[]) => parseFlags(texts.flatMap((text) => ['--channel-contribute', text]));
+  const peer = `02${'ab'.repeat(32)}`;
+
+  it('is read from the file, a variable and flags as people write it', () => {
+    const expected = [`${peer}=1000000`, 'any=500000'];
+    expect(ruleOf(flag(`${peer.toUpperCase()}=0.01BTC`, 'ANY=500K'))).toEqual(expected);
+    expect(ruleOf({ environment: { RUNNEL_CHANNEL_CONTRIBUTE: ` ${peer} = 1M , any = 500 000 sat` } })).toEqual(
+      expected,
+    );
+    toml(`[channel]\ncontribute = ["${peer}=0.01 btc", "any=500k"]`);
+    expect([ruleOf(), ruleOf(flag('none'))]).toEqual([expected, []]);
+  });
+
+  it.each([
+    [`${peer}=1,${peer.toUpperCase()}=2`, 'expected each peer once'],
+    ['any=1k,Any=2k', 'expected each peer once, got "Any=2k"'],
+    ['any=500,000', 'expected amounts without commas'],
+    ['any=500.000', 'some people write thousands'],
+    ['any=-5', 'expected an amount in sat'],
+    ['any=', 'expected an amount in sat'],
+    ['any=22000000btc', 'expected at most'],
+    ['500k', 'or any=<amount>'],
+    ['bob=500k', 'with the whole id'],
+  ])('refuses %s', (text, cause) => expect(problems(flag(text))).toEqual([expect.stringContaining(cause)]));
+});
+
 describe('the configuration', () => {
   it('switches the tower on by flag, variable or file, and names a word that is no yes or no', () => {
     const isOn = (sources = {}): boolean => loadConfig({ dataDir, ...sources }).config.tower.enabled;
