@@ -125,6 +125,12 @@ const known: readonly {
     hint: 'connect first: `runnel connect <node id>`, or `runnel connect <node id>@<host>:<port>`',
   },
   {
+    code: /^(insufficient_funds|fee_reserve|open_failed)$/,
+    message: /are the change of a dual funding/,
+    kind: 'refused',
+    hint: 'wait for that block, or deposit more; `runnel pending` shows the funding, and `runnel bumpfee` speeds it up',
+  },
+  {
     code: /^insufficient_funds$/,
     kind: 'refused',
     hint: '`runnel balance` shows what the wallet has; deposit more at an address of `runnel newaddress`',
@@ -132,7 +138,7 @@ const known: readonly {
   { code: /^transaction_too_large$/, hint: 'send less, or merge coins with `runnel consolidate` and wait for a block' },
   {
     code: /^splice_refused$/,
-    message: /is pending, and|being negotiated/,
+    message: /is pending, and|another splice .* being negotiated/,
     kind: 'conflict',
     hint: 'wait until `runnel pending` no longer lists it; `runnel bumpfee <txid>` raises the fee of a splice of yours',
   },
@@ -157,7 +163,7 @@ const known: readonly {
     message: /to keep at least/,
     hint: "our balance in the channel must pay the fee and keep the channel's reserve: name a lower feerate",
   },
-  { code: /^splice_refused$/, hint: 'nothing was spliced; `runnel channel <channel>` shows the state of the channel' },
+  { code: /^splice_refused$/, hint: 'no money has moved; `runnel channel <channel>` shows the state of the channel' },
   {
     code: /^splice_failed$/,
     hint: 'this attempt has moved no money, and you can try again; `runnel journal <channel>` shows its messages',

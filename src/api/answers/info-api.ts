@@ -1,6 +1,7 @@
 import { isEnding } from '../../../machines/channel/lifecycle.ts';
 import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
+import { totalOf, type ContributionRule } from '../../lightning/channels/opening/contributions.ts';
 import type { SyncProgress } from '../../lightning/gossip/sync-progress.ts';
 import type { NodeApi } from '../contract.ts';
 import type { GraphSync } from '../contract/sync.ts';
@@ -11,6 +12,7 @@ export const infoApi = (node: ApiNode): Pick<NodeApi, 'getinfo'> => ({ getinfo: 
 
 async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
   const { network, chainName, chainHash, profile, dialable = (address) => [address] } = node.options;
+  const { dualFunding, contributions } = node.options;
   const { light } = node.options.chain;
   const tor = node.options.tor?.();
   // In the strict mode the node listens on loopback, for Tor alone.
@@ -38,6 +40,7 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     addresses: [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])],
     ...(tor && { tor }),
     ...((node.options.rates?.sources.length ?? 0) > 0 && { hasRates: true }),
+    ...(dualFunding === true && { dualFunding: ruleView(contributions) }),
     ...(reachability && { reachability: { status: reachability.status, relays: [...reachability.relays] } }),
     numPeers: node.peers.list().filter(({ isConnected }) => isConnected).length,
     numActiveChannels: active.length,
@@ -50,6 +53,11 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     alarms: alarmsOf(node),
   };
 }
+
+const ruleView = (rule: ContributionRule = { amountsSat: new Map() }) => ({
+  contribute: [...rule.amountsSat].map(([peer, amountSat]) => ({ peer, amountSat })),
+  totalSat: totalOf(rule),
+});
 
 export interface GraphSyncParts {
   readonly gossip: { readonly progress: Pick<SyncProgress, 'progress'> };

@@ -1,7 +1,7 @@
 import { isEnding, isPendingOpen } from '../../../machines/channel/lifecycle.ts';
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
-import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
 import { streamTotals } from '../../lightning/streams/money.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
@@ -74,15 +74,22 @@ export function overviewOf(node: ApiNode): Overview {
   };
 }
 
-/** The wallet's balance, and how much of it is reserved for fees. */
-export function onchainBalance({
-  wallet,
-}: {
-  readonly wallet: Pick<Wallet, 'balance' | 'feeReserve'>;
-}): Overview['onchain'] {
+/**
+ * The wallet's balance, and how much of it is reserved for fees. A dual funding counts as any other: its coins are
+ * spent, its change is unconfirmed, and `channelBalances` has the rest.
+ */
+export function onchainBalance({ wallet, channels }: Pick<ApiNode, 'wallet' | 'channels'>): Overview['onchain'] {
+  const balance = wallet.balance();
+  const { coinsSat, changeSat } = awaitedSums(channels, wallet);
   const reserve = wallet.feeReserve();
   const warning = feeReserveWarning(reserve);
-  return { ...wallet.balance(), reservedForFeesSat: reserve.neededSat, ...(warning !== undefined && { warning }) };
+  return {
+    ...balance,
+    unconfirmedSat: balance.unconfirmedSat + changeSat,
+    reservedSat: balance.reservedSat - coinsSat,
+    reservedForFeesSat: reserve.neededSat,
+    ...(warning !== undefined && { warning }),
+  };
 }
 
 function liquidityOf(channel: ChannelSummary): Overview['liquidity'][number] {

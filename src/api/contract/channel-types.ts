@@ -28,7 +28,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { channelState, connectionState } from './channel-state.ts';
 import { closingNode, why } from './closing-types.ts';
-import { pendingChannel, pendingClosing } from './pending-types.ts';
+import { dualFunding, fundingAttempt, pendingChannel, pendingClosing } from './pending-types.ts';
 
 // Describes a channel's pending splice, and the fundings that earlier splices have replaced.
 
@@ -65,13 +65,7 @@ export const pendingSplice = spliceProgress
       description: 'Confirmations after which this node locks the splice; the peer may wait for more',
     }),
     attempts: z
-      .array(
-        z.object({
-          txid,
-          feeratePerKw: feerate.meta({ description: 'Feerate in sat per 1,000 weight units' }),
-          feeSat: sat.meta({ description: 'Fee that both sides pay together' }),
-        }),
-      )
+      .array(fundingAttempt)
       .meta({ description: 'The splice and its replacements, oldest first. Any one of them may confirm' }),
     leastFeeratePerKw: feerate
       .optional()
@@ -242,6 +236,7 @@ export const channelSummary = z
         'Present while the stored state may not be the latest: `unconfirmed` after an unclean stop, `suspect` if there is evidence',
     }),
     opener: z.enum(['local', 'remote']),
+    dualFunding: dualFunding.optional(),
     announced: z.boolean().meta({ description: 'Whether the network learns of the channel; false for a private one' }),
     capacitySat: sat,
     localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),

@@ -22,7 +22,8 @@ import { channelState } from './channel-state.ts';
 import { channelDetail, channelSummary, journalEntry, localPolicy } from './channel-types.ts';
 import { ADDRESS, BOB, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID, SECRET } from './examples.ts';
 import { keyFlag, spendingKey } from './idempotency.ts';
-import { openingOptions } from './openings.ts';
+import { openingOptions, unsignedWarning } from './openings.ts';
+import { dualFunding } from './pending-types.ts';
 
 const exampleSummary = {
   channelId: CHANNEL,
@@ -185,7 +186,9 @@ export const channelsMethods = {
     needs: 'all',
     input: z.strictObject({
       nodeId: nodeRef,
-      amountSat: sat.meta({ description: 'Capacity of the channel, all of it on our side at first' }),
+      amountSat: sat.meta({
+        description: 'Amount that we put in: the whole capacity, unless the peer adds to a dual funding',
+      }),
       pushMsat: msat.optional().meta({ description: 'Part of the capacity to give to the peer (default: 0)' }),
       private: z
         .boolean()
@@ -198,7 +201,14 @@ export const channelsMethods = {
       }),
       idempotencyKey: spendingKey,
     }),
-    output: z.object({ channelId, fundingOutpoint: outpoint, fundingTxid: txid, reserveWarning }),
+    output: z.object({
+      channelId,
+      fundingOutpoint: outpoint,
+      fundingTxid: txid,
+      dualFunding: dualFunding.optional(),
+      warning: unsignedWarning,
+      reserveWarning,
+    }),
     cli: {
       args: ['nodeId', 'amountSat'],
       flags: {

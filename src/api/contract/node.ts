@@ -1,7 +1,7 @@
 /** Methods about the node itself: its facts, its log level, and how to stop it. */
 import { z } from 'zod';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
-import { blockHeight, count, hash32, nodeId, u16 } from '../fields.ts';
+import { blockHeight, count, hash32, nodeId, sat, u16 } from '../fields.ts';
 import { method } from '../method.ts';
 import { ALICE, BLOCK_HASH } from './examples.ts';
 import { failoverInfo } from './failover.ts';
@@ -83,6 +83,15 @@ const nodeInfo = z
     numGraphChannels: count,
     graphSync: graphSync.optional(),
     hasRates: z.boolean().optional().meta({ description: 'Present if the node converts prices such as 2.50usd' }),
+    dualFunding: z
+      .object({
+        contribute: z
+          .array(z.object({ peer: z.string().meta({ description: 'Node id, or `any`' }), amountSat: sat }))
+          .meta({ description: 'What the node adds to the channels that a peer opens (channel.contribute)' }),
+        totalSat: sat.meta({ description: 'Most that it adds to all open channels together' }),
+      })
+      .optional()
+      .meta({ description: 'Present if the node opens and accepts dual-funded channels' }),
     apiPort: u16.meta({ description: 'Port of the API on 127.0.0.1; 0 for a node inside an app that has opened none' }),
     remote: z
       .object({

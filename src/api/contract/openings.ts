@@ -15,6 +15,7 @@ import {
 } from '../fields.ts';
 import { method } from '../method.ts';
 import { BOB, CAROL, CHANNEL, FUNDING_TXID, OUTPOINT } from './examples.ts';
+import { dualFunding } from './pending-types.ts';
 
 /**
  * The most channels that one transaction funds. All peers must answer within the same five minutes. BOLT 2 has 16 bits
@@ -39,6 +40,10 @@ export const openingOptions = {
     description: 'Address to which a cooperative close pays our balance; the peer will refuse any other, even from us',
   }),
 };
+
+export const unsignedWarning = z.string().optional().meta({
+  description: "Present if the peer's signatures of a dual funding have not come; the opening goes on when they do",
+});
 
 export const openingsMethods = {
   openmany: method({
@@ -75,7 +80,10 @@ export const openingsMethods = {
     }),
     output: z.object({
       fundingTxid: txid,
-      channels: z.array(z.object({ nodeId, channelId, fundingOutpoint: outpoint })),
+      channels: z.array(
+        z.object({ nodeId, channelId, fundingOutpoint: outpoint, dualFunding: dualFunding.optional() }),
+      ),
+      warning: unsignedWarning,
       reserveWarning,
     }),
     cli: {

@@ -173,6 +173,34 @@ export const pendingClosing = z
   })
   .meta({ id: 'PendingClosing', description: 'The transaction that closes a channel' });
 
+const feerate = integer(0, 0xffff_ffff);
+
+export const fundingAttempt = z.object({
+  txid,
+  feeratePerKw: feerate.meta({ description: 'Feerate in sat per 1,000 weight units' }),
+  feeSat: sat.meta({ description: 'Fee that both sides pay together' }),
+});
+
+export const dualFunding = z
+  .object({
+    localContributionSat: sat.meta({ description: 'Amount that this node has put into the channel' }),
+    remoteContributionSat: sat.meta({ description: 'Amount that the peer has put into the channel' }),
+    ownFeeSat: sat.meta({ description: 'Part of the fee of the funding transaction that this node pays' }),
+  })
+  .meta({ id: 'DualFunding', description: 'The opening of a channel by a transaction that both sides could fund' });
+
+const pendingDualFunding = dualFunding
+  .extend({
+    txid: txid.meta({ description: 'Attempt that a block holds, or else the last one that this node has signed' }),
+    attempts: z
+      .array(fundingAttempt)
+      .meta({ description: 'The funding transaction and its replacements, oldest first. Any one of them may confirm' }),
+    leastFeeratePerKw: feerate
+      .optional()
+      .meta({ description: 'Lowest feerate of a replacement; absent if `bumpfee` cannot replace the funding' }),
+  })
+  .meta({ id: 'PendingDualFunding', description: 'The funding of a dual-funded channel that is not open yet' });
+
 export const pendingChannel = z
   .object({
     channelId,
@@ -185,6 +213,7 @@ export const pendingChannel = z
       .optional()
       .meta({ description: 'Confirmations of the funding transaction, while the channel opens' }),
     confirmationsNeeded: count.optional(),
+    dualFunding: pendingDualFunding.optional(),
     numHtlcs: count,
     closing: pendingClosing.optional(),
     outputs: z.array(pendingOutput),

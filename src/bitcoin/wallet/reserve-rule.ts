@@ -17,7 +17,7 @@ export interface Spending {
   readonly feeratePerKw: number;
 }
 
-type ReserveOptions = Pick<WalletOptions, 'reserveSat' | 'reserveFeeratePerKw' | 'htlcNeedSat'>;
+type ReserveOptions = Pick<WalletOptions, 'reserveSat' | 'reserveFeeratePerKw' | 'htlcNeedSat' | 'awaitedChangeSat'>;
 
 /**
  * Decides what a transaction of the wallet leaves of the fee reserve. Every payment, funding and splice is judged by
@@ -109,6 +109,15 @@ export class ReserveRule {
     if (leftSat >= reserveSat) return;
     const message = `this fee would leave ${leftSat} of the ${reserveSat} sat that the HTLCs in flight may need for their claims: name a lower feerate, deposit more, or wait until they have ended`;
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
+  }
+
+  /** Adds to an error about too few coins that more come with the block of a dual funding, if they do. */
+  explained(error: WalletError): WalletError {
+    const isShort = error.code === 'insufficient_funds' || error.code === 'fee_reserve';
+    const awaitedChangeSat = isShort ? (this.#options.awaitedChangeSat?.() ?? 0n) : 0n;
+    if (awaitedChangeSat === 0n) return error;
+    const message = `${error.message}; ${awaitedChangeSat} sat more are the change of a dual funding, and can be spent once a block holds it`;
+    return new WalletError(error.code, message, { ...error.details, awaitedChangeSat });
   }
 
   get #feeratePerKw(): number {

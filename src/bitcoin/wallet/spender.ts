@@ -89,13 +89,14 @@ export class Spender {
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
-  /** Runs a selection. If it needs too many coins, its error names an amount that would go. */
+  /** Runs a selection. Its error names an amount that would go if it needs too many coins, and change that is to come. */
   #namingSendable(scripts: readonly Uint8Array[], feeratePerKw: number, select: () => Selection): Selection {
     try {
       return select();
     } catch (error) {
-      if (!(error instanceof WalletError) || error.code !== 'transaction_too_large') throw error;
+      if (!(error instanceof WalletError)) throw error;
       const { coins, reserve } = this.#options;
+      if (error.code !== 'transaction_too_large') throw reserve.explained(error);
       throw withSendable(error, coins.confirmed(), scripts, feeratePerKw, reserve.neededSat());
     }
   }
@@ -180,7 +181,7 @@ export class Spender {
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
       : netSat(worthyCoins(coins.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
-    throw reserveError(reserveSat, maxOf(sendableSat, 0n), coins.ownChange().length > 0);
+    throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), coins.ownChange().length > 0));
   }
 
   /** Returns the coins that a selection leaves alone, in a block or not. */

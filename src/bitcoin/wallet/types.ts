@@ -135,6 +135,8 @@ export interface WalletOptions {
   readonly htlcNeedSat?: (exceptChannelIndex?: number) => Sat;
   /** The txids of the node's own zero-conf fundings that wait for a block. By default there are none. */
   readonly zeroConfFundings?: () => readonly DisplayTxid[];
+  /** The change that dual fundings make of reserved coins once a block holds them. The default is 0. */
+  readonly awaitedChangeSat?: () => Sat;
   /** The feerate that the reserve is made for. The default is 0, at which every coin counts. */
   readonly reserveFeeratePerKw?: () => number;
   /**

@@ -15,12 +15,13 @@ import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followChannel, followSplice } from '../follow.ts';
 import { CLOSES } from '../links.ts';
 import { renderClose } from '../render/channels.ts';
-import { renderBegunSplice } from '../render/splices.ts';
+import { contributionFacts, renderBegunSplice } from '../render/splices.ts';
 import { readSplice } from '../splice-words.ts';
 import { satFromText } from '../verbs.ts';
 
 export const open: CommandOf<'open'> = {
-  text: ({ channelId, fundingOutpoint }) => list({ channel: channelId, funding: fundingOutpoint }),
+  text: ({ channelId, fundingOutpoint, dualFunding, warning }) =>
+    list({ channel: channelId, funding: fundingOutpoint, ...contributionFacts(dualFunding), warning }),
   fee: ({ amountSat, feeratePerKw }) => ({ action: 'open', amountSat, feeratePerKw }),
   options: {
     wait: {
@@ -34,12 +35,13 @@ export const open: CommandOf<'open'> = {
 };
 
 export const openmany: CommandOf<'openmany'> = {
-  text: ({ channels }) =>
-    table(
-      ['NODE ID', 'CHANNEL', 'FUNDING'],
-      channels.map(({ nodeId, channelId, fundingOutpoint }) => [nodeId, channelId, fundingOutpoint]),
-      'No channels.',
-    ),
+  text({ channels, warning }) {
+    const rows = channels.map(({ nodeId, channelId, fundingOutpoint }) => [nodeId, channelId, fundingOutpoint]);
+    const opened = table(['NODE ID', 'CHANNEL', 'FUNDING'], rows, 'No channels.');
+    // Only a channel that is opened alone can be dual-funded.
+    const dualFunding = channels[0]?.dualFunding;
+    return dualFunding === undefined ? opened : `${opened}\n\n${list({ ...contributionFacts(dualFunding), warning })}`;
+  },
   arrange: withChannels,
   fee({ channels, feeratePerKw }) {
     const amountSat = channels.reduce((sum, channel) => sum + channel.amountSat, 0n);

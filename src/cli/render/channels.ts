@@ -10,7 +10,7 @@ import type { Output } from '../../sdk/client/client.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 import { renderPendingBody } from './pending.ts';
-import { renderFormerFundings, renderSplice, spliceNote } from './splices.ts';
+import { contributionFacts, renderFormerFundings, renderSplice, spliceNote } from './splices.ts';
 
 type Channel = Output<'channel'>;
 type JournalEntry = Output<'journal'>['entries'][number];
@@ -54,6 +54,8 @@ function stateOf(channel: Output<'channels'>['channels'][number]): string {
     return `${state} (funding ${zeroConf})`;
   if (waitsForFunding === true && error === undefined) return `${state} (funding unconfirmed)`;
   if (splice !== undefined && closing === undefined && error === undefined) return `${state} (${spliceNote(splice)})`;
+  if (state === 'confirming' && channel.dualFunding !== undefined && error === undefined)
+    return `${state} (dual-funded)`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
   if (confirmations >= confirmationsNeeded) return `${state} (${kind})`;
@@ -71,6 +73,8 @@ export function renderClose(close: Output<'close'>): string {
     'fee raised by': raisedBy && `${raisedBy.txid}, ${raisedBy.feeSat} sat`,
   });
   if (raisedBy !== undefined) return facts;
+  if (isForced && close.dualFunding !== undefined && close.shortChannelId === undefined && close.limboSat === 0n)
+    return `${facts}\n\nNo block holds the funding, so the node takes back any coins that it put in. See \`runnel pending\`.`;
   if (isForced)
     return `${facts}\n\nThe closing transaction is broadcast. \`runnel pending\` shows when our money is back.`;
   const waiting =
@@ -107,6 +111,7 @@ export function renderChannel(channel: Channel): string {
       // The error of a restored channel speaks to its peer. The part on its close says why it ends.
       error: channel.pending?.reason?.code === 'data_lost' ? undefined : channel.error,
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
+      ...(channel.pending?.dualFunding === undefined && contributionFacts(channel.dualFunding)),
       announced: channel.announced,
       type: channel.channelType?.join(', '),
       'we close to': channel.closeTo?.local,

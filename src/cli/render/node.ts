@@ -20,6 +20,17 @@ function renderReachability({ reachability }: Output<'getinfo'>): string[] | und
   return [...(status === 'direct' ? ['directly'] : []), ...relays.map((relay) => `through the relay ${relay}`)];
 }
 
+const renderRule = ({ contribute, totalSat }: NonNullable<Output<'getinfo'>['dualFunding']>): string[] =>
+  contribute.length === 0
+    ? ['on; adds nothing to the channels of peers']
+    : [
+        `on; adds at most ${totalSat} sat to all channels of peers`,
+        ...contribute.map(
+          ({ peer, amountSat }) =>
+            `at most ${amountSat} sat for ${peer === 'any' ? 'each peer that is not named' : peer}`,
+        ),
+      ];
+
 const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
   'not up yet': info.startup,
   syncing: info.startup === undefined ? info.sync?.text : undefined,
@@ -35,6 +46,7 @@ const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
     info.tor &&
     `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
   reachable: renderReachability(info),
+  'dual funding': info.dualFunding && renderRule(info.dualFunding),
   peers: info.numPeers,
   'active channels': info.numActiveChannels,
   'inactive channels': info.numInactiveChannels,

@@ -6,7 +6,7 @@ import { localTime } from '../../common/local-time.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { counted, list, paragraph, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
-import { renderPendingSplices } from './splices.ts';
+import { bumpCommand, contributionFacts, renderAttempts, renderPendingSplices } from './splices.ts';
 import { renderStreams } from './streams.ts';
 
 type Pending = Output<'pending'>;
@@ -60,18 +60,21 @@ function renderPendingChannel(channel: PendingChannel): string {
 
 /** Renders a pending channel without its title. */
 export function renderPendingBody(channel: PendingChannel): string {
-  const { closing, confirmations, confirmationsNeeded, outputs, totals } = channel;
+  const { closing, confirmations, confirmationsNeeded, outputs, totals, dualFunding } = channel;
   const bump = closing?.bump;
   const facts = list({
     now: channel.text,
     why: reasonOf(channel),
     funding: confirmations === undefined ? undefined : `${confirmations} of ${confirmationsNeeded ?? 0} confirmations`,
+    ...contributionFacts(dualFunding),
+    'to replace it': dualFunding && bumpCommand(dualFunding),
     'closing transaction': closing?.txid,
     'waits since': closing?.sinceMs && localTime(closing.sinceMs),
     'closing fee': closing && renderFee(closing),
     'fee raised by': bump && `${bump.txid}, ${bump.feeSat} sat, both at ${perVbyte(bump.feeratePerKw)}`,
   });
   const parts = [facts];
+  if (dualFunding !== undefined) parts.push(renderAttempts(dualFunding, confirmations));
   if (outputs.length > 0) parts.push(renderOutputs(outputs));
   if (closing !== undefined || totals.limboSat > 0n || isUnknown(channel)) parts.push(renderTotals(totals, [channel]));
   return parts.join('\n\n');

@@ -1,4 +1,4 @@
-/** Renders splices for people. */
+/** Renders splices and dual fundings for people. */
 import type { Sat } from '../../../protocols/units.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { list, section, table } from '../../common/text.ts';
@@ -32,22 +32,37 @@ const withSign = (changeSat: Sat): string => `${changeSat > 0n ? '+' : ''}${chan
 const unlessZero = (changeSat: Sat): string | undefined => (changeSat === 0n ? undefined : withSign(changeSat));
 
 export function renderSplice(splice: PendingSplice): string {
-  const { txid, attempts, leastFeeratePerKw, confirmations } = splice;
   const facts = list({
     now: splice.text,
     'our balance (sat)': unlessZero(splice.localChangeSat),
     "peer's balance (sat)": unlessZero(splice.remoteChangeSat),
     'our fee (sat)': splice.ownFeeSat,
-    'to pay more':
-      leastFeeratePerKw && `runnel bumpfee ${txid.slice(0, 16)} --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`,
+    'to pay more': bumpCommand(splice),
   });
+  return `${facts}\n\n${renderAttempts(splice, splice.confirmations)}`;
+}
+
+export const contributionFacts = (funding: Channel['dualFunding']): Parameters<typeof list>[0] => ({
+  'we put in (sat)': funding?.localContributionSat,
+  'peer put in (sat)': funding?.remoteContributionSat,
+  'our funding fee (sat)': funding?.ownFeeSat,
+});
+
+type Attempts = Pick<PendingSplice, 'txid' | 'attempts' | 'leastFeeratePerKw'>;
+
+export const bumpCommand = ({ txid, leastFeeratePerKw }: Attempts): string | undefined =>
+  leastFeeratePerKw === undefined
+    ? undefined
+    : `runnel bumpfee ${txid.slice(0, 16)} --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`;
+
+export function renderAttempts({ txid, attempts }: Attempts, confirmations: number | undefined): string {
   const rows = attempts.map((attempt) => [
     attempt.txid,
     perVbyte(attempt.feeratePerKw),
     attempt.feeSat,
     attempt.txid === txid ? confirmations : undefined,
   ]);
-  return `${facts}\n\n${table(['ATTEMPT', 'FEERATE', 'FEE (SAT)', 'CONFIRMATIONS'], rows, '')}`;
+  return table(['ATTEMPT', 'FEERATE', 'FEE (SAT)', 'CONFIRMATIONS'], rows, '');
 }
 
 export const renderPendingSplices = (splices: NonNullable<Output<'pending'>['splices']>): string[] =>

@@ -3,15 +3,17 @@ import { formatOf, formatRulesOf, type ChannelFormat } from '../../../machines/c
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
 import type { StateSums } from '../../../machines/htlc/htlc-tally.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
+import { totalSat } from '../../../machines/interactive/construction.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { maxOf, minOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
-import { feeReserveSat, feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import { feeReserveSat, feeReserveWarning, RESERVE_PER_CHANNEL_SAT } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import { unconfirmedPart } from '../channels/opening/awaited-change.ts';
 
 /** A node whose coins could not claim them still takes payments of this much in flight, unless its owner says otherwise. */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
@@ -88,11 +90,12 @@ export class FeeReserve {
   /**
    * Returns what the wallet keeps back: a fixed amount for each channel, or what the HTLCs in flight need if that is more.
    * Two kinds of channels need nothing: a stranger's attempt to open one, which binds nobody yet, and one that was restored
-   * from a backup, since we have no commitment of it whose fee we could raise.
+   * from a backup, since we have no commitment of it whose fee we could raise. Nor does a dual funding
+   * without a block, if its own change is enough: that confirms together with the channel.
    */
   neededSat(): Sat {
     const binding = [...this.#options.channels.all()].filter(
-      ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener),
+      ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener) && !bringsReserve(data),
     );
     return maxOf(feeReserveSat(binding.length), this.htlcNeedSat());
   }
@@ -211,6 +214,9 @@ const sumsOf = ({ kind, state, htlc }: OutputRow): Omit<StateSums, 'state' | 'fu
   kind === 'htlc' && htlc !== undefined && (state === 'waiting' || state === 'claimable')
     ? [{ direction: htlc.direction, count: 1, amountMsat: htlc.amountMsat, dustCount: 0, dustMsat: 0n }]
     : [];
+
+const bringsReserve = (data: LiveChannel['data']): boolean =>
+  totalSat(unconfirmedPart(data)?.outputs ?? []) >= RESERVE_PER_CHANNEL_SAT;
 
 const hasOutput = ({ data }: LiveChannel, { amountMsat }: HtlcDetails): boolean =>
   amountMsat >= toMsat(data.local.dustLimitSatoshis);

@@ -17,6 +17,7 @@ import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
 import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
+import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
 import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
@@ -49,6 +50,7 @@ export function createChain(
     reserveSat: () => reserve.neededSat(),
     htlcNeedSat: (exceptChannelIndex) => reserve.htlcNeedSat(exceptChannelIndex),
     zeroConfFundings: () => zeroConfFundings(channels),
+    awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
     cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },

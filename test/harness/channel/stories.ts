@@ -7,10 +7,12 @@ import { auditLines } from '../../../src/devnet/testing/simulated/audit-lines.ts
 import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { Output } from '../../../src/features/all/contract.ts';
+import { apiOfNode } from '../api/api-of.ts';
 import { IN, out, SplicedChannel } from '../audit/spliced-channel.ts';
 import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell, usable } from '../endings/endings.ts';
 import { meshFor, playEnding } from '../endings/pair.ts';
 import type { EndingCase } from '../endings/table.ts';
+import { attemptsAt, dualPair, openDual } from '../opening/dual.ts';
 import { Guarded } from '../towers/guarded.ts';
 
 export type Moment = Output<'moment'>;
@@ -163,6 +165,24 @@ export async function spliced(): Promise<Life> {
     await mesh.mine(1);
     await tell(mesh, alice, bob, { type: 'forceClose' });
     await mineUntil(mesh, 'both have closed it', () => isClosed(alice, bob) && isClosed(bob, alice));
+  });
+}
+
+/** Both fund a channel. One replacement is declined and one is signed, and the first attempt confirms all the same. */
+export async function dualFunded(): Promise<Life> {
+  const pair = await dualPair('story', 400_000n);
+  const { mesh, opener, accepter } = pair;
+  return lifeIn(mesh, async () => {
+    const { fundingTxid: txid } = await openDual(pair);
+    for (const feeratePerKw of [50_000, 1_300]) {
+      await mesh.outcome(Promise.allSettled([apiOfNode(opener.node).bumpfee({ txid, feeratePerKw })]));
+      await quiet(mesh);
+    }
+    mesh.chain.mineOnly(attemptsAt(opener, accepter).slice(0, 1));
+    await mesh.mine(2);
+    await usable(mesh);
+    await close(mesh, opener, accepter);
+    await mineUntil(mesh, 'both have closed it', () => isClosed(opener, accepter) && isClosed(accepter, opener));
   });
 }
 

@@ -3,6 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { chartChecks } from '../../harness/channel/chart-checks.ts';
 import {
+  dualFunded,
   ending,
   eventful,
   guarded,
@@ -68,6 +69,20 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
       'alice answered our tx_abort',
       'The time for quiescence ran out; the attempt to splice ended; we hung up',
       'the force close began; the splice became the funding, of 133',
+    ],
+  ],
+  [
+    'a dual funding',
+    dualFunded,
+    [
+      'for a dual-funded channel, putting in 1000000 sat',
+      'Our wallet set coins aside to put 400000 sat into the channel, and we accepted the channel, adding 400000 sat',
+      'added the funding output of 1400000 sat',
+      'proposed to replace the funding',
+      'the attempt to replace the funding ended',
+      'one of 2 funding transactions must reach 3 confirmations',
+      'without a confirmation we take our coins back at block',
+      'A block holds the funding transaction',
     ],
   ],
   [
@@ -143,6 +158,7 @@ describe.each(lives)('the story of %s', (_name, play, told) => {
     const stories = journals.flat().map(({ story }) => story);
     expect(stories.filter((story) => !/^\w[^\n]+; now \w[^\n]+\.$/.test(story))).toEqual([]);
     expect(stories.filter((story) => /undefined|NaN|Infinity|false|%|\. | {2}/.test(story))).toEqual([]);
+    if (play !== spliced) expect(stories.filter((story) => /splic/i.test(story))).toEqual([]);
     expect(told.filter((part) => !stories.some((story) => story.includes(part)))).toEqual([]);
   });
 

@@ -1,10 +1,12 @@
 import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
 import { isEndingOnChain } from '../../../../machines/channel/lifecycle.ts';
 import { simpleCloseTxids } from '../../../../machines/channel/simple-close/closes.ts';
+import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { awaitedPart, unconfirmedPart } from '../../../lightning/channels/opening/awaited-change.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { hereOf, pendingOf } from '../closing/pending-api.ts';
@@ -28,6 +30,7 @@ export function channelBalances(node: ApiNode): ChannelBalances {
   };
   const here = hereOf(node);
   for (const channel of node.channels.all()) {
+    if (isFundingInWallet(node, channel)) continue;
     const splicingMsat = splicingOf(node, channel);
     if (isEndingOnChain(channel.lifecycle)) {
       if (isCloseInWallet(node, channel)) continue;
@@ -58,6 +61,14 @@ export function channelBalances(node: ApiNode): ChannelBalances {
     }
   }
   return total;
+}
+
+/** Whether the wallet counts our coins in a dual funding, since the funding is given up or another transaction took them. */
+function isFundingInWallet({ wallet }: ApiNode, channel: LiveChannel): boolean {
+  const { data } = channel;
+  if (unconfirmedPart(data) === undefined || awaitedPart(channel, wallet) !== undefined) return false;
+  // The wallet keeps a funding that a reorg has removed.
+  return !attemptsOf(data).some(({ funding }) => wallet.expects(displayTxid(funding.txid)));
 }
 
 /**

@@ -29,6 +29,7 @@ import { whyOf } from '../closing/why.ts';
 import { isWorking } from '../cover-view.ts';
 import type { EndingParts } from '../reads.ts';
 import { commitmentsOf } from './commitment-views.ts';
+import { dualFundingView } from './dual-funding-views.ts';
 import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
 import { formerFundingsView, spliceView } from './splice-views.ts';
@@ -66,6 +67,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
     ...(lacksFunding && { waitsForFunding: true }),
     ...(doubt !== 'trusted' && { doubt }),
     opener: data.isOpener ? 'local' : 'remote',
+    ...dualFundingView(data),
     announced: data.announce,
     capacitySat: data.fundingSatoshis,
     localMsat,

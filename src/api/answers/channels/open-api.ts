@@ -11,9 +11,13 @@ import type { Input, NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findPayee } from '../refs/find-node.ts';
+import { dualFundingView, lacksSignatures } from './dual-funding-views.ts';
 
 /** The number of blocks within which a funding transaction should confirm if the user names no feerate. */
 export const FUNDING_TARGET_BLOCKS = 6;
+
+const UNSIGNED =
+  "the peer's signatures have not come, so this node has not broadcast the funding. The opening goes on when they do, so do not repeat this: `runnel pending` shows it";
 
 /** The API's methods that open channels. */
 export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
@@ -26,16 +30,18 @@ export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
         nodeId,
         channelId: hexOf(channelIdOf(data)),
         fundingOutpoint: `${fundingTxid}:${data.funding?.outputIndex ?? 0}`,
+        ...dualFundingView(data),
       })),
+      ...(opened.some(({ data }) => lacksSignatures(data)) && { warning: UNSIGNED }),
     };
   };
 
   return {
     openmany,
     async open({ nodeId, amountSat, ...more }) {
-      const { fundingTxid, channels } = await openmany({ channels: [{ nodeId, amountSat }], ...more });
-      const [{ channelId, fundingOutpoint } = { channelId: '', fundingOutpoint: '' }] = channels;
-      return { channelId, fundingTxid, fundingOutpoint };
+      const { channels, ...common } = await openmany({ channels: [{ nodeId, amountSat }], ...more });
+      const [{ nodeId: _, ...channel } = { nodeId, channelId: '', fundingOutpoint: '' }] = channels;
+      return { ...channel, ...common };
     },
   };
 }

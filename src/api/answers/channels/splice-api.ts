@@ -1,6 +1,7 @@
 import { quiescenceOf } from '../../../../machines/channel/channel.ts';
 import { channelIdOf, fundingOf, negotiated } from '../../../../machines/channel/context.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { capacityAfter, feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { MAX_COUNT } from '../../../../machines/interactive/rules.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
@@ -75,17 +76,18 @@ export async function spliced(
   channel: LiveChannel,
   order: SpliceOrder,
 ): Promise<Pick<SpliceOutcome, 'splice'> & { readonly warning?: string }> {
+  const name = isOpeningTogether(channel.data) ? 'replacement' : 'splice';
   try {
     const { splice, isBroadcast } = await splicer.splice(channel, order);
     if (isBroadcast) return { splice };
-    const warning = "the peer's signatures have not come: the splice goes on when it is back, so do not repeat this";
+    const warning = `the peer's signatures have not come: the ${name} goes on when it is back, so do not repeat this`;
     return { splice, warning };
   } catch (error) {
     if (!(error instanceof RunnelError) || error.code !== 'node_stopping') throw error;
     throw new ApiError(
       'unavailable',
       'node_stopping',
-      'the node is stopping, and the splice may go on after its start',
+      `the node is stopping, and the ${name} may go on after its start`,
       {
         hint: 'do not repeat the command before `runnel channel <channel>` shows that it was not done',
       },
@@ -138,7 +140,7 @@ export function planIn(
     const sendableSat = mostInSat(node, channel, feeratePerKw);
     const kept = `the ${node.wallet.feeReserve().neededSat} sat that it keeps for fees when channels close`;
     const message = `the wallet can add ${atMost(sendableSat)} now, after the fee and ${kept}`;
-    throw new WalletError('insufficient_funds', message, { sendableSat });
+    throw node.wallet.reserve.explained(new WalletError('insufficient_funds', message, { sendableSat }));
   }
 }
 

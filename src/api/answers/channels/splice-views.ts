@@ -4,7 +4,7 @@ import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { minimumDepthFor } from '../../../../machines/channel/policy.ts';
-import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
@@ -36,11 +36,7 @@ export function spliceView(
     // The channel stops counting once it has seen enough.
     confirmations: confirmation === undefined ? 0 : Math.max(0, node.height - confirmation.blockHeight + 1),
     confirmationsNeeded: minimumDepthFor(progress.capacitySat, node.options.channelPolicy),
-    attempts: splicesOf(channel.data).map(({ funding, feeratePerKw, feeSat }) => ({
-      txid: displayTxid(funding.txid),
-      feeratePerKw,
-      feeSat,
-    })),
+    attempts: attemptViews(channel.data),
     ...(whyNotReplaceable(channel, splice, node.peers) === undefined && {
       leastFeeratePerKw: leastFeerateAfter(splice),
     }),
@@ -53,6 +49,13 @@ export function spliceView(
   const away = offlineNote(channel.value, node.peers.isUp(hexOf(channel.data.remoteNodeId)));
   return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts, away)}${limit}` };
 }
+
+export const attemptViews = (data: ChannelData): PendingSplice['attempts'] =>
+  attemptsOf(data).map(({ funding, feeratePerKw, feeSat }) => ({
+    txid: displayTxid(funding.txid),
+    feeratePerKw,
+    feeSat,
+  }));
 
 /** Says why a channel is offline. After repeated faults it is, although its peer stays connected for other channels. */
 export function offlineNote({ connection }: Channel['value'], isPeerUp: boolean): string {

@@ -1,4 +1,5 @@
 import { equals } from 'uint8arrays';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
@@ -8,6 +9,7 @@ import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { Output } from '../../contract.ts';
+import { dualFundingView, isGivenUp } from '../channels/dual-funding-views.ts';
 import { closingTransaction, type Here, type PendingSubject } from './closing-view.ts';
 import { rowsOf } from './pending-channel-view.ts';
 import type { PendingChannel, PendingOutput } from './pending-view.ts';
@@ -32,7 +34,7 @@ export function closingTree(
   { closing, outputs }: PendingChannel,
 ): ClosingNode | undefined {
   const { data } = subject.snapshot;
-  if (closing === undefined || data.funding === undefined) return undefined;
+  if (closing === undefined || data.funding === undefined || isGivenUp(subject.snapshot)) return undefined;
   const rows = rowsOf(subject, here);
   const watched = outputs.flatMap((view, index) => {
     const row = rows[index];
@@ -41,7 +43,8 @@ export function closingTree(
   const scene: Scene = { subject, here, closing, watched };
   const depth = depthOf(data.confirmation?.blockHeight, here.height);
   const spliced = data.formerFundings?.at(-1);
-  const isOurs = spliced === undefined ? data.isOpener : spliced.localFeeSat > 0n;
+  const isOurs = spliced === undefined ? hasOwnFunds(data) : spliced.localFeeSat > 0n;
+  const isShared = spliced === undefined && (dualFundingView(data).dualFunding?.remoteContributionSat ?? 0n) > 0n;
   return withFeesOnce({
     kind: 'transaction',
     what: spliced === undefined ? 'funding transaction' : 'last splice',
@@ -51,7 +54,7 @@ export function closingTree(
     confirmationsNeeded: depthNeeded(data),
     ...(data.confirmation && { blockHeight: data.confirmation.blockHeight }),
     isOurs,
-    text: depth === 0 ? 'in no block' : `paid for by ${isOurs ? 'us' : 'the peer'}`,
+    text: depth === 0 ? 'in no block' : `paid for by ${isOurs ? (isShared ? 'both sides' : 'us') : 'the peer'}`,
     children: [closingNode(scene)],
   });
 }

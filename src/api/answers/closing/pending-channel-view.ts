@@ -13,6 +13,7 @@ import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { failureWords, peersWords } from '../../../lightning/channels/entry-words.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
+import { dualFundingText, isGivenUp, pendingDualFunding } from '../channels/dual-funding-views.ts';
 import { offlineNote } from '../channels/splice-views.ts';
 import {
   closingKindOf,
@@ -56,6 +57,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
       confirmations: confirmation === undefined ? 0 : Math.max(0, from.height - confirmation.blockHeight + 1),
       confirmationsNeeded: depthNeeded(data),
     }),
+    ...pendingDualFunding(snapshot),
     numHtlcs,
     ...(closing && { closing }),
     outputs,
@@ -88,6 +90,8 @@ function textOf(
 ): string {
   const depth = data.confirmation === undefined ? 0 : Math.max(0, height - data.confirmation.blockHeight + 1);
   const away = offlineNote(value, isPeerUp?.(hexOf(data.remoteNodeId)) === true);
+  const ofDualFunding = dualFundingText({ data, value }, away);
+  if (ofDualFunding !== undefined) return ofDualFunding;
   switch (lifecycleOf(value)) {
     case 'opening':
       return 'being opened: the funding transaction is not made yet';
@@ -137,7 +141,8 @@ export function rowsOf(
   { snapshot: { data, value }, htlcs, own }: PendingSubject,
   { height, withOwnChild = (row) => row }: Here,
 ): readonly OutputRow[] {
-  if (lifecycleOf(value) !== 'failed' || own === undefined) return data.outputs.map(withOwnChild);
+  if (lifecycleOf(value) !== 'failed' || own === undefined || isGivenUp({ data, value }))
+    return data.outputs.map(withOwnChild);
   return outputsOfCommitment(own, 'local', htlcs, height).map((row) => ({ ...row, state: 'unconfirmed' }));
 }
 

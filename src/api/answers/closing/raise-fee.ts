@@ -1,4 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { RAISE_FEE_ADVICE } from '../../../bitcoin/cold/funding-psbt.ts';
@@ -58,12 +60,15 @@ function bumpedByWallet({ wallet, channels }: ApiNode, txid: DisplayTxid, feerat
   try {
     return wallet.bumpTransaction(txid, feeratePerKw);
   } catch (error) {
-    const isFunding = [...channels.all()].some(
+    const funded = [...channels.all()].find(
       ({ data: { funding } }) => funding !== undefined && displayTxid(funding.txid) === txid,
     );
-    if (!isFunding || !wallet.expects(txid) || !(error instanceof WalletError) || error.code !== 'not_bumpable')
+    if (!funded || !wallet.expects(txid) || !(error instanceof WalletError) || error.code !== 'not_bumpable')
       throw error;
-    const why = 'funds a channel, so it cannot be replaced, and it has no unspent change that could pay a higher fee';
+    // A reorg has removed such a dual funding. Before the channel is open, `replaceSplice` takes it.
+    const why = funded.data.dualFunding
+      ? 'funds a channel that is open already, so it can no longer be replaced'
+      : 'funds a channel, so it cannot be replaced, and it has no unspent change that could pay a higher fee';
     throw notBumpable(txid, why, 'wait until feerates fall: it is offered to the chain with each block');
   }
 }
@@ -75,13 +80,11 @@ function bumpedByWallet({ wallet, channels }: ApiNode, txid: DisplayTxid, feerat
 function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
   const here = hereOf(node);
   for (const channel of node.channels.all()) {
-    const {
-      isConfirmed,
-      data: { funding, isOpener, fundingTransaction },
-    } = channel;
+    const { isConfirmed, data } = channel;
+    const { funding, fundingTransaction } = data;
     if (funding === undefined) continue;
     const fundingTxid = displayTxid(funding.txid);
-    if (fundingTxid === txid && !isOpener && !isConfirmed) {
+    if (fundingTxid === txid && !hasOwnFunds(data) && !isConfirmed) {
       throw notBumpable(
         txid,
         'is the funding of a channel that the peer opened and pays for',
@@ -101,7 +104,9 @@ function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
       throw notBumpable(
         txid,
         `spends the funding ${fundingTxid}, which waits for a block itself`,
-        `raise its fee first: \`runnel bumpfee ${fundingTxid}\``,
+        isOpeningTogether(data)
+          ? 'that funding is given up: `runnel pending` lists the transaction that takes our coins back'
+          : `raise its fee first: \`runnel bumpfee ${fundingTxid}\``,
       );
     }
     if (

@@ -1,7 +1,8 @@
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
-import type { ChannelData } from '../../../../machines/channel/data.ts';
+import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
@@ -56,6 +57,11 @@ function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
   // A peer chooses its alias freely, so that must not hide another channel.
   const byPeersAlias = (channels: readonly ShownChannel[]): ShownChannel[] =>
     channels.filter(({ snapshot: { data } }) => data.remoteAlias !== undefined && isWritten(data.remoteAlias));
+  const byTxid = (channels: readonly ShownChannel[]): ShownChannel[] =>
+    channels.filter(
+      ({ snapshot: { data } }) =>
+        named?.kind === 'channelId' && fundingsOf(data).some(({ txid }) => displayTxid(txid).startsWith(named.prefix)),
+    );
   const others = [
     byName(ended),
     byNumber,
@@ -63,6 +69,8 @@ function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
     byPeersAlias(ended),
     withPeer(node, live, word),
     withPeer(node, ended, word),
+    byTxid(live),
+    byTxid(ended),
   ];
   return others.find(({ length }) => length > 0) ?? [];
 }
@@ -72,13 +80,16 @@ function isNamed(data: ChannelData, ref: ChannelRef): boolean {
     case 'shortChannelId':
       return uniqueIdsOf(data).map(formatScid).includes(ref.shortChannelId);
     case 'outpoint':
-      return [data, ...(data.formerFundings ?? []), ...(data.splices ?? [])].some(
-        ({ funding }) => funding?.outputIndex === ref.outputIndex && displayTxid(funding.txid) === ref.txid,
+      return fundingsOf(data).some(
+        ({ txid, outputIndex }) => outputIndex === ref.outputIndex && displayTxid(txid) === ref.txid,
       );
     case 'channelId':
       return hexOf(channelIdOf(data)).startsWith(ref.prefix);
   }
 }
+
+const fundingsOf = (data: ChannelData): Funding[] =>
+  [data, ...(data.formerFundings ?? []), ...attemptsOf(data)].flatMap(({ funding }) => funding ?? []);
 
 const channelIdOfShown = ({ snapshot }: ShownChannel): string => hexOf(channelIdOf(snapshot.data));
 const peerOf = ({ snapshot }: ShownChannel): NodeId => hexOf(snapshot.data.remoteNodeId);

@@ -44,10 +44,11 @@ const ofWallet = ({ wallet }: EndingParts): [DisplayTxid, string][] =>
 function ofChannels(node: EndingParts): [DisplayTxid, string][] {
   const here = hereOf(node);
   return [...node.channels.all()].flatMap((channel) => {
-    const { funding, splices = [] } = channel.data;
+    const { funding, splices = [], openingAttempts = [] } = channel.data;
     const { closing, outputs } = pendingOf(node, shownLive(node, channel), here).view;
     const named: readonly (readonly [DisplayTxid | undefined, string])[] = [
       [channel.isConfirmed ? undefined : funding && displayTxid(funding.txid), 'funds a channel'],
+      ...openingAttempts.map((attempt) => [displayTxid(attempt.funding.txid), 'funds a channel'] as const),
       ...splices.map((splice) => [displayTxid(splice.funding.txid), 'resizes a channel'] as const),
       [closing?.confirmations === 0 ? closing.txid : undefined, 'closes a channel'],
       [closing?.bump?.txid, 'raises a fee'],

@@ -26,6 +26,8 @@ export interface ContributionRule {
   readonly totalSat?: Sat | undefined;
 }
 
+export const totalOf = ({ amountsSat, totalSat }: ContributionRule): Sat => totalSat ?? sumOf([...amountsSat.values()]);
+
 export interface ContributionsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
   readonly wallet: Wallet;
@@ -46,7 +48,7 @@ const DAY_MS = 24 * 60 * 60_000;
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
 /** The opener has to keep 1% of the capacity. With this factor, that is at most half of what it brings. */
-const MAX_FACTOR_OF_OPENER = 49n;
+export const MAX_FACTOR_OF_OPENER = 49n;
 
 interface Offer {
   readonly channel: LiveChannel;
@@ -111,7 +113,7 @@ export class Contributions {
     const openerSat = channel.data.fundingSatoshis;
     const amountSat = [
       allowedSat - this.#givenSat(({ nodeId }) => nodeId === channel.nodeId),
-      (rule.totalSat ?? sumOf([...rule.amountsSat.values()])) - this.#givenSat(() => true),
+      totalOf(rule) - this.#givenSat(() => true),
       this.#mostCapacitySat(channel) - openerSat,
       // A stranger ties up as much of its own money as of ours.
       entry === 'any' ? openerSat : openerSat * MAX_FACTOR_OF_OPENER,

@@ -72,12 +72,12 @@ export function whyNotReplaceable(
   return splices.length > MAX_REPLACEMENTS ? `it has had the ${MAX_REPLACEMENTS} replacements allowed` : undefined;
 }
 
-function whyFundingStays(channel: Channel, attempt: Splice): string | undefined {
+export function whyFundingStays(channel: Channel, attempt: Splice): string | undefined {
   const { data, value } = channel;
   if (data.confirmation !== undefined) return `block ${data.confirmation.blockHeight} holds it already`;
   if (attempt.contribution.inputs.length === 0)
     return 'it has only coins of the peer, so only the peer can raise its fee';
-  if (lifecycleOf(value) !== 'confirming') return 'the channel is being closed';
+  if (lifecycleOf(value) !== 'confirming') return 'the channel is given up';
   if (stateOf(channel, attempt) === 'signing') return 'its last attempt is not signed yet';
   if (isOpeningDecided(data)) return 'one side has sent channel_ready';
   return attemptsOf(data).length > MAX_REPLACEMENTS

@@ -82,6 +82,8 @@ interface Waiter {
 /** A peer that has not signed after this time ties up our coins no longer. */
 export const SIGNING_MINUTES = 30;
 
+const UNDER_WAY = 'the funding is being negotiated: try again in a minute';
+
 /** Tells whether the wallet still has all coins of the channel's last attempt, and no other use for them. */
 export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
   const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
@@ -210,7 +212,8 @@ export class Splicer {
   #plan(channel: LiveChannel, order: SpliceOrder): Contribution {
     const { feeratePerKw } = order;
     checkFeerate(feeratePerKw);
-    if (this.#calls.has(channel.index)) throw refused('another splice of this channel is being negotiated');
+    if (this.#calls.has(channel.index))
+      throw refused(isOpeningTogether(channel.data) ? UNDER_WAY : 'another splice of this channel is being negotiated');
     requireReady(channel);
     const pending = attemptsOf(channel.data).at(-1);
     if (order.kind !== 'replace') requireOpen(channel);
@@ -239,7 +242,7 @@ export class Splicer {
       others.some((other) => other.amountSat === amountSat && equals(other.script, script));
     if (contribution.outputs.some(isPending))
       throw refused('a pending splice of another channel pays the same amount to that address: change one of the two');
-    const exposure = this.#options.risk.spliceFault(channel);
+    const exposure = isOpeningTogether(data) ? undefined : this.#options.risk.spliceFault(channel);
     if (exposure !== undefined) throw refused(exposure);
     const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
     if (fault !== undefined) throw refused(fault);
@@ -256,7 +259,7 @@ function requireOpen({ lifecycle }: LiveChannel): void {
 function requireReady(channel: LiveChannel): void {
   const { value, data, isPaused } = channel;
   if (!isOpeningTogether(data)) requireOpen(channel);
-  else if (value.funding !== 'pending') throw refused('the funding is being negotiated: try again in a minute');
+  else if (value.funding !== 'pending') throw refused(UNDER_WAY);
   if (value.connection !== 'online') throw refused(`the channel is ${value.connection}`);
   if (isPaused || value.funding === 'aborting') throw refused('the channel is paused, for a minute at most');
 }

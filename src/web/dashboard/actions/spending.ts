@@ -79,9 +79,11 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
       const { amountSat, feeSat } = warned(await client.call(method, input));
       return `${satText(satToMsat(amountSat))} sent on chain, for a fee of ${satText(satToMsat(feeSat))}`;
     }
-    case 'open':
-      warned(await client.call(method, input));
-      return `The channel with ${facts.Peer} is being opened: it waits for blocks`;
+    case 'open': {
+      const addedSat = warned(await client.call(method, input)).dualFunding?.remoteContributionSat ?? '0';
+      const added = addedSat === '0' ? '' : `. The peer has added ${satText(satToMsat(addedSat))}`;
+      return `The channel with ${facts.Peer} is being opened: it waits for blocks${added}`;
+    }
     case 'spliceIn':
     case 'spliceOut':
       warned(await client.call(method, input));

@@ -1,4 +1,4 @@
-/** Resizes a channel, and raises the fee of its pending splice. */
+/** Resizes a channel, and raises the fee of its pending splice or dual funding. */
 import { useSignal } from '@preact/signals';
 import { perVbyte } from '../../../common/feerates.ts';
 import { addressIn } from '../../../common/input/bitcoin-address.ts';
@@ -118,12 +118,13 @@ export function SpliceOut({ client, channel, peerName }: Props) {
 /** `perVbyte` rounds down to this step. */
 const SHOWN_STEP_PER_KW = 25;
 
-export function RaiseSpliceFee(props: {
+export function ReplaceFunding(props: {
   readonly client: NodeClient;
-  readonly splice: NonNullable<Output<'channel'>['splice']>;
+  readonly what: 'splice' | 'funding';
+  readonly of: Pick<NonNullable<Output<'channel'>['splice']>, 'txid' | 'ownFeeSat' | 'leastFeeratePerKw'>;
 }) {
-  const { client, splice } = props;
-  const { txid, ownFeeSat, leastFeeratePerKw } = splice;
+  const { client, what } = props;
+  const { txid, ownFeeSat, leastFeeratePerKw } = props.of;
   if (leastFeeratePerKw === undefined) return null;
   const least = perVbyte(Math.ceil(leastFeeratePerKw / SHOWN_STEP_PER_KW) * SHOWN_STEP_PER_KW);
   const quote = async (fields: Fields): Promise<Quote> => {
@@ -144,11 +145,11 @@ export function RaiseSpliceFee(props: {
     <SpendAction
       client={client}
       needs="bumpfee"
-      title="Raise the fee of the splice"
+      title={`Raise the fee of the ${what}`}
       button="Raise the fee …"
       quote={quote}
     >
-      <p>The peer signs a replacement. The change of the splice pays the difference, or else our balance does.</p>
+      <p>The peer signs a replacement. The change of the {what} pays the difference, or else our balance does.</p>
       <Field
         name="feerate"
         label="Feerate in sat/vB"

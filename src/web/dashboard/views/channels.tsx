@@ -60,7 +60,11 @@ export function Channels() {
               <Table label="Channels" head={HEAD}>
                 {channels.map((channel) => {
                   const [ours, theirs] = [msatOf(channel.localMsat), msatOf(channel.remoteMsat)];
-                  const status = channel.error ?? channel.closing?.text ?? channel.splice?.text ?? '';
+                  const status =
+                    channel.error ??
+                    channel.closing?.text ??
+                    channel.splice?.text ??
+                    (channel.state === 'confirming' && channel.dualFunding ? 'dual-funded' : '');
                   return (
                     <tr key={channel.channelId}>
                       <th scope="row">

@@ -5,6 +5,7 @@
 import type { FundingSpent } from '../../../../../machines/channel/events.ts';
 import { isOwnRevoked } from '../../../../../machines/channel/lifecycle.ts';
 import { shortened } from '../../../../../protocols/harmless-text.ts';
+import { displayTxid } from '../../../../../protocols/hex.ts';
 import { decodeMessage, type Message } from '../../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../../protocols/wire/text.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
@@ -14,12 +15,14 @@ import { closingKindOf } from '../../closing/closing-view.ts';
 import { commitmentChanges, htlcWords, knownHtlc } from './deeds.ts';
 import { confirmations, type Scene } from './scene.ts';
 import {
+  changeWords,
   depthWords,
   fundingsWords,
   isSpliceMessageTaken,
   partialSignatureWords,
   requestWords,
   spliceMessageWords,
+  subjectOf,
 } from './splices.ts';
 
 /** Longer texts of the peer are cut. The entry's message has all of them. */
@@ -62,7 +65,11 @@ export function causeOf(scene: Scene): string | undefined {
     case 'fundingReady':
       return 'our wallet made the funding transaction';
     case 'fundingUnavailable':
-      return 'no funding transaction could be made';
+      return before.data.funding === undefined
+        ? 'no funding transaction could be made'
+        : 'the funding transaction can no longer confirm';
+    case 'attemptConfirmed':
+      return `a block holds the funding transaction ${displayTxid(event.txid).slice(0, 16)}…`;
     case 'fundingTimedOut':
       return 'the funding transaction did not confirm in time';
     case 'fundingMissing':
@@ -112,17 +119,19 @@ export function causeOf(scene: Scene): string | undefined {
     case 'splice':
       return requestWords(scene, event);
     case 'spliceApproved':
-      return `this node found nothing against ${event.coin === undefined ? 'the terms' : 'an input'} of the splice`;
+      if (event.part !== undefined && event.part.contribution.inputs.length > 0)
+        return `our wallet set coins aside to put ${event.part.contribution.amountSat} sat into the channel`;
+      return `this node found nothing against ${event.coin === undefined ? 'the terms' : 'an input'} of ${subjectOf(scene)}`;
     case 'abortSplice':
-      return 'this node chose to give up the splice';
+      return `this node chose to give up ${before.data.openingAttempts === undefined ? 'the splice' : 'this funding transaction'}`;
     case 'spliceCoinsFreed':
       return `the wallet freed the coins of the splice, since ${peer} had not signed it`;
     case 'spliceCoinsReserved':
       return 'the wallet reserved the coins of the splice again';
     case 'rivalDepth':
       return event.depth === 0
-        ? 'a reorg removed the transaction that had spent a coin of the splice'
-        : `block ${event.blockHeight} spent a coin of the splice otherwise, and is at depth ${event.depth}`;
+        ? `a reorg removed the transaction that had spent a coin of ${subjectOf(scene)}`
+        : `block ${event.blockHeight} spent a coin of ${subjectOf(scene)} otherwise, and is at depth ${event.depth}`;
     case 'spliceDepth':
       return depthWords(event);
     case 'close':
@@ -144,6 +153,13 @@ function messageWords(scene: Scene, message: Message): string {
   switch (message.type) {
     case 'open_channel':
       return `asked for a channel of ${message.fundingSatoshis} sat`;
+    case 'open_channel2':
+      return `asked for a dual-funded channel, putting in ${message.fundingSatoshis} sat`;
+    case 'accept_channel2':
+      return ifTaken(
+        was.remote === undefined && is.remote !== undefined,
+        `accepted the channel, ${changeWords(message.fundingSatoshis)}`,
+      );
     case 'accept_channel':
       return ifTaken(was.remote === undefined && is.remote !== undefined, 'accepted the channel');
     case 'funding_created':

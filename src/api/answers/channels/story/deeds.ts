@@ -11,7 +11,14 @@ import { formatMsat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { listed } from '../../../../common/listed.ts';
 import type { Scene } from './scene.ts';
-import { fundingsWords, signsNewFunding, spliceMessageWords } from './splices.ts';
+import {
+  changeWords,
+  fundingsWords,
+  newFundingWords,
+  signsNewFunding,
+  spliceMessageWords,
+  subjectOf,
+} from './splices.ts';
 
 export function deedsOf(scene: Scene): string[] {
   const { entry, effects } = scene;
@@ -45,6 +52,10 @@ function messageWords(scene: Scene, message: Message): string {
   switch (message.type) {
     case 'open_channel':
       return `asked ${peer} for a channel of ${message.fundingSatoshis} sat`;
+    case 'open_channel2':
+      return `asked ${peer} for a dual-funded channel, putting in ${message.fundingSatoshis} sat`;
+    case 'accept_channel2':
+      return `accepted the channel, ${changeWords(message.fundingSatoshis)}`;
     case 'accept_channel':
       return 'accepted it';
     case 'funding_created':
@@ -64,7 +75,7 @@ function messageWords(scene: Scene, message: Message): string {
     case 'commitment_signed': {
       const signed = `signed ${peer}'s commitment ${after.data.remoteCommitmentNumber}`;
       return signsNewFunding(scene, message)
-        ? `${signed} on the new funding`
+        ? `${signed}${newFundingWords(after.data)}`
         : `${signed}${fundingsWords(after.data)}${commitmentChanges(scene, 'remote')}`;
     }
     case 'tx_abort':
@@ -94,7 +105,11 @@ function abortWords({ effects }: Scene, { data }: MessageOf<'tx_abort'>): string
   return effects.some(({ type }) => type === 'spliceFailed') ? 'sent tx_abort' : `declined (${printableText(data)})`;
 }
 
-function effectWords({ entry: { event }, after }: Scene, effect: ChannelEffect): string | undefined {
+function effectWords(scene: Scene, effect: ChannelEffect): string | undefined {
+  const {
+    entry: { event },
+    after,
+  } = scene;
   switch (effect.type) {
     case 'broadcastFunding':
       return 'broadcast the funding transaction';
@@ -104,7 +119,9 @@ function effectWords({ entry: { event }, after }: Scene, effect: ChannelEffect):
     case 'broadcastSimpleClose':
       return 'broadcast the closing transaction';
     case 'broadcastSplice':
-      return event.type === 'message' && event.name === 'tx_signatures' ? 'broadcast it' : 'broadcast the splice';
+      return event.type === 'message' && event.name === 'tx_signatures'
+        ? 'broadcast it'
+        : `broadcast ${subjectOf(scene)}`;
     case 'broadcastTransaction':
       return 'broadcast it again';
     case 'announceChannel':

@@ -2,6 +2,7 @@
 import { matchesState, type StateValue } from 'xstate';
 import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
 import { awaitedAnswers } from '../../../../../machines/channel/connection/awaited-answers.ts';
+import { hasOwnFunds, signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
 import {
   deadlineHeight,
   FUNDING_TIMEOUT_BLOCKS,
@@ -10,7 +11,9 @@ import {
 import { lifecycleOf } from '../../../../../machines/channel/lifecycle.ts';
 import { depthNeeded } from '../../../../../machines/channel/opening/maturity.ts';
 import { listed } from '../../../../common/listed.ts';
+import { STALLED_BLOCKS } from '../../../../lightning/chain/dual-fundings.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
+import { isGivenUp } from '../dual-funding-views.ts';
 import { chainNext } from './on-chain.ts';
 import { confirmations, named, type Scene } from './scene.ts';
 import { attemptNext, pendingNext } from './splices.ts';
@@ -33,6 +36,8 @@ export function nextOf(scene: Scene): string {
     case 'signingClose':
       return `${connectionNext(scene) ?? peersNext(scene)}${deadlinesOf(scene)}`;
     case 'failed':
+      if (isGivenUp(after) && hasOwnFunds(data))
+        return 'our coins must go back to the wallet, unless a block takes the funding transaction first';
       return data.localSignatures === undefined ? 'we have no commitment to broadcast' : AWAITED_SPEND;
     case 'fallenBehind':
       return `we must not broadcast our commitment, and wait for ${peer} to broadcast its own`;
@@ -52,6 +57,7 @@ function openingNext(scene: Scene): string {
     fundingTransaction: 'our wallet must make the funding transaction',
     awaitingSignature: `${peer} must sign our first commitment`,
     awaitingFunding: `${peer} must name the funding output`,
+    fundingTogether: attemptNext(scene),
   };
   const [, duty] = Object.entries(duties).find(([opening]) => isIn(scene, { opening })) ?? [];
   if (duty !== undefined) return `${duty}, within ${OPENING_TIMEOUT_MS / 60_000} minutes of the opening's start`;
@@ -61,18 +67,22 @@ function openingNext(scene: Scene): string {
 
 function confirmingNext(scene: Scene): string {
   const { after, peer } = scene;
-  const { isOpener, confirmation, shortChannelId, openedAtHeight } = after.data;
+  const { confirmation, shortChannelId, openedAtHeight } = after.data;
+  const { length } = signedOpenings(after.data);
+  const funding =
+    length > 1 && confirmation === undefined ? `one of ${length} funding transactions` : 'the funding transaction';
   const isShallow = isIn(scene, { confirming: { depth: 'shallow' } });
   const needed = Math.max(1, depthNeeded(after.data));
-  const mayBeForgotten = isShallow && !isOpener && confirmation === undefined && shortChannelId === undefined;
+  const isLimited = isShallow && !after.data.isOpener && confirmation === undefined && shortChannelId === undefined;
   const duties = listed([
-    connectionNext(scene),
-    isShallow && `the funding transaction must reach ${confirmations(needed)}`,
+    connectionNext(scene) ?? attemptNext(scene),
+    isShallow && `${funding} must reach ${confirmations(needed)}`,
     isIn(scene, { confirming: { theirs: 'awaited' } }) && `${peer} must say that it is ready`,
   ]);
-  return mayBeForgotten
-    ? `${duties}; without a confirmation we forget the channel at block ${openedAtHeight + FUNDING_TIMEOUT_BLOCKS}`
-    : duties;
+  const limit = hasOwnFunds(after.data)
+    ? `take our coins back at block ${openedAtHeight + STALLED_BLOCKS}`
+    : `forget the channel at block ${openedAtHeight + FUNDING_TIMEOUT_BLOCKS}`;
+  return isLimited ? `${duties}; without a confirmation we ${limit}` : duties;
 }
 
 function connectionNext({ after, peer }: Scene): string | undefined {

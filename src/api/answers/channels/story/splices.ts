@@ -1,10 +1,14 @@
-/** Words the steps of a splice. Both sides send the same messages, so most phrases serve the peer and this node alike. */
+/**
+ * Words the steps of a splice or of a dual funding. Both sides send the same messages, so most phrases serve the peer and
+ * this node alike.
+ */
 import { equals } from 'uint8arrays/equals';
 import { matchesState, type StateValue } from 'xstate';
 import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import type { SpliceCommand, SpliceDepth } from '../../../../../machines/channel/events.ts';
 import { minimumDepthFor } from '../../../../../machines/channel/policy.ts';
+import { attemptsOf, attemptWithTxid, isOpeningTogether } from '../../../../../machines/channel/splice/attempts.ts';
 import {
   capacityAfter,
   confirmedSplice,
@@ -18,14 +22,23 @@ import type { Message, MessageOf } from '../../../../../protocols/wire/messages.
 import { perVbyte } from '../../../../common/feerates.ts';
 import { confirmations, type Scene } from './scene.ts';
 
-const changeWords = (amountSat: Sat): string =>
+export const changeWords = (amountSat: Sat): string =>
   amountSat < 0n ? `taking out ${-amountSat} sat` : amountSat === 0n ? 'adding nothing' : `adding ${amountSat} sat`;
 
 const isIn = ({ value }: Scene['after'], state: StateValue): boolean => matchesState(state, value.funding ?? 'single');
 
-export function requestWords({ before, after, effects }: Scene, { contribution, feeratePerKw }: SpliceCommand): string {
+const isDualFunding = ({ before, after }: Scene): boolean =>
+  isOpeningTogether(before.data) || isOpeningTogether(after.data);
+
+/** Names the transaction that both sides work on. */
+export const subjectOf = (scene: Scene): string => (isDualFunding(scene) ? 'the funding' : 'the splice');
+
+const replaceWords = (scene: Scene): string => `replace ${isDualFunding(scene) ? 'the funding' : 'the pending splice'}`;
+
+export function requestWords(scene: Scene, { contribution, feeratePerKw }: SpliceCommand): string {
+  const { before, after, effects } = scene;
   const terms = `${changeWords(contribution.amountSat)} at ${perVbyte(feeratePerKw)}`;
-  const what = before.data.splices === undefined ? 'splice the channel' : 'replace the pending splice';
+  const what = attemptsOf(before.data).length === 0 ? 'splice the channel' : replaceWords(scene);
   const refusal = effects.find((effect) => effect.type === 'spliceFailed');
   return refusal === undefined || after.data.spliceRequest !== before.data.spliceRequest
     ? `this node was told to ${what}, ${terms}`
@@ -36,11 +49,12 @@ export const depthWords = ({ depth }: SpliceDepth): string =>
   depth === 0 ? 'a reorg took the splice out of its block' : `the splice has ${confirmations(depth)}`;
 
 /** Words a message of a splice after its sender. Returns undefined for other messages. */
-export function spliceMessageWords({ after }: Scene, message: Message): string | undefined {
+export function spliceMessageWords(scene: Scene, message: Message): string | undefined {
+  const { after } = scene;
   switch (message.type) {
     case 'splice_init':
     case 'tx_init_rbf': {
-      const what = message.type === 'splice_init' ? 'a splice' : 'to replace the pending splice';
+      const what = message.type === 'splice_init' ? 'a splice' : `to ${replaceWords(scene)}`;
       return `proposed ${what}, ${changeWords(contributionIn(message))} at ${perVbyte(feerateIn(message))}`;
     }
     case 'splice_ack':
@@ -51,7 +65,7 @@ export function spliceMessageWords({ after }: Scene, message: Message): string |
     case 'tx_add_output': {
       const shared = after.data.spliceConstruction?.data.sharedOutput.script;
       const isFunding = shared !== undefined && equals(shared, message.script);
-      return `added ${isFunding ? 'the new funding output' : 'an output'} of ${message.sats} sat`;
+      return `added ${isFunding ? `the ${isDualFunding(scene) ? '' : 'new '}funding output` : 'an output'} of ${message.sats} sat`;
     }
     case 'tx_remove_input':
       return 'removed an input';
@@ -60,7 +74,7 @@ export function spliceMessageWords({ after }: Scene, message: Message): string |
     case 'tx_complete':
       return 'had nothing more to add';
     case 'tx_signatures':
-      return 'signed the splice';
+      return `signed ${subjectOf(scene)}`;
     case 'splice_locked':
       return 'locked the splice';
     default:
@@ -72,16 +86,20 @@ export function spliceMessageWords({ after }: Scene, message: Message): string |
 export function isSpliceMessageTaken({ before, after, sent }: Scene, message: Message): boolean {
   const [was, is] = [before.data, after.data];
   if (message.type === 'tx_signatures')
-    return spliceNamed(is, message.txid)?.remoteSignatures !== spliceNamed(was, message.txid)?.remoteSignatures;
+    return attemptWithTxid(is, message.txid)?.remoteSignatures !== attemptWithTxid(was, message.txid)?.remoteSignatures;
   if (message.type === 'splice_locked')
     return spliceNamed(was, message.spliceTxid) !== undefined && !sent.some(({ type }) => type === 'warning');
   if (message.type === 'splice_init' || message.type === 'tx_init_rbf') return true;
-  return is.spliceConstruction !== undefined || splicesOf(is).length > splicesOf(was).length;
+  return is.spliceConstruction !== undefined || attemptsOf(is).length > attemptsOf(was).length;
 }
 
 /** Says on which fundings a commitment is signed, with a space in front, if that is not the only one. */
 export const fundingsWords = (data: ChannelData): string =>
   data.splices === undefined ? '' : ` on each of ${data.splices.length + 1} fundings`;
+
+/** Says that a signature is for the last attempt, with a space in front, unless that is the channel's first funding. */
+export const newFundingWords = (data: ChannelData): string =>
+  data.openingAttempts?.length === 1 ? '' : ' on the new funding';
 
 /** Words a commitment_signed of the peer that makes no new commitment. Returns undefined for one that was not taken. */
 export function partialSignatureWords({ before, after }: Scene): string | undefined {
@@ -90,20 +108,28 @@ export function partialSignatureWords({ before, after }: Scene): string | undefi
   if (batch !== undefined && batch !== was.commitmentBatch)
     return `sent signature ${batch.received.length} of ${batch.size} for our next commitment`;
   const isOnSplice =
-    was.splices?.at(-1)?.localSignatures === undefined &&
+    attemptsOf(was).at(-1)?.localSignatures === undefined &&
     isIn(before, 'signing') &&
-    splicesOf(is).length === splicesOf(was).length;
-  return isOnSplice && is.splices?.at(-1)?.localSignatures !== undefined
-    ? `signed our commitment ${is.localCommitmentNumber} on the new funding`
+    attemptsOf(is).length === attemptsOf(was).length;
+  return isOnSplice && attemptsOf(is).at(-1)?.localSignatures !== undefined
+    ? `signed our commitment ${is.localCommitmentNumber}${newFundingWords(is)}`
     : undefined;
 }
 
 /** Tells whether our signature is the first one on a splice, and so for a commitment that the peer has already. */
 export const signsNewFunding = ({ before }: Scene, { fundingTxid }: MessageOf<'commitment_signed'>): boolean =>
-  isIn(before, 'negotiating') && fundingTxid !== undefined && spliceNamed(before.data, fundingTxid) === undefined;
+  isIn(before, 'negotiating') &&
+  (isOpeningTogether(before.data) ||
+    (fundingTxid !== undefined && spliceNamed(before.data, fundingTxid) === undefined));
 
 /** Says how the entry changed the channel's funding, or ended an attempt to. */
-export function fundingFateOf({ entry: { event }, before, after, effects }: Scene): string | undefined {
+export function fundingFateOf(scene: Scene): string | undefined {
+  const {
+    entry: { event },
+    before,
+    after,
+    effects,
+  } = scene;
   const numSplices = ({ data }: Scene['after']): number => data.formerFundings?.length ?? 0;
   const capacity = `${after.data.fundingSatoshis} sat`;
   if (numSplices(after) > numSplices(before)) return `the splice became the funding, of ${capacity}`;
@@ -114,29 +140,38 @@ export function fundingFateOf({ entry: { event }, before, after, effects }: Scen
   // The event's own words give these reasons.
   const name = event.type === 'message' ? event.name : event.type;
   const isTold = ['disconnected', 'quiescenceTimedOut', 'tx_abort'].includes(name);
-  return `the attempt to splice ended${isTold ? '' : ` (${ended.reason})`}`;
+  const aim = !isDualFunding(scene)
+    ? 'splice'
+    : attemptsOf(after.data).length > 0
+      ? replaceWords(scene)
+      : 'fund the channel';
+  return `the attempt to ${aim} ended${isTold ? '' : ` (${ended.reason})`}`;
 }
 
-/** Says who must act while a splice is negotiated, signed or aborted. */
-export function attemptNext({ after, peer }: Scene): string | undefined {
+/** Says who must act while a splice or a dual funding is negotiated, signed or aborted. */
+export function attemptNext(scene: Scene): string | undefined {
+  const { after, peer } = scene;
   const { data, value } = after;
+  const subject = subjectOf(scene);
   const duties: readonly (readonly [StateValue, string])[] = [
     [{ negotiating: 'requested' }, 'the channel must become quiescent for the splice'],
     [{ negotiating: 'proposed' }, `${peer} must accept it or abort`],
-    [{ negotiating: 'checking' }, 'we must check the splice against our settings and the chain'],
+    [{ negotiating: 'checking' }, `we must check ${subject} against our settings and the chain`],
     [{ negotiating: 'constructing' }, `${peer} must add to the transaction or say that it is complete`],
     [
       { signing: 'awaitingCommitment' },
-      `${peer} must sign our commitment ${data.localCommitmentNumber} on the new funding`,
+      `${peer} must sign our commitment ${data.localCommitmentNumber}${newFundingWords(data)}`,
     ],
-    [{ signing: 'awaitingSignatures' }, `${peer} must sign the splice before we do`],
+    [{ signing: 'awaitingSignatures' }, `${peer} must sign ${subject} before we do`],
     ['aborting', `${peer} must answer with its own tx_abort`],
   ];
+  const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
+  // A channel that opens is not paused.
+  if (isDualFunding(scene)) return isIn(after, { signing: 'signedFirst' }) ? `${peer} must sign the funding too` : duty;
   if (isIn(after, { signing: 'signedFirst' }))
     return `${peer} must sign the splice too, and the channel stays paused until it does or a block holds the splice`;
   if (isIn(after, { signing: 'withoutCoins' }))
     return `${peer} must sign the splice or abort, and we sign only if our coins are still unspent`;
-  const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
   const mayPropose = quiescenceOf(value) === 'responder' && knowsSplicing(data);
   const next = duty ?? (mayPropose ? `we send no update, and ${peer} may propose a splice` : undefined);
   return next && `${next}, within a minute of the pause's start`;

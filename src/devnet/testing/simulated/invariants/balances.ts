@@ -4,6 +4,7 @@ import { beforeLastSplice, onSplice, splicesOf } from '../../../../../machines/c
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
 import { channelBalances } from '../../../../api/answers/channels/channel-balances.ts';
+import { onchainBalance } from '../../../../api/answers/overview-api.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { ALL, endsOf, sharesOf, type ChannelEnd } from './channels.ts';
@@ -25,7 +26,7 @@ export function balanceFaults(mesh: Mesh): string[] {
 }
 
 function shownBy({ node }: MeshNode): bigint {
-  const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.wallet.balance();
+  const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = onchainBalance(node);
   const { localMsat, openingMsat, closingMsat } = channelBalances(node);
   return confirmedSat + unconfirmedSat + reservedSat + immatureSat + (localMsat + openingMsat + closingMsat) / 1_000n;
 }

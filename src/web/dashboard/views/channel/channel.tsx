@@ -5,7 +5,7 @@ import { DOUBT_WARNINGS } from '../../../../common/doubt-warnings.ts';
 import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
-import { RaiseSpliceFee, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
+import { ReplaceFunding, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
 import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
@@ -21,7 +21,7 @@ import type { Ends } from './both-ends.tsx';
 import { History } from './history.tsx';
 import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
-import { FormerFundings, PendingSplice } from './splices.tsx';
+import { contributionPairs, FormerFundings, PendingDualFunding, PendingSplice } from './splices.tsx';
 import { scrollToSlider } from './timeline.tsx';
 import { useLoaded } from './use-loaded.ts';
 
@@ -115,6 +115,7 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
         onMove={goTo}
       >
         {!isPast && detail.splice !== undefined && <PendingSplice splice={detail.splice} />}
+        {!isPast && detail.pending !== undefined && <PendingDualFunding pending={detail.pending} />}
         {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
       </History>
       <Terms detail={detail} shown={shown} />
@@ -132,6 +133,7 @@ function Head(props: {
   const { client, detail, shown, isPast } = props;
   const { channelId, alias, nodeId, splice } = detail;
   const { shortChannelId, state, connection } = shown;
+  const dualFunding = detail.pending?.dualFunding;
   const peerName = nameOr(alias, nodeId);
   const isPaused = typeof shown.stateValue === 'object' && typeof shown.stateValue['quiescence'] === 'object';
   const isOver = hasClosingTransaction(state) || hasEnded(state);
@@ -145,7 +147,8 @@ function Head(props: {
       <Id of={channelId} what="channel id" />
       {!isPast && !isOver && (
         <div class="end buttons">
-          {splice !== undefined && <RaiseSpliceFee client={client} splice={splice} />}
+          {splice !== undefined && <ReplaceFunding client={client} what="splice" of={splice} />}
+          {dualFunding !== undefined && <ReplaceFunding client={client} what="funding" of={dualFunding} />}
           {state === 'normal' && splice === undefined && (
             <>
               <SpliceIn client={client} channel={detail} peerName={peerName} />
@@ -178,6 +181,7 @@ function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Sho
                 ? `${fundingConfirmations} of ${minimumDepth}`
                 : `${fundingConfirmations} (${minimumDepth} were needed)`,
             'Opened by': opener === 'local' ? 'us' : 'the peer',
+            ...(detail.pending?.dualFunding === undefined && contributionPairs(detail.dualFunding)),
             Announced: announced ? 'yes' : 'no',
             'Alias that we made': detail.localScidAlias,
             'Alias that the peer made': detail.remoteScidAlias,

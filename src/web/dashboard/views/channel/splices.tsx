@@ -1,4 +1,4 @@
-/** Shows a channel's pending splice, and the fundings that earlier splices have replaced. */
+/** Shows a channel's pending splice or dual funding, and the fundings that earlier splices have replaced. */
 import { perVbyte } from '../../../../common/feerates.ts';
 import { satToMsat } from '../../../../common/short-amounts.ts';
 import { Sat } from '../../ui/amount.tsx';
@@ -19,6 +19,48 @@ function Change({ sat, unit = true }: { readonly sat: string; readonly unit?: bo
 
 const ATTEMPTS = ['Attempt', { number: 'Feerate' }, { number: 'Fee, sat' }, { number: 'Confirmations' }];
 
+type Attempted = Pick<NonNullable<Detail['splice']>, 'txid' | 'attempts'>;
+
+function Attempts({ label, of, depth }: { readonly label: string; readonly of: Attempted; readonly depth: string }) {
+  return (
+    <Table label={label} head={ATTEMPTS}>
+      {of.attempts.map(({ txid, feeratePerKw, feeSat }) => (
+        <tr key={txid}>
+          <th scope="row">
+            <Id of={txid} what="txid" />
+          </th>
+          <td class="number">{perVbyte(feeratePerKw)}</td>
+          <td class="number">
+            <Sat msat={satToMsat(feeSat)} unit={false} />
+          </td>
+          <td class="number">{txid === of.txid ? depth : '–'}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+export const contributionPairs = (funding: Detail['dualFunding']) =>
+  funding && {
+    'We put in': <Sat msat={satToMsat(funding.localContributionSat)} />,
+    'The peer put in': <Sat msat={satToMsat(funding.remoteContributionSat)} />,
+    'Our funding fee': <Sat msat={satToMsat(funding.ownFeeSat)} />,
+  };
+
+export function PendingDualFunding({ pending }: { readonly pending: NonNullable<Detail['pending']> }) {
+  const { dualFunding, text, confirmations, confirmationsNeeded } = pending;
+  if (dualFunding === undefined) return null;
+  const depth = confirmations === undefined ? '–' : `${confirmations} of ${confirmationsNeeded}`;
+  return (
+    <Panel title="Dual funding">
+      <div class="stack">
+        <Facts pairs={{ Now: text, ...contributionPairs(dualFunding) }} />
+        <Attempts label="Attempts to fund the channel" of={dualFunding} depth={depth} />
+      </div>
+    </Panel>
+  );
+}
+
 export function PendingSplice({ splice }: { readonly splice: NonNullable<Detail['splice']> }) {
   const { localChangeSat, remoteChangeSat, confirmations, confirmationsNeeded } = splice;
   return (
@@ -33,20 +75,7 @@ export function PendingSplice({ splice }: { readonly splice: NonNullable<Detail[
             'Our fee': <Sat msat={satToMsat(splice.ownFeeSat)} />,
           }}
         />
-        <Table label="Attempts of the splice" head={ATTEMPTS}>
-          {splice.attempts.map(({ txid, feeratePerKw, feeSat }) => (
-            <tr key={txid}>
-              <th scope="row">
-                <Id of={txid} what="txid" />
-              </th>
-              <td class="number">{perVbyte(feeratePerKw)}</td>
-              <td class="number">
-                <Sat msat={satToMsat(feeSat)} unit={false} />
-              </td>
-              <td class="number">{txid === splice.txid ? `${confirmations} of ${confirmationsNeeded}` : '–'}</td>
-            </tr>
-          ))}
-        </Table>
+        <Attempts label="Attempts of the splice" of={splice} depth={`${confirmations} of ${confirmationsNeeded}`} />
       </div>
     </Panel>
   );

@@ -1,0 +1,63 @@
+/** Shows what each side has put into a dual-funded channel, and the attempts to fund it. */
+import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { attemptsOf, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { isSigningSplice } from '../../../lightning/channels/splicing/own-coins.ts';
+import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { whyFundingStays } from '../../../lightning/channels/splicing/splice-progress.ts';
+import type { Output } from '../../contract.ts';
+import type { PendingChannel } from '../closing/pending-view.ts';
+import { attemptViews } from './splice-views.ts';
+
+type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
+
+/** A backup does not hold the amounts. */
+export function dualFundingView(data: ChannelData): Pick<Output<'channel'>, 'dualFunding'> {
+  if (data.dualFunding === undefined || data.funding === undefined || data.isRecovered) return {};
+  const { localContributionSat, localFeeSat: ownFeeSat } = data.dualFunding;
+  const remoteContributionSat = onFirstFunding(data).fundingSatoshis - localContributionSat;
+  return { dualFunding: { localContributionSat, remoteContributionSat, ownFeeSat } };
+}
+
+export function pendingDualFunding(channel: Channel): Pick<PendingChannel, 'dualFunding'> {
+  const { data } = channel;
+  const { dualFunding } = dualFundingView(data);
+  const last = data.openingAttempts?.at(-1);
+  if (dualFunding === undefined || last === undefined) return {};
+  const least = whyFundingStays(channel, last) === undefined && { leastFeeratePerKw: leastFeerateAfter(last) };
+  const txid = displayTxid((data.funding ?? last.funding).txid);
+  return { dualFunding: { ...dualFunding, txid, attempts: attemptViews(data), ...least } };
+}
+
+/** Tells whether this node has no dual funding that it could broadcast, and no block holds one. */
+export const lacksSignatures = (data: ChannelData): boolean =>
+  isOpeningTogether(data) &&
+  data.confirmation === undefined &&
+  attemptsOf(data).every(({ remoteSignatures }) => remoteSignatures === undefined);
+
+/** Tells whether a dual-funded channel has failed before any block held its funding. Its coins are then taken back. */
+export const isGivenUp = ({ data, value }: Channel): boolean =>
+  lifecycleOf(value) === 'failed' &&
+  isOpeningTogether(data) &&
+  (data.confirmation ?? data.shortChannelId) === undefined;
+
+/** Says what a dual-funded channel waits for, if that is not just the confirmations of its funding. */
+export function dualFundingText(channel: Channel, away: string): string | undefined {
+  const { data, value } = channel;
+  if (isGivenUp(channel)) {
+    const coins = hasOwnFunds(data) ? 'our coins go back to the wallet' : 'it has no coins of ours';
+    return `given up before a block held its funding: ${coins}, and our commitment counts only if the funding still confirms`;
+  }
+  if (lifecycleOf(value) !== 'confirming' || !isOpeningTogether(data) || data.confirmation !== undefined)
+    return undefined;
+  if (attemptsOf(data).every(({ rival }) => rival !== undefined))
+    return 'cannot open, since a block has spent a coin of its funding otherwise';
+  if (lacksSignatures(data)) return `opening: the funding waits for the peer's signatures${away}`;
+  return isSigningSplice(channel)
+    ? `opening: the funding waits for a block, and its replacement for the peer's signatures${away}`
+    : undefined;
+}
