@@ -42,6 +42,20 @@ export function edgesOf({ nodes, channels }: Topology): Edge[] {
 
 /** Returns an edge between nodes of these names. By default, half of its capacity is on either side. */
 export function channelOf(edge: Omit<Edge, 'opener' | 'accepter'>, from: string, to: string): TopologyChannel {
-  const { capacitySat, pushMsat = pushOf(capacitySat), private: isPrivate = false, policies = {} } = edge;
-  return { from, to, capacitySat, pushMsat, private: isPrivate, policies };
+  const {
+    capacitySat,
+    contributionSat,
+    pushMsat = pushOf(capacitySat),
+    private: isPrivate = false,
+    policies = {},
+  } = edge;
+  return {
+    from,
+    to,
+    capacitySat,
+    pushMsat,
+    ...(contributionSat !== undefined && { contributionSat }),
+    private: isPrivate,
+    policies,
+  };
 }

@@ -21,6 +21,7 @@ export interface NodeProcessOptions extends DaemonOptions {
 
 export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
   #id: string | undefined;
+  #addedFlags: readonly string[] = [];
   #lightningAddress: string | undefined;
   #leader: NodeProcess = this;
   #unfollow: (() => void) | undefined;
@@ -39,11 +40,22 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     const warp = (): string[] => ['--nwc-clock-ahead-seconds', String(Math.round(group.warpedSeconds))];
     const own = (): string[] =>
       implementation === undefined
-        ? [...listen, '--detours-file', detours, ...warp(), ...flags]
+        ? [...listen, '--detours-file', detours, ...warp(), ...flags, ...node.#addedFlags]
         : [...programFlags(implementation), '--port', String(lightningPort || port)];
-    const node = new NodeProcess(group, options, () => ['--alias', alias, ...own(), ...restoreFlags(options.dataDir)]);
+    const node: NodeProcess = new NodeProcess(group, options, () => [
+      '--alias',
+      alias,
+      ...own(),
+      ...restoreFlags(options.dataDir),
+    ]);
     await node.restart();
     return node;
+  }
+
+  /** Restarts the daemon. It has these further flags until the next call. */
+  restartWith(flags: readonly string[]): Promise<void> {
+    this.#addedFlags = flags;
+    return this.restart();
   }
 
   get id(): string {

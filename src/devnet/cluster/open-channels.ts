@@ -1,6 +1,7 @@
 /** Opens the channels of the topology that are missing, and waits until they are usable and every node knows them. */
 import { listed } from '../../common/listed.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { openTogether } from '../topology/dual-funding.ts';
 import { capitalOf, meetPeers } from '../topology/newcomers.ts';
 import { openChannel } from '../topology/open.ts';
 import { isLasting, isUsable } from '../topology/site.ts';
@@ -10,6 +11,7 @@ import { mendingGossip } from './foreign/lost-gossip.ts';
 import { fundWallets, waitForChain } from './funding.ts';
 import { channelOf, edgesOf } from './layout.ts';
 import type { NodeProcess } from './node-process.ts';
+import { siteOf } from './site.ts';
 import { distancesFrom, pairKey, type Edge } from './topology.ts';
 import { forEachLimited, patienceMs, untilFor, waitUntil } from './wait.ts';
 
@@ -50,21 +52,33 @@ export async function openChannels(
   settings: readonly TopologyNode[] = [],
 ): Promise<number> {
   const links = edges.map((edge) => linkOf(cluster, edge));
-  await forEachLimited(links, OPENINGS_AT_ONCE, ({ opener, accepter }) => cluster.links.connect(opener, accepter));
+  const connect = ({ opener, accepter }: Link): Promise<void> => cluster.links.connect(opener, accepter);
+  await forEachLimited(links, OPENINGS_AT_ONCE, connect);
   const missing = await linksWithout(links);
+  const together = missing.filter(({ channel }) => channel.contributionSat !== undefined);
+  const alone = missing.filter((link) => !together.includes(link));
   const needs = [
+    ...together.map(({ accepter, channel }) => ({ node: accepter, amountSat: channel.contributionSat ?? 0n })),
     ...missing.map(({ opener, channel }) => ({ node: opener, amountSat: channel.capacitySat })),
     ...cluster.nodes.map((node, index) => ({ node, amountSat: settings[index] ? capitalOf(settings[index]) : 0n })),
   ].filter(({ amountSat }) => amountSat > 0n);
   if (needs.length > 0) {
     const empty = settings.filter((node) => node.empty === true).map(({ name }) => name);
     await fundWallets(cluster, needs, empty);
-    await forEachLimited(missing, OPENINGS_AT_ONCE, async ({ opener, accepter, channel }) => {
+    const site = siteOf(
+      cluster,
+      cluster.nodes.map(({ name, implementation }, index) => settings[index] ?? { name, implementation }),
+      (blocks) => cluster.chain.mine(blocks),
+    );
+    for (const { channel } of together) await openTogether(site, channel);
+    // A restart has ended the connections that no channel needs yet.
+    if (together.length > 0) await forEachLimited(alone, OPENINGS_AT_ONCE, connect);
+    await forEachLimited(alone, OPENINGS_AT_ONCE, async ({ opener, accepter, channel }) => {
       await openChannel(opener, accepter, channel);
     });
     await waitUntil('the funding transactions are in the mempool', patienceMs(cluster.nodes), async () => {
       const waiting = (await cluster.chain.mempool()).length;
-      return waiting >= missing.length ? undefined : `${waiting} of ${missing.length} are`;
+      return waiting >= alone.length ? undefined : `${waiting} of ${alone.length} are`;
     });
   }
   // This is needed even if no channel was opened, since an earlier run may have ended before its channels were deep

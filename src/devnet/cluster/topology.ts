@@ -8,7 +8,7 @@ export const topologies = ['mesh', 'line', 'ring', 'star', 'small-world'] as con
 export type TopologyKind = (typeof topologies)[number];
 
 /** Describes a channel to be opened. */
-export interface Edge extends Partial<Pick<TopologyChannel, 'pushMsat' | 'private' | 'policies'>> {
+export interface Edge extends Partial<Pick<TopologyChannel, 'pushMsat' | 'contributionSat' | 'private' | 'policies'>> {
   readonly opener: number;
   readonly accepter: number;
   readonly capacitySat: Sat;

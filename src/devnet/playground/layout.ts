@@ -1,6 +1,7 @@
 import type { ClusterControl } from '../cluster/control/control.ts';
 import { LayoutControl } from '../cluster/control/layout-control.ts';
 import type { Traffic } from '../cluster/traffic.ts';
+import { dualFundingOptions } from '../testing/in-process/node-options.ts';
 import { COIN_SAT } from '../testing/simulated/mesh.ts';
 import { openChannel } from '../topology/open.ts';
 import type { Site } from '../topology/site.ts';
@@ -65,6 +66,11 @@ export class PlaygroundLayout extends LayoutControl {
           isUp: state === 'up',
         })),
       connect: (from, to) => world.connect(from, to),
+      restart(name, added) {
+        const node = world.node(name);
+        node.simulated.options = { ...node.simulated.options, ...dualFundingOptions(node.settings, added) };
+        return node.restart();
+      },
       fund: async ({ name }, amountSat) => void (await chain.faucet({ to: name, amountSat, confirm: false })),
       async mine(blocks) {
         await chain.mine(blocks);

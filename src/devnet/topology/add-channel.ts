@@ -1,8 +1,9 @@
 /** Adds a channel to a mesh that runs, with so few blocks that no HTLC under way expires. */
 import { invalidRequest } from '../../api/errors.ts';
+import { openTogether } from './dual-funding.ts';
 import { openChannel } from './open.ts';
-import { assertUp, isUsable, memberOf, type Member, type Site } from './site.ts';
-import { capacityProblem, depthFor, type TopologyChannel, type TopologyNode } from './topology.ts';
+import { assertUp, isUsable, memberOf, untilUsable, type Member, type Site } from './site.ts';
+import { channelProblem, depthFor, type TopologyChannel, type TopologyNode } from './topology.ts';
 import { distancesFrom } from './ways.ts';
 
 /** The opener gets this much for the fee of the funding. */
@@ -14,8 +15,8 @@ export const RESERVE_SAT = 2_500_000n;
 export function assertOpenable(site: Site, channel: TopologyChannel, joining?: TopologyNode): void {
   const ends = [channel.from, channel.to].filter((name) => name !== joining?.name).map((name) => memberOf(site, name));
   assertUp(...ends);
-  const problem = capacityProblem(channel, [...ends.map(({ settings }) => settings), ...(joining ? [joining] : [])]);
-  if (problem !== undefined) throw invalidRequest([{ field: 'capacitySat', message: problem }]);
+  const problem = channelProblem(channel, [...ends.map(({ settings }) => settings), ...(joining ? [joining] : [])]);
+  if (problem !== undefined) throw invalidRequest([problem]);
 }
 
 /** Resolves once both ends can use the channel, and every node that gossip reaches can route through it. */
@@ -23,20 +24,18 @@ export async function addChannel(site: Site, channel: TopologyChannel): Promise<
   assertOpenable(site, channel);
   const [from, to] = [memberOf(site, channel.from), memberOf(site, channel.to)];
   await site.connect(from, to);
+  const { capacitySat, contributionSat = 0n } = channel;
+  const reserveSat = to.settings.empty === true ? 0n : RESERVE_SAT;
   await fund(site, [
-    [from, channel.capacitySat + FEES_SAT + RESERVE_SAT],
-    [to, to.settings.empty === true ? 0n : RESERVE_SAT],
+    [from, capacitySat - contributionSat + FEES_SAT + RESERVE_SAT],
+    [to, contributionSat === 0n ? reserveSat : contributionSat + FEES_SAT + reserveSat],
   ]);
-  const channelId = await openChannel(from, to, channel);
-  await site.mine(depthFor([from.settings, to.settings]));
-  await site.until(`the channel of ${from.name} and ${to.name} is usable`, async () => {
-    for (const { name, client } of [from, to]) {
-      const own = (await client.channels()).channels.find((each) => each.channelId === channelId);
-      if (own === undefined) return `${name} does not have it`;
-      if (!isUsable(own)) return `${name} has it ${own.state}, ${own.connection}`;
-    }
-    return undefined;
-  });
+  if (contributionSat > 0n) await openTogether(site, channel);
+  else {
+    const channelId = await openChannel(from, to, channel);
+    await site.mine(depthFor([from.settings, to.settings]));
+    await untilUsable(site, channelId, [from.name, to.name]);
+  }
   await site.until('the gossip has reached every node', () => unheard(site, from));
 }
 

@@ -26,7 +26,15 @@ function table<Shape extends Record<string, z.ZodType>>(what: string, shape: Sha
 
 const { color, legacyClose, policy, jamming, routing, channel, liquidity, provider } = configSchema.shape;
 const { followIntervalSeconds, followBurst, ...ofOneChannel } = policy.shape;
-const { zeroConfPeers: _needsNodeIds, splicePeers: _needsThemToo, private: _isOfEachChannel, ...terms } = channel.shape;
+const {
+  zeroConfPeers: _needsNodeIds,
+  splicePeers: _needsThemToo,
+  private: _isOfEachChannel,
+  // A channel's `contributionSat` takes the place of these two.
+  contribute: _contribute,
+  contributeTotalSat: _total,
+  ...terms
+} = channel.shape;
 const { providers: _alsoNeedsNodeIds, providerTokens: _areSecrets, ...buying } = liquidity.shape;
 
 function checkFollowing({ followMinPpm, followMaxPpm }: Given<Config['policy']>, context: z.RefinementCtx): void {
@@ -56,11 +64,14 @@ export const nodeSettings = {
 };
 export type NodeSettings = z.output<z.ZodObject<typeof nodeSettings>>;
 
+/** A node has these settings while it opens or accepts a dual-funded channel of a topology. */
+export type DualFundingSettings = Pick<Config['channel'], 'dualFunding' | 'contribute' | 'contributeTotalSat'>;
+
 /** Returns the flags that give these settings to `runneld`. */
 export function flagsOf(settings: NodeSettings): string[] {
   return configKeys.flatMap(({ path, flag, type }) => {
     const value = path.reduce<unknown>((inner, key) => (inner as Record<string, unknown> | undefined)?.[key], settings);
-    if (flag === undefined || value === undefined || value === false) return [];
+    if (flag === undefined || value === undefined || value === false || String(value) === '') return [];
     return type === 'switch' ? [flag] : [flag, String(value)];
   });
 }

@@ -15,8 +15,13 @@ export interface Party {
  * channel's id once the funding is broadcast. The policies are set by then, so gossip never carries other ones.
  */
 export async function openChannel(from: Party, to: Party, channel: TopologyChannel): Promise<string> {
-  const { capacitySat, pushMsat, policies } = channel;
-  const terms = { nodeId: to.id, amountSat: capacitySat, pushMsat, ...(channel.private && { private: true }) };
+  const { capacitySat, contributionSat = 0n, pushMsat, policies } = channel;
+  const terms = {
+    nodeId: to.id,
+    amountSat: capacitySat - contributionSat,
+    pushMsat,
+    ...(channel.private && { private: true }),
+  };
   try {
     const { channelId } = await from.client.open(terms);
     for (const { name, client } of [from, to]) {

@@ -3,6 +3,7 @@ import { isBeforeClose } from '../../../machines/channel/lifecycle.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import type { DualFundingSettings } from './node-settings.ts';
 import type { Party } from './open.ts';
 import { MAX_NODES, type TopologyNode } from './topology.ts';
 
@@ -16,6 +17,8 @@ export interface Member extends Party {
 export interface Site {
   members(): readonly Member[];
   connect(from: Member, to: Member): Promise<void>;
+  /** Restarts a node with its own settings and these, and resolves once it is up. Its client may be a new one then. */
+  restart(name: string, added?: DualFundingSettings): Promise<void>;
   /** Sends a coin to a node's wallet. The next block confirms it. */
   fund(node: Member, amountSat: Sat): Promise<void>;
   /** Resolves once the nodes that run have seen the blocks. */
@@ -25,7 +28,7 @@ export interface Site {
 }
 
 /** Throws `ApiError` if the mesh has no such node. */
-export function memberOf(site: Site, name: string): Member {
+export function memberOf(site: Pick<Site, 'members'>, name: string): Member {
   const members = site.members();
   const member = members.find((each) => each.name === name);
   if (member !== undefined) return member;
@@ -53,6 +56,21 @@ export function assertRoomFor(site: Site, name: string): void {
 export const isLasting = ({ state }: ChannelSummary): boolean => isBeforeClose(state);
 export const isUsable = ({ state, connection }: ChannelSummary): boolean =>
   state === 'normal' && connection === 'online';
+
+/** Resolves once both these nodes can use the channel. */
+export const untilUsable = (
+  site: Pick<Site, 'members' | 'until'>,
+  channelId: string,
+  ends: readonly string[],
+): Promise<void> =>
+  site.until(`the channel of ${ends.join(' and ')} is usable`, async () => {
+    for (const name of ends) {
+      const own = (await memberOf(site, name).client.channels()).channels.find((each) => each.channelId === channelId);
+      if (own === undefined) return `${name} does not have it`;
+      if (!isUsable(own)) return `${name} has it ${own.state}, ${own.connection}`;
+    }
+    return undefined;
+  });
 
 /** Returns a function that runs tasks one after the other. Two changes at once would spend each other's coins. */
 export function oneAtATime(): <Result>(task: () => Promise<Result>) => Promise<Result> {

@@ -1,9 +1,10 @@
 /** Asks the nodes of a mesh that runs for its topology. */
+import { toMsat } from '../../../protocols/units.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import type { SidePolicy } from './node-settings.ts';
 import { assertUp, isLasting, type Member, type Site } from './site.ts';
-import { withPresentPeers, type Topology, type TopologyChannel } from './topology.ts';
+import { channelProblem, withPresentPeers, type Topology, type TopologyChannel } from './topology.ts';
 
 /**
  * Returns the nodes, and all open channels between them, however they were opened. The amount of an HTLC under way
@@ -19,16 +20,24 @@ export async function surveyTopology(site: Site): Promise<Topology> {
       .filter((channel) => channel.opener === 'local' && isLasting(channel))
       .toSorted((a, b) => Number(a.capacitySat - b.capacitySat || a.remoteMsat - b.remoteMsat));
     for (const to of members) {
-      for (const { channelId, capacitySat, remoteMsat, announced } of opened.filter(({ nodeId }) => nodeId === to.id)) {
+      for (const { channelId, capacitySat, remoteMsat, announced, dualFunding } of opened.filter(
+        ({ nodeId }) => nodeId === to.id,
+      )) {
         const policies = { ...(await ownPolicy(from, channelId)), ...(await ownPolicy(to, channelId)) };
-        channels.push({
+        const pushed = {
           from: from.name,
           to: to.name,
           capacitySat,
           pushMsat: remoteMsat,
           private: !announced,
           policies,
-        });
+        };
+        // A dual funding gives the present balances only until a payment moves them.
+        const together = { ...pushed, pushMsat: 0n, contributionSat: dualFunding?.remoteContributionSat ?? 0n };
+        const isTogether =
+          toMsat(together.contributionSat) === remoteMsat &&
+          channelProblem(together, [from.settings, to.settings]) === undefined;
+        channels.push(isTogether ? together : pushed);
       }
     }
   }

@@ -17,7 +17,7 @@ export async function topologyText({ nodes, channels }: Topology, format: FileFo
 function withoutDefaults({ pushMsat, private: isPrivate, policies, ...rest }: TopologyChannel): object {
   return {
     ...rest,
-    ...(pushMsat !== pushOf(rest.capacitySat) && { pushMsat }),
+    ...(rest.contributionSat === undefined && pushMsat !== pushOf(rest.capacitySat) && { pushMsat }),
     ...(isPrivate && { private: true }),
     ...(Object.keys(policies).length > 0 && { policies }),
   };

@@ -4,12 +4,13 @@
  */
 import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { toMsat, MAX_SATOSHIS, type Msat, type Sat } from '../../../protocols/units.ts';
+import { minOf, toMsat, toSatFloor, MAX_SATOSHIS, type Msat, type Sat } from '../../../protocols/units.ts';
 import { firstProblems } from '../../common/input/error-size.ts';
 import { fieldProblems } from '../../common/input/field-problems.ts';
 import { plainName } from '../../common/input/names.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
-import { implementations } from '../cluster/choices.ts';
+import { MAX_FACTOR_OF_OPENER } from '../../lightning/channels/opening/contributions.ts';
+import { implementations, implementationTitles } from '../cluster/choices.ts';
 import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
 import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
 
@@ -73,6 +74,8 @@ export interface TopologyChannel {
   readonly capacitySat: Sat;
   /** This part of the capacity begins on the side of `to`. */
   readonly pushMsat: Msat;
+  /** `to` funds this part of the capacity itself, by a dual funding. Nothing is pushed then. */
+  readonly contributionSat?: Sat | undefined;
   readonly private: boolean;
   /** What each side asks for forwarding, by the name of its node. */
   readonly policies: Readonly<Partial<Record<string, SidePolicy>>>;
@@ -89,13 +92,12 @@ const share = z
     const [, whole = '', decimals = ''] = PERCENT.exec(text) ?? [];
     return { ppm: BigInt(whole + decimals.padEnd(4, '0')) };
   });
-const push = shortOrLong(
-  (input) => typeof input === 'string' && input.includes('%'),
-  share,
-  amount('msat', 0n, toMsat(MAX_SATOSHIS)),
-);
+const isShare = (input: unknown): boolean => typeof input === 'string' && input.includes('%');
+const push = shortOrLong(isShare, share, amount('msat', 0n, toMsat(MAX_SATOSHIS)));
+const contribution = shortOrLong(isShare, share, amount('sat'));
 
 const HALF = { ppm: 500_000n };
+const NONE = { ppm: 0n };
 
 /** Returns a share of the capacity, by default half. It is rounded down, since lnd pushes whole satoshis only. */
 export const pushOf = (capacitySat: Sat, { ppm } = HALF): Msat => toMsat((capacitySat * ppm) / 1_000_000n);
@@ -106,13 +108,28 @@ export const channelFields = fields('a channel', {
   capacitySat: capacity.default(DEFAULT_CAPACITY_SAT),
   /** An amount, or a share such as `30%`. The default is half of the capacity. */
   pushMsat: push.optional(),
+  /** An amount or a share, in place of `pushMsat`. */
+  contributionSat: contribution.optional(),
   private: z.boolean({ error: 'expected true or false' }).default(false),
   policies: z
     .record(z.string(), sidePolicy.optional(), { error: 'expected a policy under the name of each side' })
     .default({}),
-}).transform(({ from, to, capacitySat, pushMsat: given, private: isPrivate, policies: written }, context) => {
+}).transform((input, context) => {
+  const {
+    from,
+    to,
+    capacitySat,
+    pushMsat: given,
+    contributionSat: added,
+    private: isPrivate,
+    policies: written,
+  } = input;
   const refuse = (path: string[], message: string): void => context.addIssue({ code: 'custom', path, message });
-  const pushMsat = typeof given === 'bigint' ? given : pushOf(capacitySat, given);
+  const contributionSat = typeof added === 'object' ? toSatFloor(pushOf(capacitySat, added)) : added;
+  const pushMsat =
+    typeof given === 'bigint' ? given : pushOf(capacitySat, given ?? (added === undefined ? HALF : NONE));
+  if (added !== undefined && pushMsat > 0n)
+    refuse(['pushMsat'], 'expected either pushMsat or contributionSat, since a dual funding has no push');
   if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
   if (pushMsat >= toMsat(capacitySat)) {
     refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
@@ -123,7 +140,7 @@ export const channelFields = fields('a channel', {
     if (side !== from && side !== to) refuse(['policies', side], `expected a side of the channel: ${from} or ${to}`);
   }
   const channel: TopologyChannel = { from, to, capacitySat, pushMsat, private: isPrivate, policies };
-  return channel;
+  return contributionSat === undefined ? channel : { ...channel, contributionSat };
 });
 
 type ShortChannel = readonly [from: string, to: string, capacitySat?: AmountInput];
@@ -153,8 +170,39 @@ const ANNOUNCEMENT_DEPTH = 6;
 export const depthFor = (nodes: readonly TopologyNode[]): number =>
   Math.max(ANNOUNCEMENT_DEPTH, ...nodes.map(({ channel }) => channel?.minDepth ?? 0));
 
-/** Says which of its two nodes would refuse a channel for its size, and what to do then. */
-export function capacityProblem(
+/** Says which field of a channel one of its two nodes would refuse, and what to do then. */
+export function channelProblem(
+  channel: TopologyChannel,
+  nodes: readonly TopologyNode[],
+): { readonly field: keyof TopologyChannel; readonly message: string } | undefined {
+  const [ofCapacity, ofContribution] = [capacityProblem(channel, nodes), contributionProblem(channel, nodes)];
+  if (ofCapacity !== undefined) return { field: 'capacitySat', message: ofCapacity };
+  return ofContribution === undefined ? undefined : { field: 'contributionSat', message: ofContribution };
+}
+
+function contributionProblem(
+  { from, to, capacitySat, contributionSat }: TopologyChannel,
+  nodes: readonly TopologyNode[],
+): string | undefined {
+  if (contributionSat === undefined) return undefined;
+  const [opener, accepter] = [from, to].map((end) => nodes.find(({ name }) => name === end));
+  if (opener?.implementation !== undefined)
+    return `${from} is ${implementationTitles[opener.implementation]}, which opens no dual-funded channels in a cluster: use pushMsat`;
+  if (accepter?.implementation !== undefined)
+    return `${to} is ${implementationTitles[accepter.implementation]}, and only a node of Runnel can be made to contribute: use pushMsat`;
+  const { minFundingSat, dustLimitSat } = { ...usualTerms, ...accepter?.channel };
+  const mostSat = minOf(
+    capacitySat - minFundingSat,
+    (capacitySat * MAX_FACTOR_OF_OPENER) / (MAX_FACTOR_OF_OPENER + 1n),
+  );
+  if (contributionSat > mostSat)
+    return `expected at most ${mostSat} sat, since this is a part of the capacity, and ${from} must fund enough of it: raise capacitySat, or let ${to} open the channel`;
+  return contributionSat < dustLimitSat
+    ? `expected at least ${dustLimitSat} sat, or pushMsat: 0 in its place`
+    : undefined;
+}
+
+function capacityProblem(
   { from, to, capacitySat }: TopologyChannel,
   nodes: readonly TopologyNode[],
 ): string | undefined {
@@ -213,8 +261,8 @@ export const topologySchema = fields('a topology', {
     for (const peer of peers) if (!names.includes(peer)) refuse(['nodes', index, 'peers'], notListed(peer));
   }
   for (const [index, channel] of channels.entries()) {
-    const problem = capacityProblem(channel, nodes);
-    if (problem !== undefined) refuse(['channels', index, 'capacitySat'], problem);
+    const problem = channelProblem(channel, nodes);
+    if (problem !== undefined) refuse(['channels', index, problem.field], problem.message);
     for (const side of ['from', 'to'] as const) {
       if (names.includes(channel[side])) continue;
       refuse(['channels', index, side], notListed(channel[side]));

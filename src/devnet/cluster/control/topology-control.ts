@@ -4,14 +4,12 @@ import { ApiError } from '../../../api/errors.ts';
 import type { Site } from '../../topology/site.ts';
 import type { Topology, TopologyNode } from '../../topology/topology.ts';
 import type { StartedCluster } from '../cluster.ts';
-import { mendingGossip } from '../foreign/lost-gossip.ts';
-import { waitForChain } from '../funding.ts';
 import { layoutOf } from '../layout.ts';
 import type { NodeProcess } from '../node-process.ts';
 import { portsForAnother } from '../settings.ts';
+import { siteOf } from '../site.ts';
 import type { Settings, StateFolder } from '../state.ts';
 import type { Traffic } from '../traffic.ts';
-import { patienceMs, waitUntil } from '../wait.ts';
 import type { ClusterControl } from './control.ts';
 import { assertUp } from './controlled-node.ts';
 import { LayoutControl } from './layout-control.ts';
@@ -88,25 +86,10 @@ export class TopologyControl extends LayoutControl {
     const { cluster, control } = this.#options;
     const { nodes } = layoutOf(this.#settings());
     return {
-      members: () =>
-        cluster.nodes.map(({ name, id, client, state }) => {
-          const settings = nodes.find((node) => node.name === name) ?? { name };
-          return { name, id, client, settings, isUp: state === 'up' };
-        }),
-      connect: (from, to) => cluster.links.connect(this.#process(from.name), this.#process(to.name)),
+      ...siteOf(cluster, nodes, (blocks) => control.chain.mine(blocks)),
       fund: async ({ name }, amountSat) => {
         await control.chain.faucet({ to: name, amountSat, confirm: false });
       },
-      mine: async (blocks) => {
-        await control.chain.mine(blocks);
-        await waitForChain({ ...cluster, nodes: cluster.nodes.filter(({ state }) => state === 'up') });
-      },
-      until: (what, missing) =>
-        waitUntil(
-          what,
-          patienceMs(cluster.nodes),
-          mendingGossip(cluster.nodes, async () => missing()),
-        ),
     };
   }
 }

@@ -4,5 +4,6 @@ export const refusals = {
   cheat: 'a cheat kills its parties and reads their folders, and the standby would take over meanwhile',
   lesson: 'a lesson kills nodes and takes their databases away, and the standby would take over meanwhile',
   links: "the standby's connections would pass by the proxy that shapes and cuts links",
+  restart: 'its nodes restart for the opening, and the standby would take over meanwhile',
   removal: 'the standby would go on running the node',
 } as const;

@@ -17,14 +17,16 @@ const channelOptions = (): Option[] => [
     '--push <amount>',
     "Part of the capacity on the other node's side: sat, or a share such as 30% (default: 50%)",
   ),
+  new Option('--contribution <amount>', 'In place of --push: part of the capacity that the other node funds itself'),
   new Option('--private', 'Do not announce the channel'),
   new Option('--policy <node.name=value>', 'Fee of one side, such as bob.feePpm=500; may be repeated').argParser(
     withField,
   ),
 ];
 
-const termsOf = ({ push, private: isPrivate, policy }: Readonly<Record<string, unknown>>): object => ({
+const termsOf = ({ push, contribution, private: isPrivate, policy }: Readonly<Record<string, unknown>>): object => ({
   pushMsat: typeof push === 'string' && !/[a-z]{2}|%/i.test(push) ? `${push} sat` : push,
+  contributionSat: contribution,
   private: isPrivate,
   policies: policy,
 });

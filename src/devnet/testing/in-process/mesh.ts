@@ -24,6 +24,7 @@ import type { Snapshot, SnapshotCommands, TestMesh } from '../test-mesh.ts';
 import type { TopologyCommands } from '../topology-commands.ts';
 import { topologyMethods, type TopologyChanges } from '../topology-methods.ts';
 import { MeshHost, type HostOptions } from './host.ts';
+import { dualFundingOptions } from './node-options.ts';
 import { platform } from './platform.ts';
 import { spreadGossip, waitForEnabling } from './spread-gossip.ts';
 
@@ -42,7 +43,13 @@ export async function startInProcess(
       await spreadGossip(host);
     } else {
       await host.add(...origin.nodes);
-      await openChannels(host, origin.channels, origin.nodes);
+      await openChannels(
+        host,
+        origin.channels.filter(({ contributionSat }) => contributionSat === undefined),
+        origin.nodes,
+      );
+      for (const channel of origin.channels)
+        if (channel.contributionSat !== undefined) await addChannel(siteOf(host), channel);
       await equip(siteOf(host), origin.nodes);
     }
     return { mesh, host };
@@ -250,6 +257,12 @@ export function siteOf(host: MeshHost): Site {
         return { name, id, client, settings: host.settings(name), isUp: host.simulated(name).isReady };
       }),
     connect: async (from, to) => void (await from.client.connect({ nodeId: to.id })),
+    async restart(name, added) {
+      const node = host.simulated(name);
+      await host.simulation.outcome(node.stop());
+      node.options = { ...node.options, ...dualFundingOptions(host.settings(name), added) };
+      await host.start([node]);
+    },
     fund: async ({ name }, amountSat) => void host.simulation.chain.fund([coinFor(host, name, amountSat)]),
     async mine(blocks) {
       await host.simulation.mine(blocks);

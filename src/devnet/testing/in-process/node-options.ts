@@ -5,6 +5,7 @@ import { behaviourOf } from '../../../daemon/behaviour.ts';
 import { configKeys } from '../../../daemon/config/keys.ts';
 import { configSchema } from '../../../daemon/config/schema.ts';
 import type { NodeOptions } from '../../../features/all/node.ts';
+import type { DualFundingSettings } from '../../topology/node-settings.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
 
 const tables = [...new Set(configKeys.flatMap(({ path }) => (path.length > 1 ? path.slice(0, 1) : [])))];
@@ -26,6 +27,13 @@ export function optionsOf({
     ...behaviourOf(config),
     profile: { alias: name, rgbColor: bytesOf(config.color.slice(1)), announce: [] },
   };
+}
+
+/** Returns the options for dual funding of a node that has these settings beside its own. */
+export function dualFundingOptions({ channel }: TopologyNode, added?: DualFundingSettings): Partial<NodeOptions> {
+  const config = overlaid(defaults, { channel });
+  const { dualFunding, contributions } = behaviourOf({ ...config, channel: { ...config.channel, ...added } });
+  return { dualFunding, contributions };
 }
 
 function overlaid<Values extends object>(values: Values, given: object): Values {

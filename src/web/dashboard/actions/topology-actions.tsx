@@ -8,10 +8,12 @@ import { control, isPreparing } from './cluster-actions.tsx';
 const FILE_NAME = 'topology.yaml';
 
 /** Returns the terms of a channel from the fields of `ChannelTerms`. The server reads the amounts. */
-const termsOf = ({ capacitySat, pushMsat = '', private: isPrivate }: Readonly<Record<string, string>>) => ({
+const termsOf = ({ capacitySat, pushMsat = '', together, private: isPrivate }: Readonly<Record<string, string>>) => ({
   capacitySat,
   // People think in sat here, as in the field above.
-  ...(pushMsat.trim() !== '' && { pushMsat: /[a-z]{2}|%/i.test(pushMsat) ? pushMsat : `${pushMsat} sat` }),
+  ...(together === undefined
+    ? pushMsat.trim() !== '' && { pushMsat: /[a-z]{2}|%/i.test(pushMsat) ? pushMsat : `${pushMsat} sat` }
+    : { contributionSat: pushMsat.trim() || '50%' }),
   private: isPrivate !== undefined,
 });
 
@@ -26,6 +28,9 @@ function ChannelTerms() {
         value="50%"
         hint="A share, or an amount in sat"
       />
+      <label class="check">
+        <input type="checkbox" name="together" /> Dual funding: the other node puts its part in itself
+      </label>
       <label class="check">
         <input type="checkbox" name="private" /> Private: other nodes do not hear of it
       </label>

@@ -47,6 +47,32 @@ describe('the topology of a mesh in one process', { timeout: 120_000 }, () => {
     expect(await (await started({ file })).topology()).toEqual(saved);
   });
 
+  it('has channels that both sides fund, beside others of the same nodes', async () => {
+    const together = { from: 'alice', to: 'bob', contributionSat: '30%' };
+    const mesh = await started({
+      nodes: ['alice', { name: 'bob', empty: true }],
+      channels: [['alice', 'bob', 200_000n], together],
+    });
+    await mesh.addChannel({ ...together, contributionSat: 900_000n });
+    const { channels } = await mesh.node('bob').channels();
+    expect(channels.map((each) => [each.connection, each.capacitySat, each.dualFunding?.localContributionSat])).toEqual(
+      [
+        ['online', 200_000n, undefined],
+        ['online', 1_000_000n, 300_000n],
+        ['online', 1_000_000n, 900_000n],
+      ],
+    );
+    expect((await mesh.topology()).channels.map((each) => each.contributionSat)).toEqual([
+      undefined,
+      300_000n,
+      900_000n,
+    ]);
+    expect((await mesh.node('bob').getinfo()).dualFunding).toBeUndefined();
+    await pay(mesh.node('bob'), mesh.node('alice'), 800_000_000n);
+    await mesh.settle();
+    expect(await mesh.faults()).toEqual([]);
+  });
+
   it('gains and loses nodes and channels, also over a revert, and no millisatoshi is lost', async () => {
     const mesh = await started({ channels: [['alice', 'bob']] });
     const before = await mesh.snapshot();

@@ -43,6 +43,25 @@ describe('a topology file', () => {
     expect(channels[0]?.pushMsat).toBe(50_000_000n);
   });
 
+  it.each(['400k', '0.004 btc', '40%'])(
+    'takes the contribution %s, pushes nothing, and writes it again',
+    async (amount) => {
+      const topology = await read(channel(`contribution_sat: ${amount}`));
+      expect(topology.channels).toMatchObject([{ capacitySat: 1_000_000n, contributionSat: 400_000n, pushMsat: 0n }]);
+      expect(await read(await topologyText(topology, 'yaml'))).toEqual(topology);
+    },
+  );
+
+  it.each([
+    [channel('contributionSat: 40%\n    pushMsat: 10%'), 'a dual funding has no push'],
+    [channel('contributionSat: 40%\n    zeroConf: true'), 'has no field zeroConf'],
+    [channel('contributionSat: 1M'), 'expected at most 980000 sat'],
+    [channel('contributionSat: 0'), 'expected at least 354 sat'],
+    [`nodes: [{ name: a, implementation: lnd }, b]\n${channel('contributionSat: 40%')}`, 'a is lnd'],
+    [`nodes: [a, { name: b, implementation: eclair }]\n${channel('contributionSat: 40%')}`, 'only a node of Runnel'],
+    ['nodes: [{ name: a, channel: { contribute: [any=5] } }]', 'has no field contribute'],
+  ])('refuses the dual funding in %j', (text, cause) => expect(read(text)).rejects.toThrow(cause));
+
   it('is the same however an editor saved it', async () => {
     const expected = await readTopology(SHOP);
     const path = join(folder, 'shop.yaml');

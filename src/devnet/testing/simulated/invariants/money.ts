@@ -45,7 +45,9 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
       const [first, last] = [line[0], line.at(-1)];
       if (first === undefined || last === undefined) return [`no block has the funding of ${endName(channel.opener)}`];
       return [
-        ...fundingFaults(channel.opener, first, fundings),
+        ...(channel.opener.snapshot.data.dualFunding
+          ? dualFundingFaults(channel, first)
+          : fundingFaults(channel.opener, first, fundings)),
         ...spliceFaults(channel, line),
         ...endingFaults(channel, last.spentBy),
       ];
@@ -89,6 +91,8 @@ function shareFaults({ name, node: { payments } }: MeshNode, ends: readonly Chan
 
 /** The journal's first event says what was pushed. */
 function firstShareMsat(end: ChannelEnd): bigint {
+  const { dualFunding } = end.snapshot.data;
+  if (dualFunding !== undefined) return dualFunding.localContributionSat * 1_000n;
   for (const { entry } of end.node.node.channelStore.journal(end.index, 0, 3)) {
     const { event, wire } = entry;
     if (event.type === 'open') return onFirstFunding(end.snapshot.data).fundingSatoshis * 1_000n - event.pushMsat;
@@ -114,6 +118,16 @@ function fundingFaults(opener: ChannelEnd, funding: Coin, fundings: ReadonlySet<
     funding.amountSat === onFirstFunding(opener.snapshot.data).fundingSatoshis &&
     [...inputs, ...outputs].every((coin) => coin.owner === opener.node || fundings.has(coin));
   return isSound ? [] : [`${txid} moves other money than the capacity of ${endName(opener)} and its change`];
+}
+
+/** Each wallet pays its contribution and its part of the fee, and nothing else. */
+function dualFundingFaults({ opener, accepter }: MeshChannel, { madeBy: { inputs, outputs, txid } }: Coin): string[] {
+  return [opener, accepter].flatMap((end) => {
+    const { localContributionSat = 0n, localFeeSat = 0n } = end.snapshot.data.dualFunding ?? {};
+    const ownSat = (coins: readonly Coin[]): bigint => totalSat(coins.filter(({ owner }) => owner === end.node));
+    const [paidSat, dueSat] = [ownSat(inputs) - ownSat(outputs), localContributionSat + localFeeSat];
+    return paidSat === dueSat ? [] : [`${txid} takes ${paidSat} sat for ${endName(end)}, expected ${dueSat}`];
+  });
 }
 
 function endingFaults(channel: MeshChannel, closing: Transfer | undefined): string[] {
