@@ -35,7 +35,7 @@ describeInBrowser('splicing from the dashboard', () => {
     expect((await channel()).splice).toBeUndefined();
     await visitor.clicks('button', /^Take 100.363 sat out/);
     await visitor.seesHeading('Pending splice');
-    await visitor.find('button', /Splice pending, active/).waitFor();
+    await visitor.find('button', /Funding pending, active/).waitFor();
 
     await submits(visitor, 'Raise the fee …', { 'Feerate in sat/vB': '2.5' });
     await visitor.sees('expected a feerate of at least 3.1 sat/vB');

@@ -78,8 +78,7 @@ export const opening = channelSetup.createStateConfig({
     },
     fundingTogether: {
       description:
-        'Both sides build the funding transaction, as they would a splice. The channel is stored with the first ' +
-        'signature. ' +
+        'Both sides build the funding transaction together. The channel is stored with the first signature. ' +
         '(BOLT 2, "Channel Establishment v2")',
       always: { guard: 'hasAttempt', target: '#channel.lifecycle.confirming' },
       on: {

@@ -22,7 +22,6 @@ const isOpening = and([
   or([stateIn({ lifecycle: 'opening' }), stateIn({ lifecycle: 'confirming' })]),
 ]);
 const isAtWork = or(['takesUpdates', 'hasAttempt']);
-const openingAborted = { guard: 'hasNoAttemptLeft', target: at('single'), actions: 'tellOpeningAborted' } as const;
 
 /** A replacement needs a pending splice, and a new splice needs that there is none: see `termsViolation`. */
 const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
@@ -90,6 +89,7 @@ const acceptance = [refuse, { target: 'constructing', actions: 'beginConstructio
 const construct = { actions: 'construct' } as const;
 const abortNegotiation = { target: at('aborting'), actions: 'abortNegotiation' } as const;
 const abortUnsigned = { target: at('aborting'), actions: 'abortUnsigned' } as const;
+const dropIfTooLate = { guard: or([isEnding, 'isOpeningDecided']), target: back, actions: 'dropUnsigned' } as const;
 const abortIfFaulty = {
   guard: or(['isConstructionFaulty', 'isSpliceConfirmed', 'isOpeningDecided']),
   ...abortNegotiation,
@@ -101,10 +101,7 @@ const abortIfFaulty = {
  * A channel that opens is not paused, and must abandon a replacement before it is ready.
  */
 const unsigned = {
-  always: [
-    { guard: and(['isOpeningDecided', online]), ...abortUnsigned },
-    { guard: or([isEnding, 'isOpeningDecided']), target: back, actions: 'dropUnsigned' },
-  ],
+  always: [{ guard: and(['isOpeningDecided', online]), ...abortUnsigned }, dropIfTooLate],
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
     // A peer that is away gets the tx_abort when it names the attempt in channel_reestablish. For a splice, only journals
@@ -251,7 +248,7 @@ export const funding = channelSetup.createStateConfig({
     },
     signing: {
       description:
-        'The transaction is complete, and both sides sign for it. This goes on after a lost connection, and the ' +
+        'The transaction is complete, and both sides sign for it. This goes on after a lost connection, and an open ' +
         'channel stays paused until it is over. ' +
         '(BOLT 2, "Message Retransmission")',
       initial: 'awaitingCommitment',
@@ -294,7 +291,8 @@ export const funding = channelSetup.createStateConfig({
             'The peer has not signed for so long that the wallet has freed our coins. The peer may have signed, and ' +
             'cannot forget the attempt then. So this node keeps it too, and signs only if it gets the coins back. ' +
             '(BOLT 2, "The tx_abort Message")',
-          always: unsigned.always,
+          // Only the coins of a splice are freed like this.
+          always: dropIfTooLate,
           on: {
             tx_abort: unsigned.on.tx_abort,
             message: { guard: and([reestablishing, 'lacksOurCommitment']), target: back, actions: 'dropUnsigned' },
@@ -305,7 +303,7 @@ export const funding = channelSetup.createStateConfig({
         },
         signedFirst: {
           description:
-            'This node sent tx_signatures, so the peer can broadcast the splice. The attempt cannot be given up: ' +
+            'This node sent tx_signatures, so the peer can broadcast the transaction. The attempt cannot be given up: ' +
             'only the signatures of the peer, a block or a force close end this state. ' +
             '(BOLT 2, "The tx_abort Message")',
           always: [
@@ -333,7 +331,10 @@ export const funding = channelSetup.createStateConfig({
       description:
         'This node sent tx_abort. Until the peer answers with its own, it ignores what was under way for the attempt. ' +
         '(BOLT 2, "The tx_abort Message")',
-      always: [openingAborted, { guard: isDisconnected, target: 'pending' }],
+      always: [
+        { guard: 'hasNoAttemptLeft', target: 'pending' },
+        { guard: isDisconnected, target: 'pending' },
+      ],
       on: {
         tx_abort: { target: 'pending', actions: 'endQuiescence' },
         tx_init_rbf: { guard: 'isOpeningTogether' },
@@ -349,11 +350,11 @@ export const funding = channelSetup.createStateConfig({
     },
     pending: {
       description:
-        'A signed splice waits for confirmations. Payments go on, and each commitment is signed for every funding. ' +
-        'Each side sends splice_locked when it has seen enough. A dual funding waits here until the channel is ready. ' +
+        'A signed transaction waits for confirmations. A dual funding waits until the channel is ready. During a splice ' +
+        'payments go on, and each commitment is signed for every funding, until both sides have sent splice_locked. ' +
         '(BOLT 2, "Splice Completion")',
       always: [
-        openingAborted,
+        { guard: 'hasNoAttemptLeft', target: 'single', actions: 'tellOpeningAborted' },
         // A channel that is ending never becomes ready.
         { guard: and(['isOpeningTogether', not(isOpening), 'isFundingDeep']), actions: 'settleOnFunding' },
         { guard: 'hasNoSplice', target: 'single' },

@@ -39,6 +39,11 @@ export const glossary: readonly Term[] = [
       'In a cooperative close both sides sign one closing transaction, which pays each its balance without a delay.',
   },
   {
+    name: 'dual funding',
+    forms: ['dual-funded'],
+    meaning: 'In a dual funding both sides build the transaction that opens a channel, and each may put coins into it.',
+  },
+  {
     name: 'expiry',
     meaning:
       'An expiry is a deadline, and that of an HTLC is the block height from which the side that offered it may take the money back.',

@@ -26,7 +26,7 @@ const folder = resolve(import.meta.dirname, '../../../../docs/reference/statecha
 const PAGE_WIDTH = 1_012;
 /** The lines of these charts cross so often, on all their views together. Those of the others never do. */
 const mostCrossings: Partial<Record<ChartName, number>> = {
-  channel: 4,
+  channel: 12,
   interactive: 1,
   forwarding: 1,
   invoice: 1,
@@ -140,7 +140,7 @@ it('the regions of the channel have no crossing, all but funding fit 680 pixels 
   const views = firstViews(drawnOf('channel').laidOut);
   expect(views.at(-1)?.region).toBe('channel.funding');
   expect(arrange(views.slice(0, -1), 1_380).height).toBeLessThanOrEqual(680);
-  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(1_060);
+  expect(arrange(views, 1_380).height).toBeLessThanOrEqual(1_080);
   expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0, 0]);
   const main = views.flatMap(({ links }) => links.filter(({ isMain }) => isMain));
   expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));

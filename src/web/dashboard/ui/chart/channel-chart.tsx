@@ -4,7 +4,7 @@ import type { View } from '../../../statechart/laid-out.ts';
 import { firstViews } from '../../../statechart/regions.ts';
 import { activeStates } from './active.ts';
 import { Drawing, WithChart } from './chart-view.tsx';
-import { boxIn, gapWords, stepsIn, type Course } from './lit.ts';
+import { boxIn, fundingName, gapWords, stepsIn, type Course } from './lit.ts';
 import type { ChartData } from './load-chart.ts';
 import { eventfulRegions } from './opened.ts';
 import './channel-chart.css';
@@ -100,10 +100,10 @@ function Regions({ chart, value, course, label }: Props & { readonly chart: Char
         .map(({ view, name, isListed }) => (
           // Beside a picture, the list is for screen readers.
           <div key={name} class={isListed ? undefined : 'hidden'}>
-            {name === 'funding' && <p class="muted">The latest splice</p>}
+            {name === 'funding' && <p class="muted">The {fundingName(course.path)}</p>}
             <Steps
               {...{ chart, view, course, active }}
-              label={name === 'funding' ? 'Steps of the latest splice' : 'Steps of the channel'}
+              label={name === 'funding' ? `Steps of the ${fundingName(course.path)}` : 'Steps of the channel'}
             />
           </div>
         ))}

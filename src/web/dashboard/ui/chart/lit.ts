@@ -133,6 +133,10 @@ export function visitedStates(
   };
 }
 
+/** Names what the steps of the region `funding` belong to. A path has those of the latest transaction only. */
+export const fundingName = (path: readonly Hop[] = []): string =>
+  path.some(({ id }) => id.includes(':termsAgreed:')) ? 'dual funding' : 'latest splice';
+
 /** Says that a path lacks its first steps, if it does. */
 export function gapWords(path: readonly Hop[], active: ReadonlySet<string>): string | undefined {
   const originIn = (region: string): string | undefined => path.find(({ to }) => isBelow(to, region))?.from;

@@ -25,6 +25,7 @@ const occasions: Readonly<Record<string, Condition>> = {
   reestablished: catchingUp,
   channel_ready: linked,
   onDone: { any: [linked, 'lifecycle.confirming.theirs.received'] },
+  termsAgreed: { all: [{ not: 'lifecycle.opening.fundingTogether' }, 'lifecycle.opening'] },
   revocationSent: { all: [online, takesUpdates] },
   hasUpdatesToSign: { all: [linked, takesUpdates] },
   hasUpdatesToReceive: { all: [online, takesUpdates] },

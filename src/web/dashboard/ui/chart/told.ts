@@ -15,7 +15,7 @@ const failures: Readonly<Record<string, string>> = {
 
 /** These guards hold for either of two reasons, of which the chart's short label names one. */
 const twofold: ReadonlySet<string> = new Set([
-  'not in connection.online or not isNormal',
+  'not in connection.online or not (isNormal or (isOpeningTogether and (in lifecycle.opening or in lifecycle.confirming)))',
   'not (in connection.online and takesUpdates)',
 ]);
 
@@ -28,6 +28,7 @@ export function exactWords(transition: ChartTransition, cause?: string): string[
   if (!source.startsWith('channel.')) return undefined;
   if (event === 'fail') return cause === undefined ? ['we force close', 'or failure'] : [failures[cause] ?? 'failure'];
   if (twofold.has(guard)) return ['[link or channel ends]'];
+  if (guard === 'in connection.refusing or isOpeningDecided') return ['[channel ends, or too late]'];
   if (event === 'restored') return ['node restarts'];
   return event === 'fundingSpent' && cause !== undefined ? chartWords(transition) : undefined;
 }

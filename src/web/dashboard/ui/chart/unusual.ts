@@ -10,6 +10,7 @@ const UNUSUAL_EVENTS = new Set([
   'fundingMissing',
   'preimageSeen',
   'tx_abort',
+  'openingAborted',
 ]);
 const UNUSUAL_GUARDS = new Set([
   'isUnfunded',
