@@ -2,6 +2,7 @@
 import { wholeValue } from '../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
+import { onAttempt } from '../../../../machines/channel/dual-funding/fundings.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { onSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
@@ -56,7 +57,9 @@ function stateView(
   const { value } = snapshot;
   const { transitions, htlcs: htlcChanges } = entryView({ entry, hash });
   const { localMsat, remoteMsat, pending } = settlementOf(snapshot, htlcs);
-  const commitments = commitmentsOf(data, htlcs, localPoint);
+  // The row takes up the peer's signature on a dual funding only when this node signs the transaction.
+  const unsigned = data.localSignatures === undefined ? data.openingAttempts?.at(-1) : undefined;
+  const commitments = commitmentsOf(unsigned ? onAttempt(data, unsigned) : data, htlcs, localPoint);
   const [splice, attempt] = [spliceProgress(snapshot), leadingSplice(data)];
   const spliceCommitments = attempt && commitmentsOf(onSplice(data, attempt), htlcs, localPoint);
   return {
