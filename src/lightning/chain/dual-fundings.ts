@@ -5,7 +5,7 @@ import { hasOwnFunds, signedOpenings } from '../../../machines/channel/dual-fund
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
-import { attemptsOf, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, attemptWithTxid, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { openerCost } from '../../../machines/commitment/fees.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
@@ -27,7 +27,7 @@ import type { Funding } from './funding.ts';
 
 /** After so many blocks, a funding with coins of the peer has to be in our mempool. */
 export const MISSING_BLOCKS = 6;
-/** After so many blocks, the funding of a peer's channel has to be in a block. */
+/** After so many blocks, it has to be in a block. */
 export const STALLED_BLOCKS = 144;
 /** The replacement of a funding must pay the peer's part of its fee as well. This node pays at most so much for that. */
 const MAX_OUTBIDDING_PPM = 10_000n;
@@ -120,13 +120,16 @@ export class DualFundings {
     const attempt = signedOpenings(channel.data).at(-1);
     const coin = attempt && this.#unspentCoin(attempt);
     if (attempt === undefined || coin === undefined) return;
-    const isInMempool = chain.light !== undefined || (await chain.mempoolSpends([coin])).length > 0;
+    const [spender] = chain.light === undefined ? await chain.mempoolSpends([coin]) : [];
+    const isInMempool = chain.light !== undefined || spender !== undefined;
+    // The peer can promise any fee in a later attempt that it never signs.
+    const outbid = (spender && attemptWithTxid(channel.data, spender.getHash())) ?? attempt;
     const reason = whyReclaimed(channel, height, isInMempool);
     if (reason === undefined) return;
     const feeratePerKw = (await estimateFor(chain, CLOSING_TARGET_BLOCKS)) ?? attempt.feeratePerKw;
     if (channel.isConfirmed || this.#unspentCoin(attempt) === undefined) return;
     const spend = (childFeeSat: Sat): Transaction => {
-      const leastFeeSat = (weight: number): Sat => (isInMempool ? outbiddingSat(attempt, childFeeSat, weight) : 0n);
+      const leastFeeSat = (weight: number): Sat => (isInMempool ? outbiddingSat(outbid, childFeeSat, weight) : 0n);
       const { transaction } = wallet.buildSplit({ coin, pieces: 1, feeratePerKw, leastFeeSat });
       const txid = transaction.getId();
       wallet.recordWithdrawal({ transaction, txid, changeIndex: undefined, outputIndexes: [0] }, true, true);
@@ -136,7 +139,7 @@ export class DualFundings {
     const first = spend(0n);
     await funding.broadcast(first).catch(async (error: unknown) => {
       // Other nodes answer our error with their commitment. If that reaches the mempool first, it has to be outbid too.
-      const { txid, outputIndex } = attempt.funding;
+      const { txid, outputIndex } = outbid.funding;
       const children = await chain.mempoolSpends([{ txid: displayTxid(txid), outputIndex }]);
       if (children.length === 0 || !wallet.expects(first.getId()) || wallet.isBuiltOn(first.getId())) throw error;
       await funding.broadcast(spend(openerCost(formatOf(channel.data), channel.data.feeratePerKw, 0)));
@@ -159,9 +162,9 @@ export class DualFundings {
 function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMempool: boolean): string | undefined {
   const waited = height - data.openedAtHeight;
   if (lifecycle === 'failed') return 'the channel has failed';
-  if (!data.isOpener && waited >= STALLED_BLOCKS) return `it has not confirmed within ${STALLED_BLOCKS} blocks`;
-  if (isInMempool || waited < MISSING_BLOCKS) return undefined;
-  return signedOpenings(data).some(hasPeerInputs) ? 'the mempool lacks it' : undefined;
+  if (!signedOpenings(data).some(hasPeerInputs)) return undefined;
+  if (waited >= STALLED_BLOCKS) return `it has not confirmed within ${STALLED_BLOCKS} blocks`;
+  return isInMempool || waited < MISSING_BLOCKS ? undefined : 'the mempool lacks it';
 }
 
 const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>

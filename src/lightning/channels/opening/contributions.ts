@@ -100,7 +100,7 @@ export class Contributions {
   }
 
   async #offer(channel: LiveChannel, check: SpliceCheck, fault: Fault): Promise<OwnPart> {
-    const { contributions: rule, clock } = this.#options;
+    const { contributions: rule, clock, wallet } = this.#options;
     const entry = rule?.amountsSat.has(channel.nodeId) === true ? channel.nodeId : 'any';
     const allowedSat = rule?.amountsSat.get(entry);
     if (rule === undefined || allowedSat === undefined) return NO_PART;
@@ -120,6 +120,10 @@ export class Contributions {
     ].reduce(minOf);
     if (amountSat <= 0n) throw refused('channel.contribute, its total, or channel.max_funding_sat leaves nothing');
     return this.#take(channel, amountSat, check, () => {
+      // The peer can keep our change out of the blocks for a day, and without the reserve this node refuses HTLCs.
+      const { availableSat, neededSat } = wallet.feeReserve();
+      if (entry === 'any' && availableSat < neededSat)
+        throw refused(`the wallet would keep less than the fee reserve of ${neededSat} sat in confirmed coins`);
       this.#offers = [...this.#offers, { channel, entry, amountSat, timeMs: clock.now() }];
     });
   }

@@ -3,6 +3,7 @@ import type { Message } from '../../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { withParents } from '../../../../src/lightning/channels/splicing/own-coins.ts';
 import { apiOfNode } from '../../../harness/api/api-of.ts';
 import { rewrite, say } from '../../../harness/dishonest/splicing.ts';
 import { channelOf, isClosed, mine, quiet, tell, usable } from '../../../harness/endings/endings.ts';
@@ -94,6 +95,38 @@ describe('a peer that stalls a dual funding', { timeout: 120_000 }, () => {
     expect(outcome).toContain('declined');
   });
 
+  it('locks the coins of the opener for 144 blocks', async () => {
+    const pair = await dualPair('slow accepter', 4_000_000n);
+    const { mesh, opener, accepter } = pair;
+    withhold(accepter, 'tx_signatures');
+    await openDual(pair);
+    await mineEmpty(pair, 143);
+    expect([reservedAt(opener), mesh.chain.hasUnconfirmed]).toEqual([1, true]);
+    await mineEmpty(pair, 1);
+    await mine(mesh);
+    expect([reservedAt(opener), channelOf(opener, accepter).isConfirmed]).toEqual([0, false]);
+    expect(lostAt(opener)).toBeLessThan(4_000n);
+  });
+
+  it('cannot make us outbid a fee that no mempool has seen', async () => {
+    const pair = await dualPair('dear', 2_500_000n);
+    const { mesh, opener, accepter } = pair;
+    await openDual(pair, 4_000_000n);
+    hideFundings(pair);
+    withhold(opener, 'tx_signatures');
+    const { contribution } = channelOf(opener, accepter).data.openingAttempts![0]!;
+    const { wallet, options } = opener.node;
+    const part = await mesh.outcome(withParents({ ...contribution, outputs: [] }, wallet, options.chain));
+    await tell(mesh, opener, accepter, { type: 'splice', ...part, feeratePerKw: 1_300, locktime: 0 });
+    await mesh.runFor(5_000);
+    expect(channelOf(accepter, opener).data.openingAttempts).toHaveLength(2);
+    say(opener, accepter, { type: 'error', data: new Uint8Array() });
+    await quiet(mesh);
+    await mine(mesh);
+    expect([reservedAt(accepter), channelOf(accepter, opener).isConfirmed]).toEqual([0, false]);
+    expect(lostAt(accepter)).toBeLessThan(3_000n);
+  });
+
   it('leaves nothing on the disk of a node that has added nothing', async () => {
     const pair = await dualPair('voided');
     const { mesh, opener, accepter } = pair;
@@ -102,6 +135,19 @@ describe('a peer that stalls a dual funding', { timeout: 120_000 }, () => {
     await quiet(mesh);
     for (let blocks = 0; blocks < 4; blocks++) await mine(mesh);
     expect([isClosed(accepter, opener), accepter.node.channels.known().length]).toEqual([true, 0]);
+  });
+
+  it('does not get the fee reserve as a stranger', async () => {
+    const pair = await dualPair('reserve', 400_000n, 'any');
+    const { mesh, accepter } = pair;
+    await openDual(pair, 100_000n, { pushMsat: 1_000n });
+    await mesh.mine(3);
+    await usable(mesh);
+    accepter.node.wallet.reserveCoins(accepter.node.wallet.listUnspent().slice(1), 'all but one');
+    await openDual(pair, 500_000n);
+    const { neededSat, availableSat } = accepter.node.wallet.feeReserve();
+    expect(neededSat).toBeGreaterThan(0n);
+    expect(availableSat).toBeGreaterThanOrEqual(neededSat);
   });
 
   it('cannot merge two fundings, which may pay their change to the same address', async () => {
