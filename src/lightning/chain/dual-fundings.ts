@@ -32,12 +32,11 @@ export const STALLED_BLOCKS = 144;
 /** The replacement of a funding must pay the peer's part of its fee as well. This node pays at most so much for that. */
 const MAX_OUTBIDDING_PPM = 10_000n;
 
-/** The peer has so long for each of these states of the region `funding`. */
-const PATIENCE_MS = {
-  negotiating: 60_000,
-  'signing.awaitingCommitment': SIGNING_MINUTES * 60_000,
-  'signing.awaitingSignatures': SIGNING_MINUTES * 60_000,
-} as const;
+/** The peer has so long for each of these groups of states of the region `funding`. */
+const PHASES = [
+  { states: ['negotiating'], patienceMs: 60_000 },
+  { states: ['signing.awaitingCommitment', 'signing.awaitingSignatures'], patienceMs: SIGNING_MINUTES * 60_000 },
+] as const;
 
 export interface DualFundingsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
@@ -56,8 +55,8 @@ export interface DualFundingsOptions {
  */
 export class DualFundings {
   readonly #options: DualFundingsOptions;
-  /** Each channel that has not settled on its funding is in this one of the timed states, or in none. */
-  readonly #states = new Map<number, string | undefined>();
+  /** Each channel that has not settled on its funding is in this one of the timed phases, or in none. */
+  readonly #phases = new Map<number, (typeof PHASES)[number] | undefined>();
 
   constructor(options: DualFundingsOptions) {
     this.#options = options;
@@ -75,15 +74,15 @@ export class DualFundings {
     const { tasks, wallet, submit } = this.#options;
     const isOpening = isOpeningTogether(data) && !channel.isEnded;
     // The opener and the accepter limit the time until the channel is stored.
-    if (isOpening ? lifecycle === 'opening' : !this.#states.has(index)) return;
+    if (isOpening ? lifecycle === 'opening' : !this.#phases.has(index)) return;
     if (!holdsCoins(channel)) wallet.release(spliceReference(index));
-    const timed = isOpening ? Object.entries(PATIENCE_MS) : [];
-    const [state, patienceMs = 0] = timed.find(([each]) => matchesState(each, value.funding ?? 'single')) ?? [];
+    const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
+    const phase = PHASES.find(({ states }) => states.some(isIn));
     const abort = (): void => submit(index, { type: 'abortSplice', reason: 'the peer did not go on in time' });
-    if (state === undefined) tasks.cancel(`${index}`);
-    else if (state !== this.#states.get(index)) tasks.after(patienceMs, abort, `${index}`);
-    if (isOpening) this.#states.set(index, state);
-    else this.#states.delete(index);
+    if (phase === undefined) tasks.cancel(`${index}`);
+    else if (phase !== this.#phases.get(index)) tasks.after(phase.patienceMs, abort, `${index}`);
+    if (isOpening) this.#phases.set(index, phase);
+    else this.#phases.delete(index);
   }
 
   /** Must be called when all blocks up to `height` are processed. */
