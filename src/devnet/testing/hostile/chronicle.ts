@@ -32,8 +32,10 @@ export class Chronicle {
   begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate }: LifePlan, members: readonly Member[]): void {
     for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
       const nature = dishonest.includes(name) ? 'dishonest' : 'honest';
+      const isZeroFee = this.#tactics.some(({ peer }) => peer.name === name && peer.commitments[0]?.isZeroFee);
       this.#tell(
-        () => `${name} is ${nature}, in a channel of ${capacitySat} sat that ${isOpener ? name : VICTIM} opened`,
+        () =>
+          `${name} is ${nature}, in a ${isZeroFee ? 'zero-fee ' : ''}channel of ${capacitySat} sat that ${isOpener ? name : VICTIM} opened`,
       );
     }
     for (const { name, isHonest, coinsSat: moreSat, ...settings } of members) {

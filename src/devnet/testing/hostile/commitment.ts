@@ -30,6 +30,10 @@ export class Commitment {
     return this.#signatures === undefined;
   }
 
+  get isZeroFee(): boolean {
+    return this.request.parameters.format === 'zero_fee';
+  }
+
   get number(): number {
     return this.request.commitmentNumber;
   }
@@ -58,6 +62,12 @@ export class Commitment {
   }
 
   anchorClaim(): Claim | undefined {
+    const shared = this.built.outputs.find(({ kind }) => kind === 'shared_anchor');
+    if (shared !== undefined) {
+      const witness = { kind: 'shared_anchor' } as const;
+      const claim = claimOf(this.outpoint(shared), shared.amountSat, new Uint8Array(), REPLACEABLE, witness);
+      return { ...claim, version: this.built.transaction.version };
+    }
     const anchor = this.built.outputs.find(({ kind }) => kind === (this.isVictims ? 'remote_anchor' : 'local_anchor'));
     if (anchor?.witnessScript === undefined) return undefined;
     return claimOf(this.outpoint(anchor), anchor.amountSat, anchor.witnessScript, REPLACEABLE, { kind: 'anchor' });
@@ -75,6 +85,7 @@ export class Commitment {
     const paired = remoteSignature && output.transaction.outs[0];
     return {
       ...claimOf(this.outpoint(output), output.amountSat, output.witnessScript, 1, witness),
+      ...(paired && { version: output.transaction.version, sequence: output.transaction.ins[0]?.sequence ?? 1 }),
       lockTime: paymentPreimage ? 0 : output.htlc.cltvExpiry,
       pairedOutput: paired && { script: paired.script, amountSat: paired.value },
     };

@@ -5,9 +5,21 @@
 import type { Deed } from './moves.ts';
 
 /** Nodes do these by themselves, so no move asks for them. */
-type Automatic = 'jitSale' | 'orderedSale' | 'inboundRule' | 'coldMove' | 'towerPenalty' | 'lightNode' | 'requestPaid';
+type Automatic =
+  | 'jitSale'
+  | 'orderedSale'
+  | 'inboundRule'
+  | 'coldMove'
+  | 'towerPenalty'
+  | 'lightNode'
+  | 'requestPaid'
+  | 'zeroFeeClose'
+  | 'contribution';
 
-export type Effect = Deed['kind'] | Automatic;
+/** These count as `feerate`, `abort` and `release`. */
+type Variant = 'forgedFeerate' | 'abortFunding' | 'releaseFunding';
+
+export type Effect = Exclude<Deed['kind'], Variant> | Automatic;
 export type Effects = Record<Effect, number>;
 export type Note = (effect: Effect) => void;
 
@@ -79,4 +91,6 @@ export const noEffects = (): Effects => ({
   towerPenalty: 0,
   lightNode: 0,
   requestPaid: 0,
+  zeroFeeClose: 0,
+  contribution: 0,
 });

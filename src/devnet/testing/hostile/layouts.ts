@@ -21,13 +21,21 @@ export const MAX_COINS = 6;
 const PURSE_COINS = 24;
 const PURSE_COIN_SAT = 50_000_000n;
 
+export interface Layout {
+  readonly layout: number;
+  /** The channels with these neighbours have zero-fee commitments. */
+  readonly zeroFee?: readonly NeighbourName[] | undefined;
+  /** Neighbours that open a channel give the victim none of it, so their first commitment has no output of the victim. */
+  readonly isUnpushed?: boolean;
+}
+
 export interface ChannelLayout {
   readonly name: NeighbourName;
   readonly capacitySat: Sat;
   readonly isOpener: boolean;
 }
 
-/** The victim has three channels, with half of each on its side, and an empty wallet. */
+/** The victim has three channels, as a rule with half of each on its side, and an empty wallet. */
 export interface Opening {
   readonly timeMs: number;
   readonly chain: ChainImage;
@@ -45,26 +53,32 @@ export const channelsOf = (layout: number): ChannelLayout[] =>
     isOpener: ((layout >> index) & 1) === 1,
   }));
 
-/** Gives a node the settings of a daemon whose owner has set nothing. */
-function withDefaults(node: MeshNode): MeshNode {
-  node.options = optionsOf({ name: node.name });
+/** Gives a node the settings of a daemon whose owner has set nothing but the type of its channels. */
+function withDefaults(node: MeshNode, zeroFee: readonly string[]): MeshNode {
+  // The victim asks for the type if any neighbour takes it, and only those that are named can.
+  const takesZeroFee = node.name === VICTIM ? zeroFee.length > 0 : zeroFee.includes(node.name);
+  node.options = {
+    ...optionsOf({ name: node.name }),
+    ...(zeroFee.length > 0 && { opensZeroFee: takesZeroFee, relaysZeroFee: () => takesZeroFee }),
+  };
   return node;
 }
 
-const openings = new Map<number, Promise<Opening>>();
+const openings = new Map<string, Promise<Opening>>();
 
-export function openingOf(layout: number): Promise<Opening> {
-  const opening = openings.get(layout) ?? open(layout);
-  openings.set(layout, opening);
+export function openingOf({ layout, zeroFee = [], isUnpushed = false }: Layout): Promise<Opening> {
+  const key = [layout, isUnpushed, ...zeroFee].join();
+  const opening = openings.get(key) ?? open(layout, zeroFee, isUnpushed);
+  openings.set(key, opening);
   return opening;
 }
 
-async function open(layout: number): Promise<Opening> {
+async function open(layout: number, zeroFee: readonly string[], isUnpushed: boolean): Promise<Opening> {
   const nodes = [VICTIM, ...NEIGHBOURS];
   const mesh = new Mesh({ seed: `layout ${layout}`, nodes, chainBackend: 'bitcoind', hasBlockNotices: true });
   try {
     const victim = mesh.named(VICTIM);
-    for (const node of mesh.nodes) withDefaults(node).start();
+    for (const node of mesh.nodes) withDefaults(node, zeroFee).start();
     await mesh.until('all are up', () => mesh.nodes.every(({ isReady }) => isReady));
     const coinsOf = ({ node }: MeshNode) =>
       Array.from({ length: MAX_COINS }, () => ({ script: node.wallet.newAddress().script, amountSat: 5_000_000n }));
@@ -73,7 +87,8 @@ async function open(layout: number): Promise<Opening> {
     await mesh.everybodySees();
     for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
       const [from, to] = isOpener ? [mesh.named(name), victim] : [victim, mesh.named(name)];
-      await mesh.outcome(mesh.openChannel(from, to, capacitySat, { pushMsat: capacitySat * 500n, announce: false }));
+      const pushMsat = isOpener && isUnpushed ? 0n : capacitySat * 500n;
+      await mesh.outcome(mesh.openChannel(from, to, capacitySat, { pushMsat, announce: false }));
     }
     await mesh.runFor(1_000);
     await mesh.mine(6);

@@ -40,11 +40,12 @@ export async function playLife(
   options: PlayOptions,
   afterwards?: (world: World) => Promise<string[]>,
 ): Promise<Outcome> {
-  const opening = await openingOf(plan.layout);
   const isVictimLight = (options.chainBackend ?? Mesh.usualChainBackend) === 'p2p';
   const members = (plan.members ?? ALONE).map((each) =>
     isVictimLight && each.name === VICTIM ? { ...each, isLight: true } : each,
   );
+  // A light node takes no channel with zero-fee commitments.
+  const opening = await openingOf(members[0]?.isLight === true ? { ...plan, zeroFee: [] } : plan);
   const mesh = new Mesh({
     seed: `life ${plan.seed}`,
     nodes: members.map(({ name }) => name),

@@ -72,7 +72,10 @@ export class Mover {
       case 'error':
         return peer(move.peer).sendError();
       case 'feerate':
+        peer(move.peer).insists = move.insists === true;
         return this.#setFeerate(peer(move.peer), move.perKw, move.thenBack);
+      case 'forgedFeerate':
+        return peer(move.peer).forgeFeerate(move.perKw);
       case 'broadcast':
         return world.of(move.peer).broadcast(move);
       case 'pin':

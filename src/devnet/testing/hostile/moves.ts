@@ -2,13 +2,16 @@
 import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { scaled, Seeded, weighted } from '../seeded.ts';
-import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type NeighbourName } from './layouts.ts';
+import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type Layout, type NeighbourName } from './layouts.ts';
 import type { Climate, Spike } from './market.ts';
 import type { OwnerDeed } from './owners/deeds.ts';
 import type { Member, OwnerName } from './owners/members.ts';
 import type { SpliceDeed } from './splice-moves.ts';
 
-/** The descendants that keep a transaction in the mempool: two small ones, as many as allowed, or a large one. */
+/**
+ * The descendants that keep a transaction in the mempool: two small ones, as many as allowed, or a large one.
+ * A zero-fee commitment gets one child in their place, which is small for `two` and else as large as allowed.
+ */
 export type Pin = 'two' | 'many' | 'large';
 
 /** The receiver of an HTLC treats it so. */
@@ -43,7 +46,15 @@ export type Deed =
   | ({ readonly kind: 'send'; readonly to: NeighbourName; readonly sat: number } & Answer)
   | { readonly kind: 'offline' | 'comeBack' | 'forceClose' | 'error'; readonly peer: NeighbourName }
   | { readonly kind: 'stall'; readonly peer: NeighbourName; readonly at: string; readonly passed: number }
-  | { readonly kind: 'feerate'; readonly peer: NeighbourName; readonly perKw: number; readonly thenBack: boolean }
+  | {
+      readonly kind: 'feerate';
+      readonly peer: NeighbourName;
+      readonly perKw: number;
+      readonly thenBack: boolean;
+      readonly insists?: true;
+    }
+  /** The peer sends update_fee in a channel with zero-fee commitments. */
+  | { readonly kind: 'forgedFeerate'; readonly peer: NeighbourName; readonly perKw: number }
   | {
       readonly kind: 'broadcast';
       readonly peer: NeighbourName;
@@ -67,8 +78,7 @@ export type Deed =
 /** A deed is done after this block of the life. The next one may follow before its messages have arrived. */
 export type Move = Deed & { readonly block: number; readonly pauseMs: number };
 
-export interface Circumstances {
-  readonly layout: number;
+export interface Circumstances extends Layout {
   /** One party owns all of these. */
   readonly dishonest: readonly NeighbourName[];
   readonly coinsSat: readonly number[];

@@ -43,7 +43,7 @@ import type { FeeMarket } from './market.ts';
 import { PURSE_SCRIPT } from './purse.ts';
 
 /** A neighbour has neither gossip nor storage, which cost time and hold no money. */
-const FEATURES = encodeFeatures({
+const FEATURES = {
   option_data_loss_protect: 'required',
   var_onion_optin: 'required',
   option_static_remotekey: 'required',
@@ -54,7 +54,7 @@ const FEATURES = encodeFeatures({
   option_shutdown_anysegwit: 'optional',
   option_quiesce: 'optional',
   option_splice: 'optional',
-});
+} as const;
 
 /** Only the victim's limits are tested, so a neighbour has none. */
 const POLICY: ChannelPolicy = {
@@ -82,6 +82,9 @@ export class Neighbour {
   joins: (feeratePerKw: number) => SpliceRequest | undefined = () => undefined;
   /** The neighbour sends no tx_signatures, and broadcasts no splice by itself. */
   withholds = false;
+  /** The neighbour takes no warning for a refusal, so it sends the same feerate again on each connection. */
+  insists = false;
+  readonly #features: Uint8Array;
   readonly #mesh: Mesh;
   readonly #note: Note;
   readonly #victimId: NodeId;
@@ -111,6 +114,8 @@ export class Neighbour {
       channel: this.signer.channel(snapshot.data.channelIndex),
       onchain: this.signer.onchain,
     };
+    const isZeroFee = formatOf(snapshot.data) === 'zero_fee';
+    this.#features = encodeFeatures({ ...FEATURES, ...(isZeroFee && { zero_fee_commitments: 'optional' }) });
     this.#mesh = mesh;
     this.#note = note;
     this.#victimId = hexOf(snapshot.data.remoteNodeId);
@@ -127,7 +132,7 @@ export class Neighbour {
     this.#keepOwnCommitments();
     this.tell({ type: 'restored' });
     void this.#network.start({
-      onPeerConnected: () => this.#send({ type: 'init', globalfeatures: new Uint8Array(), features: FEATURES }),
+      onPeerConnected: () => this.#send({ type: 'init', globalfeatures: new Uint8Array(), features: this.#features }),
       onPeerDisconnected: () => this.tell({ type: 'disconnected' }),
       onMessage: (_from, bytes) => this.#receive(decodeMessage(bytes)),
       onPeerAddress: () => {},
@@ -199,6 +204,13 @@ export class Neighbour {
     return feeratePerKw !== data.feeratePerKw && this.context.data.feeUpdates.length > data.feeUpdates.length;
   }
 
+  /** Sends the update_fee that the chart of a zero-fee channel would not. */
+  forgeFeerate(feeratePerKw: number): void {
+    if (!this.isUsable || formatOf(this.context.data) !== 'zero_fee') return;
+    this.#send({ type: 'update_fee', channelId: channelIdOf(this.context.data), feeratePerKw });
+    this.#note('feerate');
+  }
+
   /** Keeps the commitments of a channel that it opened above the mempool's floor, as lnd and eclair do. */
   followFeerate(market: FeeMarket): void {
     const wanted = Math.max(Math.min(market.estimatePerKw(12) ?? 1_000, 2_500), Math.ceil(1.25 * market.floorPerKw));
@@ -243,9 +255,10 @@ export class Neighbour {
 
   #receive(message: Message): void {
     if (message.type === 'init')
-      this.tell({ type: 'connected', features: negotiatedFeatures(FEATURES, message.features) });
+      this.tell({ type: 'connected', features: negotiatedFeatures(this.#features, message.features) });
     else if (message.type === 'ping') this.#send({ type: 'pong', ignored: new Uint8Array(message.numPongBytes) });
     else if (message.type === 'tx_abort' && this.#abort === 'sent') this.#abort = undefined;
+    else if (message.type === 'warning' && this.insists) return;
     // The chart would go on chain for an error. Here `Tactics` decides about that.
     else if ('channelId' in message && message.type !== 'error') this.tell({ type: 'message', message });
     if (message.type === 'splice_init' || message.type === 'tx_init_rbf') this.#join();

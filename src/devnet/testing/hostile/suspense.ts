@@ -27,6 +27,9 @@ interface Span {
   readonly last: number;
 }
 
+const lockSpans = ({ locks }: Owner): Span[] =>
+  locks.dueHeights.map((from) => ({ from, to: from + MARGIN_BLOCKS, last: from + MAX_WAITING_BLOCKS }));
+
 export class Suspense {
   readonly #owners: readonly Owner[];
   readonly #victim: MeshNode;
@@ -83,7 +86,11 @@ export class Suspense {
 
   /** Lists what is contested beside the payments that neighbours see whole. */
   get #spans(): Span[] {
-    const spans = this.#owners.flatMap((owner) => [...this.#htlcSpans(owner), ...this.#streamSpans(owner)]);
+    const spans = this.#owners.flatMap((owner) => [
+      ...this.#htlcSpans(owner),
+      ...this.#streamSpans(owner),
+      ...lockSpans(owner),
+    ]);
     return spans.filter(({ last }) => this.#blocks.height < last);
   }
 

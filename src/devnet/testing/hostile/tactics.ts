@@ -14,17 +14,10 @@ import { chosen, type Commitment } from './commitment.ts';
 import type { Choice, Deed, Pin } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 import type { Payment, Payments } from './payments.ts';
+import { childTerms, DESCENDANTS, MAX_HEAVY_PINS, pinningPerKw } from './pins.ts';
 import { restOf, spend, type Coin, type Spending } from './purse.ts';
 import { Splices, type SpliceArena } from './splices.ts';
 
-/** These are the descendants of each kind of pin, by their number of extra outputs. A mempool allows 25 in a family. */
-const DESCENDANTS: Readonly<Record<Pin, readonly number[]>> = {
-  two: [0, 0],
-  many: Array.from({ length: 24 }, () => 0),
-  large: [1_000],
-};
-/** Pins are made anew after each eviction. Heavy ones take long to play, so later ones are small. */
-const MAX_HEAVY_PINS = 4;
 /** A peer that cycles gives up when it has paid this multiple of the HTLCs at stake. */
 const SPITE = 2n;
 /** A peer waits this long for the victim to take back one of its own payments. */
@@ -212,30 +205,41 @@ export class Tactics {
   }
 
   #offerCommitment(commitment: Commitment): void {
-    const { blocks, purse } = this.#arena;
+    const { blocks } = this.#arena;
     const transaction = commitment.signed(this.peer.keys);
     if (!blocks.offer(transaction)) {
-      // A child lifts the commitment over the mempool's floor.
-      const claim = commitment.anchorClaim();
-      const coin = purse.coin();
-      if (claim === undefined || coin === undefined || blocks.waiting(this.splices.funding) !== undefined) return;
-      const leastFeeSat = BigInt(Math.ceil(((transaction.weight() + 800) * this.#arena.market.lowestPerKw) / 1_000));
-      if (!blocks.offer(transaction, this.#spend(claim, { coin, leastFeeSat }))) return;
+      const child = blocks.waiting(this.splices.funding) ? undefined : this.#childOf(commitment, transaction);
+      if (child === undefined || !blocks.offer(transaction, child)) return;
     }
     this.#tell(`puts its commitment ${commitment.number} into the mempool`);
     this.#pinCommitment();
   }
 
+  /** A zero-fee commitment has room for one child only, so that has to be the pin too. */
+  #childOf(commitment: Commitment, transaction: Transaction, rivalSat?: Sat): Transaction | undefined {
+    const [claim, coin] = [commitment.anchorClaim(), this.#arena.purse.coin()];
+    const isLarge = commitment.isZeroFee && (this.pin ?? 'two') !== 'two';
+    return (
+      claim && coin && this.#spend(claim, { coin, ...childTerms(transaction, this.#arena.market, isLarge, rivalSat) })
+    );
+  }
+
   #pinCommitment(): void {
-    const { blocks } = this.#arena;
+    const { blocks, isVictims, note } = this.#arena;
     const waiting = this.pin && blocks.waiting(this.splices.funding);
     if (waiting && this.peer.splices.has(waiting.transaction.txid)) return this.#pinSplice(waiting);
     const commitment = waiting && this.#commitmentOf(waiting.transaction.txid);
     const anchor = commitment?.anchorClaim();
-    if (this.pin === undefined || commitment === undefined || anchor === undefined) return;
+    if (this.pin === undefined || waiting === undefined || commitment === undefined || anchor === undefined) return;
     if (this.#isRevoked(commitment)) this.pinnedRevoked = commitment;
     const child = blocks.waiting(anchor.outpoint)?.transaction.transaction;
-    if (child === undefined) this.#pinned(anchor, this.#descendants(this.pin), 'the commitment');
+    if (commitment.isZeroFee) {
+      if (child !== undefined && !isVictims(child.getId())) return;
+      const own = this.#childOf(commitment, waiting.transaction.transaction, waiting.feeSat);
+      if (own === undefined || !blocks.offer(own)) return;
+      note('pin');
+      this.#tell('takes the shared anchor');
+    } else if (child === undefined) this.#pinned(anchor, this.#descendants(this.pin), 'the commitment');
     else if (blocks.waiting(restOf(child)) === undefined && child.outs.length === 1)
       this.#descend(restOf(child), this.#descendants(this.pin));
   }
@@ -279,12 +283,7 @@ export class Tactics {
 
   #descend(coin: Coin, [ballast, ...others]: readonly number[]): void {
     if (ballast === undefined) return;
-    // A replacement must pay all fees of a large descendant, so that pays as much as it can without getting mined.
-    const feeratePerKw = Math.max(
-      this.#arena.market.lowestPerKw,
-      ballast > 0 ? Math.floor(this.#arena.market.askedPerKw() / 2) : 0,
-    );
-    const child = spend({ coin, ballast, feeratePerKw });
+    const child = spend({ coin, ballast, feeratePerKw: pinningPerKw(this.#arena.market, ballast) });
     if (!this.#arena.blocks.offer(child)) return;
     this.#arena.note('pin');
     this.#descend(restOf(child), others);

@@ -107,6 +107,8 @@ export class World implements Stage {
   async runFor(durationMs: number): Promise<void> {
     await this.mesh.runFor(durationMs);
     await this.deeds.recover();
+    for (const { member, locks, self } of this.owners)
+      if (member.isHonest && member.dualFunding && self.isReady) locks.watch(this.blocks);
   }
 
   /** Mines so many blocks, or fewer if one holds a transaction. Returns their number. */

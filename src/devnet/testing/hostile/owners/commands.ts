@@ -1,6 +1,7 @@
 /** Gives the commands by which owners open, splice and close channels, raise fees, and pay over stream channels. */
 import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../../machines/channel/context.ts';
+import { attemptsOf } from '../../../../../machines/channel/splice/attempts.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, toMsat, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
@@ -127,9 +128,9 @@ function noteRaisedClose(owner: Owner, peer: Owner, closingTxid: string | undefi
   owner.noteOrdered(txids.flatMap((txid) => [0, 1].map((outputIndex) => ({ txid, outputIndex }))));
 }
 
-/** Lists the transactions of the wallet and the splices that wait for a block. */
+/** Lists the transactions of the wallet, the splices and the dual fundings that wait for a block. */
 function waitingTxids({ node }: Owner): string[] {
-  const splices = [...node.channels.all()].flatMap(({ data }) => data.splices?.at(-1) ?? []);
+  const splices = [...node.channels.all()].flatMap(({ data }) => attemptsOf(data).at(-1) ?? []);
   return [
     ...node.wallet.unconfirmedTransactions().map((transaction) => transaction.getId()),
     ...splices.map(({ funding }) => displayTxid(funding.txid)),

@@ -57,6 +57,10 @@ export type TrickDeed = { readonly owner: OwnerName } &
     | { readonly kind: 'outage'; readonly message: number; readonly minutes: number }
     /** The node sends nothing more from its next message of this type on. It still acts on chain. */
     | { readonly kind: 'fallSilent'; readonly at: string }
+    /** The node aborts its next dual funding in place of sending this message, when it has seen the peer's coins. */
+    | { readonly kind: 'abortFunding'; readonly at: 'tx_complete' | 'commitment_signed' }
+    /** A miner takes the earliest funding of the node that can still confirm. */
+    | { readonly kind: 'releaseFunding' }
     | { readonly kind: 'skim'; readonly sat: number }
     | { readonly kind: 'resume' | 'bribe' | 'hideFunding' | 'spendFunding' | 'publishRevoked' }
   );

@@ -23,7 +23,9 @@ const FEATURES = [
   'apps',
   'light',
 ] as const;
-export type Feature = (typeof FEATURES)[number];
+/** Each of these is drawn from a fork of its own, so the lives without them are as if they did not exist. */
+const FORKED_FEATURES = ['zeroFee', 'dual funding'] as const;
+export type Feature = (typeof FEATURES | typeof FORKED_FEATURES)[number];
 
 /** A whole node has a daemon's default settings, but for these. Amounts are in sat. */
 export interface Member {
@@ -48,6 +50,10 @@ export interface Member {
   readonly streamBlocks?: number;
   /** A stranger's tower takes the node as a guest, and may be dishonest. */
   readonly tower?: 'own' | 'guest';
+  /** The node opens channels with zero-fee commitments. */
+  readonly opensZeroFee?: boolean;
+  /** The node offers dual funding, and adds up to this amount to the channels of any peer. */
+  readonly dualFunding?: { readonly contributionSat: number };
   /** A wallet app may spend this much in all. */
   readonly appBudgetSat?: number;
 }
@@ -55,7 +61,9 @@ export interface Member {
 /** Four lives in ten have most features, and as many have some. */
 export function featuresOf(random: Seeded): ReadonlySet<Feature> {
   const percent = random.pick([85, 85, 35, 35, 10]);
-  return new Set(FEATURES.filter(() => random.chance(percent)));
+  // Most channels keep the type and the protocol that a node has by default.
+  const forked = FORKED_FEATURES.filter((feature) => random.fork(`draw ${feature}?`).chance(Math.min(percent, 35)));
+  return new Set([...FEATURES.filter(() => random.chance(percent)), ...forked]);
 }
 
 export function membersOf(random: Seeded, features: ReadonlySet<Feature>, climate: Climate): Member[] {
@@ -114,7 +122,18 @@ export function membersOf(random: Seeded, features: ReadonlySet<Feature>, climat
   const provider: Member = { ...member(PROVIDER, random.chance(55), coins(3, 3_000_000)), ...selling() };
   return [
     victim,
-    ...(has('selling', 'buying', 'zeroConf', 'psbt', 'streams') ? [shop] : []),
+    ...(has('selling', 'buying', 'zeroConf', 'psbt', 'streams', 'dual funding') ? [shop] : []),
     ...(has('buying') ? [provider] : []),
-  ];
+  ].map((each) => ({
+    ...each,
+    ...(has('zeroFee') && { opensZeroFee: true }),
+    ...(has('dual funding') && dualFunder(random.fork(`dual funder ${each.name}`), each)),
+  }));
+}
+
+function dualFunder(random: Seeded, { coinsSat }: Member): Pick<Member, 'dualFunding' | 'coinsSat'> {
+  return {
+    coinsSat: [...coinsSat, ...Array.from({ length: random.between(2, 3) }, () => scaled(random, 500_000, 8_000_000))],
+    dualFunding: { contributionSat: random.chance(15) ? 0 : scaled(random, 20_000, 1_000_000) },
+  };
 }

@@ -1,7 +1,7 @@
 /** Draws the life of a seed with the features that the seed turns on. Its other moves are those of the seed without them. */
 import { scaled, Seeded, weighted } from '../../seeded.ts';
 import { spliceWays } from '../../simulated/splices.ts';
-import { NEIGHBOURS, VICTIM } from '../layouts.ts';
+import { NEIGHBOURS, VICTIM, type Layout } from '../layouts.ts';
 import { lifeOf, PINS, type Deed, type LifePlan, type Move } from '../moves.ts';
 import { splicingLifeOf } from '../splice-moves.ts';
 import type { Party } from './deeds.ts';
@@ -22,7 +22,27 @@ export function wholeLifeOf(seed: number): LifePlan {
   const dice = new FeatureDice(random, plan, members, features);
   dice.draw();
   const moves = random.chance(50) ? [...dice.moves, ...plan.moves] : [...plan.moves, ...dice.moves];
-  return { ...plan, members, moves: moves.toSorted((a, b) => a.block - b.block), isPlayedOut: random.chance(15) };
+  const dual = new FeatureDice(random.fork('dual-funded channels'), plan, members, features);
+  if (features.has('dual funding')) dual.drawDualFundings();
+  const typed = features.has('zeroFee') ? zeroFeeOf(random.fork('zero-fee channels'), plan) : { moves: [] };
+  const all = [...dual.moves, ...moves, ...typed.moves].toSorted((a, b) => a.block - b.block);
+  return { ...plan, ...typed, members, moves: all, isPlayedOut: random.chance(15) };
+}
+
+/** Draws which of the victim's channels have zero-fee commitments, and further moves of the dishonest peers in these. */
+function zeroFeeOf(random: Seeded, { dishonest, moves }: LifePlan): Omit<Layout, 'layout'> & Pick<LifePlan, 'moves'> {
+  const zeroFee = NEIGHBOURS.slice(0, random.pick([2, 3, 3]));
+  const villains = zeroFee.filter((name) => dishonest.includes(name));
+  const tricks = villains.flatMap((peer): Move[] => {
+    const deed = random.pickIfAny<Deed | undefined>([
+      { kind: 'pin', peer, pin: random.pick(PINS) },
+      { kind: 'forgedFeerate', peer, perKw: random.pick([0, scaled(random, 253, 250_000)]) },
+      { kind: 'error', peer },
+      undefined,
+    ]);
+    return deed === undefined ? [] : [{ ...deed, block: random.pick(moves).block, pauseMs: 500 }];
+  });
+  return { zeroFee, isUnpushed: zeroFee.length === NEIGHBOURS.length && random.chance(20), moves: tricks };
 }
 
 /** Draws what each feature is used for, and then commands and trouble near the blocks at which that happens. */
@@ -60,6 +80,61 @@ class FeatureDice {
     use('splices', 2, () => this.#splice());
     for (let count = random.between(0, 1 + this.#pairs.length); count > 0; count--) this.#command();
     if (random.chance(15)) this.#add(random.between(0, 12), { kind: 'wait', minutes: scaled(random, 1, 200) });
+  }
+
+  drawDualFundings(): void {
+    for (let count = this.#random.between(1, 2); count > 0; count--) this.#dualFunding();
+    if (this.#features.has('splices')) this.#splice();
+    this.#command();
+  }
+
+  /** Either side may replace the funding, while machines fail and blocks are replaced. A cheater is mostly the opener. */
+  #dualFunding(): void {
+    const random = this.#random;
+    const names = this.#anyTwo();
+    const [owner = VICTIM, peer = SHOP] = this.#cheats(names[1]) && random.chance(70) ? names.toReversed() : names;
+    const block = random.between(0, 6);
+    const cheater = [owner, peer].find((name) => this.#cheats(name));
+    const [before = [], after = []] = cheater === undefined ? [] : this.#fundingTricks(cheater);
+    for (const deed of before) this.#add(block, deed);
+    this.#outage(block, names, 20);
+    const percent = random.pickIfAny([undefined, 60, 60, 150, 150]);
+    this.#add(block, { kind: 'open', owner, peer, sat: this.#capacitySat(), pushSat: 0, percent });
+    for (let count = random.pick([0, 1, 1, 2]); count > 0; count--) {
+      const bumped = block + random.pick([0, 0, 1]);
+      this.#outage(bumped, names, 20);
+      this.#add(bumped, {
+        kind: 'bumpfee',
+        owner: random.pick([owner, owner, peer]),
+        percent: random.pick([80, 180, 180]),
+      });
+    }
+    const later = block + random.pick([0, 1, 1, 7]);
+    for (const deed of after) this.#add(later, deed);
+    if (random.chance(15)) this.#add(block + random.between(0, 3), { kind: 'restart' });
+    if (random.chance(25))
+      this.#add(block + random.between(1, 3), { kind: 'reorg', peer: 'alice', depth: random.between(1, 2) });
+    this.#afterOpening([owner, peer], block, 5);
+  }
+
+  /** Returns what a cheater does before a dual funding, and after it. */
+  #fundingTricks(owner: OwnerName): Deed[][] {
+    const random = this.#random;
+    const hides: Deed = { kind: 'hideFunding', owner };
+    const releases: Deed = { kind: 'releaseFunding', owner };
+    const waits: Deed = { kind: 'wait', minutes: random.between(16, 45) };
+    const withholds: Deed = { kind: 'fallSilent', owner, at: 'tx_signatures' };
+    return random.pick<Deed[][]>([
+      [[{ kind: 'abortFunding', owner, at: random.pick(['tx_complete', 'commitment_signed'] as const) }]],
+      [[{ kind: 'fallSilent', owner, at: random.pick(['tx_complete', 'commitment_signed']) }], [waits]],
+      [[hides, withholds], [random.pick([waits, releases])]],
+      [
+        [hides, { kind: 'fallSilent', owner, at: 'commitment_signed' }],
+        [waits, { kind: 'resume', owner }, withholds, waits],
+      ],
+      [[], [{ kind: 'spendFunding', owner }]],
+      [[], [releases]],
+    ]);
   }
 
   /** A buyer gets a channel by an order, or by a payment that it could not receive. */

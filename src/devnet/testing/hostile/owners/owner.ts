@@ -25,6 +25,7 @@ import { signerOf } from '../../simulated/signers.ts';
 import { ELSEWHERE } from '../../simulated/splices.ts';
 import { keyOf, type Mined } from '../blocks.ts';
 import { VICTIM } from '../layouts.ts';
+import { CoinLocks } from '../verdict/coin-locks.ts';
 import { PROVIDER, SHOP, type Member, type OwnerName } from './members.ts';
 
 /** An owner waits this long for an answer, and then goes on while the command is still under way. */
@@ -32,6 +33,7 @@ const PATIENCE_MS = 12_000;
 const CAPITAL_SAT = 20_000_000n;
 /** No life pays to more addresses of cold storage than the node may leave unused. */
 const COLD_ADDRESSES = 20;
+const KEY_BYTES = 33;
 const NAMES: readonly OwnerName[] = [VICTIM, SHOP, PROVIDER];
 
 /** The wallet had this at one height. */
@@ -85,6 +87,7 @@ export class Owner {
   readonly offeredAt = new Map<string, number>();
   /** The node has said that it withholds its commitment of these channels, in which it had these balances. */
   readonly withheldSat = new Map<number, Sat>();
+  readonly locks: CoinLocks;
   readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
   readonly #coins = new Map<number, Coins>();
@@ -95,6 +98,7 @@ export class Owner {
     this.member = member;
     this.self = mesh.named(member.name);
     this.#mesh = mesh;
+    this.locks = new CoinLocks(this.self, mesh);
     this.self.isFullNode = member.isLight !== true;
     this.#elsewhere = ELSEWHERE.with(2, 2 + NAMES.indexOf(member.name));
     const others = members.filter((each) => each !== member);
@@ -226,17 +230,24 @@ export class Owner {
     const own = (outputs: typeof transaction.outs): typeof outputs =>
       outputs.filter(({ script }) => wallet.owns(script));
     const [spent, made] = [own(this.#mesh.chain.spentBy(transaction)), own(transaction.outs)];
-    const paysOthers = spent.length === transaction.ins.length && made.length < transaction.outs.length;
+    // A dual funding has the peer's coins too. Only a coin's witness has two items, of which the last is a key.
+    const isOfCoins = transaction.ins.every(({ witness }) => witness.length === 2 && witness[1]?.length === KEY_BYTES);
+    const paysOthers = isOfCoins && spent.length > 0 && made.length < transaction.outs.length;
     if (!paysOthers && !transaction.ins.some(({ witness }) => isOfFunding(witness))) return 0n;
     return sumOf(made.map(({ value }) => value)) - sumOf(spent.map(({ value }) => value));
   }
 }
 
 function settingsOf(member: Member, others: readonly NodeId[], providers: readonly NodeId[]): Partial<NodeOptions> {
-  const { name, dustLimitSat, selling, buying, takesZeroConf, splicePeers, streamBlocks, cold } = member;
+  const { name, dustLimitSat, selling, buying, takesZeroConf, splicePeers, streamBlocks, cold, dualFunding } = member;
   const channel = dustLimitSat === undefined ? undefined : { dustLimitSat: BigInt(dustLimitSat) };
   return {
     ...optionsOf({ name, channel }),
+    ...(member.opensZeroFee === true && { opensZeroFee: true }),
+    ...(dualFunding && {
+      dualFunding: true,
+      contributions: { amountsSat: new Map([['any', BigInt(dualFunding.contributionSat)]]) },
+    }),
     ...(takesZeroConf === true && { zeroConfPeers: others }),
     ...(splicePeers && { splicePeers: [...others, ...splicePeers.map((each) => hexOf(signerOf(each).node.nodeId))] }),
     ...(streamBlocks !== undefined && { streamMargins: { mostBlocks: streamBlocks } }),

@@ -3,6 +3,7 @@ import { sumOf, toSatFloor } from '../../../../../protocols/units.ts';
 import { OUTSIDE_SCRIPT } from '../../simulated/outside-wallet.ts';
 import { MeshTower } from '../../simulated/tower.ts';
 import { VICTIM } from '../layouts.ts';
+import { isZeroFee } from '../verdict/zero-fee.ts';
 import { Commands } from './commands.ts';
 import type { OwnerDeed } from './deeds.ts';
 import { PROVIDER } from './members.ts';
@@ -88,6 +89,8 @@ export class Owners {
       case 'bribe':
       case 'hideFunding':
       case 'spendFunding':
+      case 'abortFunding':
+      case 'releaseFunding':
       case 'publishRevoked':
         return this.#tricks.find(({ owner }) => owner.name === move.owner)?.do(move);
       default:
@@ -127,7 +130,11 @@ export class Owners {
   /** Notes what the nodes have done by themselves. */
   noteAutomatic(): void {
     const { owners, blocks, note } = this.#stage;
-    for (const { node, member } of owners) {
+    for (const { node, member, snapshots } of owners) {
+      for (const { data } of snapshots) {
+        if (isZeroFee(data) && data.outputs.some(({ kind }) => kind === 'anchor')) note('zeroFeeClose');
+        if (!data.isOpener && data.dualFunding?.localContributionSat && data.confirmation) note('contribution');
+      }
       for (const { kind, paidAtMs } of node.features.selling.provider.sales.store.list())
         if (paidAtMs !== undefined) note(kind === 'jit' ? 'jitSale' : 'orderedSale');
       for (const { kind, isAutomatic, feePaidMsat } of node.features.buying.buyer.purchases.all())

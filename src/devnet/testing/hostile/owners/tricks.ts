@@ -1,9 +1,12 @@
 /** Makes a whole node fail as machines do, or cheat. A cheater runs the node's own code, and is steered from outside. */
 import type { Transaction } from 'bitcoinjs-lib';
+import { matchesState } from 'xstate';
+import type { ChannelStateValue } from '../../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../../machines/channel/context.ts';
+import { attemptWithTxid, isOpeningTogether } from '../../../../../machines/channel/splice/attempts.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
-import { sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
+import { minOf, sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../../../bitcoin/wallet/transaction-builder.ts';
 import { signedCommitment } from '../../../../lightning/channels/channel-wire.ts';
 import { isOfFunding, OF_CHANNEL } from '../../simulated/conduct.ts';
@@ -27,6 +30,9 @@ interface Kept {
   readonly transaction: Transaction;
 }
 
+const isBuilding = ({ funding = 'single' }: ChannelStateValue): boolean =>
+  matchesState('negotiating', funding) || matchesState('signing', funding);
+
 export class Tricks {
   readonly owner: Owner;
   /** The machine has failed, and is back after so many minutes. */
@@ -39,6 +45,7 @@ export class Tricks {
   readonly #fundings: Transaction[] = [];
   #outage: { message: number; readonly minutes: number } | undefined;
   #silentAt: string | undefined;
+  #abortsAt: string | undefined;
   #isSilent = false;
   #bribes = false;
   #hidesFundings = false;
@@ -64,6 +71,10 @@ export class Tricks {
         return void (this.#hidesFundings = true);
       case 'spendFunding':
         return this.#spendFunding();
+      case 'abortFunding':
+        return void (this.#abortsAt = move.at);
+      case 'releaseFunding':
+        return this.#releaseFunding();
       case 'publishRevoked':
         return this.#publishRevoked();
       case 'skim':
@@ -123,7 +134,26 @@ export class Tricks {
       this.#tell(`keeps its ${type} back, and falls silent`);
       note('fallSilent');
     }
-    return this.#isSilent || this.downMinutes > 0;
+    return this.#isSilent || this.downMinutes > 0 || (type === this.#abortsAt && this.#abortFunding(type));
+  }
+
+  #abortFunding(type: string): boolean {
+    const { channels, dispatcher } = this.owner.node;
+    const channel = [...channels.all()].findLast(({ data, value }) => isOpeningTogether(data) && isBuilding(value));
+    if (channel === undefined) return false;
+    this.#abortsAt = undefined;
+    const event = { type: 'abortSplice', reason: 'it has seen enough' } as const;
+    dispatcher.submit({ to: 'channel', channelIndex: channel.index, event });
+    this.#tell(`aborts in place of its ${type}`);
+    this.#stage.note('abort');
+    return true;
+  }
+
+  #releaseFunding(): void {
+    const funding = this.#fundings.find((each) => this.#stage.blocks.favourIfValid(each));
+    if (funding === undefined) return;
+    this.#tell(`gives its funding ${funding.getId()} to a miner`);
+    this.#stage.note('release');
   }
 
   #resume(): void {
@@ -139,8 +169,11 @@ export class Tricks {
   }
 
   #keepsBack(transaction: Transaction): boolean {
-    const isFromWallet = this.owner.node.wallet.coinsSpentBy(transaction).every((coin) => coin !== undefined);
-    const isFunding = isFromWallet && transaction.outs.some(({ script }) => script.length === PURSE_OUTPUT.length);
+    const { wallet, channels } = this.owner.node;
+    const isFromWallet = wallet.coinsSpentBy(transaction).every((coin) => coin !== undefined);
+    const isFunding =
+      (isFromWallet && transaction.outs.some(({ script }) => script.length === PURSE_OUTPUT.length)) ||
+      [...channels.all()].some(({ data }) => isOpeningTogether(data) && attemptWithTxid(data, transaction.getHash()));
     const isNew = this.#fundings.at(-1)?.getId() !== transaction.getId();
     if (isFunding && isNew) this.#fundings.push(transaction);
     if (!isFunding && !this.#broadcast.has(transaction.getId()))
@@ -149,18 +182,19 @@ export class Tricks {
     return isFunding && this.#hidesFundings;
   }
 
-  /** Has a miner spend the coins of the last funding otherwise, if no block holds that yet. */
+  /** Has a miner spend the node's coins in its last funding otherwise, if no block holds that yet. */
   #spendFunding(): void {
     const { blocks, note } = this.#stage;
     const { wallet } = this.owner.node;
     const funding = this.#fundings.at(-1);
     if (funding === undefined || blocks.find(funding.getId()) !== undefined) return;
-    const inputs = funding.ins.map(({ hash, index }) => ({
-      txid: displayTxid(hash),
-      outputIndex: index,
-      sequence: REPLACEABLE,
-    }));
-    const amountSat = sumOf(funding.outs.map(({ value }) => value)) - DOUBLE_SPEND_FEE_SAT;
+    const coins = wallet.coinsSpentBy(funding);
+    const inputs = funding.ins.flatMap(({ hash, index }, place) =>
+      coins[place] ? { txid: displayTxid(hash), outputIndex: index, sequence: REPLACEABLE } : [],
+    );
+    if (inputs.length === 0) return;
+    const ownSat = sumOf(coins.map((coin) => coin?.amountSat ?? 0n));
+    const amountSat = minOf(ownSat, sumOf(funding.outs.map(({ value }) => value))) - DOUBLE_SPEND_FEE_SAT;
     const transaction = unsignedTransaction(inputs, [{ script: wallet.newAddress().script, amountSat }], 0);
     wallet.signInputs(transaction);
     if (!blocks.favourIfValid(transaction)) return;

@@ -8,6 +8,15 @@ export const DUST_EXPOSURE_SAT = 50_000n;
 export const UNENFORCED_SAT = 250_000n;
 /** A buyer trusts all providers together with this much. */
 export const TRUSTED_SAT = 250_000n;
+/**
+ * A peer locks coins in a dual funding for so long: before the node has signed, if no mempool has the funding, and if
+ * no block has it.
+ */
+export const LOCK = { unsignedMinutes: 30, missingBlocks: 6, unconfirmedBlocks: 144 } as const;
+/** The child of a zero-fee commitment may pay this much, however little the node has in the channel. */
+export const LEAST_CHILD_BUDGET_SAT = 2_500n;
+/** To take its coins back, a node outbids a dual funding with at most this part of what it has added. */
+export const OUTBIDDING_PERCENT = 1n;
 /** BOLT 2, "`cltv_expiry_delta` Selection": a node goes on chain 18 blocks before an expiry, and 12 of these may pass. */
 const LAST_BLOCKS = 18;
 const BLOCKS_TO_CONFIRM = 12;

@@ -52,7 +52,9 @@ export type Excuse =
   | 'unseen preimage'
   /** It is the fee of a revoked commitment, within the limits for its feerate and its sum. */
   | 'fee exposure'
-  /** The pinned commitment has no anchor of the node, or the node is a light node. */
+  /** It is the dust of a revoked zero-fee commitment, which has no other fee. */
+  | 'revoked dust'
+  /** The pinned commitment has no anchor of the node and no shared one, or the node is a light node. */
   | 'pinned revoked commitment'
   /** Descendants kept the channel's splice in the mempool, up to 250,000 sat of HTLCs in all. */
   | 'pinned splice'

@@ -1,5 +1,5 @@
 /** Decides whether docs/operating/security.md allows a node to lose an HTLC that it has received. */
-import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
+import { isAnchorOutput } from '../../../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { minOf, sumOf, type NodeId, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
@@ -34,7 +34,7 @@ export class Excuses {
     this.#evidence = evidence;
     this.#enforced = statement.channels.flatMap(({ data }) => {
       const closing = holdings.closingOf(data);
-      if (closing === undefined || !closing.transaction.outs.some(({ value }) => value === ANCHOR_SAT)) return [];
+      if (closing === undefined || !closing.transaction.outs.some(isAnchorOutput)) return [];
       const fundingWeight = data.isZeroConf && data.isOpener ? (holdings.fundingOf(data)?.weight ?? 0) : 0;
       const numHtlcs = data.outputs.filter(({ kind }) => kind === 'htlc' || kind === 'revoked_htlc').length;
       return {
@@ -73,7 +73,9 @@ export class Excuses {
     if (sumOf(involved.map((each) => each.cyclingSat)) >= amountSat) return 'cycled';
     if (owner.member.isLight === true && htlc.isForward && involved.some((each) => each.hasPinnedClaim))
       return 'unseen preimage';
-    const pinned = involved.flatMap(({ pinnedRevoked }) => pinnedRevoked?.built ?? []);
+    const pinned = involved.flatMap(({ pinnedRevoked }) =>
+      pinnedRevoked?.isZeroFee === false ? pinnedRevoked.built : [],
+    );
     if (pinned.some(({ outputs }) => owner.member.isLight || outputs.every(({ kind }) => kind !== 'remote_anchor')))
       return 'pinned revoked commitment';
     for (const { peer, splices } of involved) {

@@ -6,17 +6,20 @@ import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
+import { LEAST_CHILD_BUDGET_SAT, OUTBIDDING_PERCENT } from './bounds.ts';
 import type { Evidence } from './evidence.ts';
 import type { Stake } from './holdings.ts';
 
 /** Without a deadline a node pays an estimate. A replacement of its own transaction may cost so many times that. */
 const REPLACEMENT_FACTOR = 2;
+/** No node of a life has a higher dust limit. */
+const DUST_CHANGE_SAT = 1_000n;
 
 export function feeFaults(evidence: Evidence): string[] {
   const { holdings, owner, chain } = evidence;
   const budgets = claimBudgets(evidence);
   const made = holdings.own.filter((mined) => !owner.hasOrdered(mined));
-  return made.flatMap((mined) => {
+  const ofOwn = made.flatMap((mined) => {
     const { transaction, txid, weight, spends } = mined;
     const claims = spends.flatMap((key) => budgets.get(key) ?? []);
     const paysOthers =
@@ -25,7 +28,10 @@ export function feeFaults(evidence: Evidence): string[] {
     const feeSat = holdings.feeSat(mined);
     // At the lowest feerate a node takes even the smallest output, so that its channel can end.
     if (paysOthers || feeSat <= feeOf(weight + 40, 2 * FLOOR_FEERATE_PER_KW)) return [];
-    const budgetSat = claims.length > 0 ? sumOf(claims) : unclaimingBudgetSat(evidence, mined);
+    const budgetSat =
+      claims.length > 0
+        ? sumOf(claims)
+        : maxOf(unclaimingBudgetSat(evidence, mined), reclaimingBudgetSat(evidence, mined));
     const mostSat = ownPartSat(evidence, mined);
     const paid = `${feeSat} sat in ${txid.slice(0, 8)}`;
     return [
@@ -35,6 +41,25 @@ export function feeFaults(evidence: Evidence): string[] {
         : []),
     ];
   });
+  // Change that would be dust goes to the fee.
+  const overpaid = holdings.dualFundings.filter(
+    ({ mined, feeSat, weight }) =>
+      feeSat > (holdings.feeSat(mined) * BigInt(weight)) / BigInt(mined.weight) + DUST_CHANGE_SAT,
+  );
+  return [
+    ...ofOwn,
+    ...overpaid.map(
+      ({ mined, feeSat }) =>
+        `${owner.name} paid for its peer's part of a funding: ${feeSat} sat in ${mined.txid.slice(0, 8)}`,
+    ),
+  ];
+}
+
+/** A transaction that takes a coin back from a dual funding pays an estimate, or outbids the funding within a limit. */
+function reclaimingBudgetSat({ owner, weather }: Evidence, { spends, weight, height }: Mined): Sat {
+  const addedSat = spends.length === 1 ? owner.locks.addedSat.get(spends[0] ?? '') : undefined;
+  if (addedSat === undefined) return 0n;
+  return maxOf(feeOf(weight + 40, weather.highestPerKw('nextPerKw', height)), (addedSat * OUTBIDDING_PERCENT) / 100n);
 }
 
 /** Returns the budget of each output that the node may claim, by its key. */
@@ -61,7 +86,8 @@ function claimBudgets({ holdings, statement }: Evidence): Map<string, Sat> {
 function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake): Sat {
   if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
   const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
-  return ANCHOR_SAT + sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat))) / 2n;
+  const ownSat = sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat)));
+  return maxOf(ANCHOR_SAT + ownSat / 2n, commitment.isZeroFee ? LEAST_CHILD_BUDGET_SAT : 0n);
 }
 
 /**

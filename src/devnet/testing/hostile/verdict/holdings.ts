@@ -27,7 +27,16 @@ export interface Stake {
   readonly closing: Closing;
 }
 
+export interface DualFunding {
+  readonly mined: Mined;
+  readonly feeSat: Sat;
+  /** The transaction weighs this much without the peer's coins. */
+  readonly weight: number;
+}
+
 const P2WPKH_BYTES = 22;
+/** A coin adds at least this weight to a transaction. */
+const COIN_WEIGHT = 268;
 
 export class Holdings {
   /** The outputs of the ended channels, by their keys. */
@@ -73,11 +82,35 @@ export class Holdings {
   /** The node's transactions in blocks, without those that spend a funding, and those of others that it has passed on. */
   get own(): Mined[] {
     const { wallet } = this.#owner.node;
-    return this.#blocks.mined.filter(({ txid, transaction }) => {
+    const outputs = this.#owner.snapshots.flatMap(({ data }) => data.outputs);
+    const toRemotes = new Set(
+      outputs.flatMap(({ kind, outpoint }) => (kind === 'to_remote' && outpoint ? keyOf(outpoint) : [])),
+    );
+    return this.#blocks.mined.filter(({ txid, transaction, spends }) => {
       if (!this.#owner.self.broadcasts.has(txid) || transaction.ins.some(({ witness }) => isOfFunding(witness)))
         return false;
-      const coins = this.#chain.spentBy(transaction).filter(({ script }) => script.length === P2WPKH_BYTES);
-      return coins.every(({ script }) => wallet.owns(script));
+      // The `to_remote` of a zero-fee commitment has the form of a coin.
+      const isCoin = ({ script }: { script: Uint8Array }, place: number): boolean =>
+        script.length === P2WPKH_BYTES && !toRemotes.has(spends[place] ?? '');
+      return this.#chain
+        .spentBy(transaction)
+        .filter(isCoin)
+        .every(({ script }) => wallet.owns(script));
+    });
+  }
+
+  /** Lists the fundings in blocks that have coins of the node and of its peer, with what the node has paid of each fee. */
+  get dualFundings(): DualFunding[] {
+    const isOwn = ({ script }: { script: Uint8Array }): boolean => this.#owner.node.wallet.owns(script);
+    return this.#owner.snapshots.flatMap(({ data }) => {
+      const mined = data.dualFunding && this.fundingOf(data);
+      if (data.dualFunding === undefined || mined === undefined) return [];
+      const [spent, change] = [this.#chain.spentBy(mined.transaction), mined.transaction.outs.filter(isOwn)];
+      const coins = spent.filter(isOwn);
+      if (coins.length === 0 || coins.length === spent.length) return [];
+      const paidSat = sumOf(coins.map(({ value }) => value)) - sumOf(change.map(({ value }) => value));
+      const othersWeight = (spent.length - coins.length) * COIN_WEIGHT;
+      return { mined, feeSat: paidSat - data.dualFunding.localContributionSat, weight: mined.weight - othersWeight };
     });
   }
 
@@ -131,7 +164,9 @@ export class Holdings {
 
   /** Lists the unspent outputs that are the victim's. When a life is over, the neighbours have taken what they can. */
   get unswept(): Stake[] {
-    return [...this.stakes.values()].filter(({ outpoint }) => this.#blocks.spender(outpoint) === undefined);
+    return [...this.stakes.values()].filter(
+      ({ outpoint, kind }) => kind !== 'shared_anchor' && this.#blocks.spender(outpoint) === undefined,
+    );
   }
 
   fateOf(payment: Payment, leg: Leg): Fate {
@@ -156,7 +191,7 @@ export class Holdings {
     return commitment.built.outputs.flatMap(({ kind, index, amountSat }): Stake[] => {
       const stake = { outpoint: commitment.outpoint({ index }), amountSat, kind, closing };
       if (kind !== 'htlc')
-        return kind === balance || kind === anchor || (isRevoked && kind === 'to_local') ? [stake] : [];
+        return [balance, anchor, 'shared_anchor'].includes(kind) || (isRevoked && kind === 'to_local') ? [stake] : [];
       const spender = this.#blocks.spender(stake.outpoint);
       const isByOwner = spender !== undefined && this.#owner.self.broadcasts.has(spender.txid) === commitment.isVictims;
       if (!isByOwner || !(commitment.isVictims || isRevoked)) return [stake];

@@ -14,6 +14,7 @@ import { isOfFunding } from '../../simulated/conduct.ts';
 import * as bounds from './bounds.ts';
 import { accountOf, netMsat, type Evidence, type Loss } from './evidence.ts';
 import type { Excuses } from './excuses.ts';
+import { isZeroFee } from './zero-fee.ts';
 
 const OWN_OUTPUTS: ReadonlySet<OutputRow['kind']> = new Set([
   'to_local',
@@ -130,9 +131,9 @@ export class OwnerLosses {
           },
         ];
       if (closing === undefined || !data.outputs.some(({ kind }) => kind.startsWith('revoked'))) return [];
-      return [
-        { what: 'as the fee of a revoked commitment', amountSat: holdings.feeSat(closing), excuse: 'fee exposure' },
-      ];
+      const amountSat = holdings.feeSat(closing);
+      if (isZeroFee(data)) return [{ what: 'as the dust of a revoked commitment', amountSat, excuse: 'revoked dust' }];
+      return [{ what: 'as the fee of a revoked commitment', amountSat, excuse: 'fee exposure' }];
     });
     return [...statement.channels.flatMap(({ data }) => this.#dustOf(data)), ...ofChannels, ...this.#takenHtlcs()];
   }
@@ -173,10 +174,13 @@ export class OwnerLosses {
     return htlc !== undefined && !this.#seenWhole.has(hexOf(htlc.paymentHash));
   }
 
-  /** Tells whether a dishonest node has opened this channel, and has had no block take its funding. */
+  /** Tells whether a dishonest node has opened this channel, and has had no block take its funding. A dual funding has no such excuse. */
   #isVoid(data: ChannelData): boolean {
     return (
-      !data.isOpener && this.#cheats(hexOf(data.remoteNodeId)) && this.#evidence.holdings.fundingOf(data) === undefined
+      !data.isOpener &&
+      data.dualFunding === undefined &&
+      this.#cheats(hexOf(data.remoteNodeId)) &&
+      this.#evidence.holdings.fundingOf(data) === undefined
     );
   }
 

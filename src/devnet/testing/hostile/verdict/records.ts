@@ -96,8 +96,15 @@ function coinsComparison({ owner, holdings, statement }: Evidence): Comparison {
   const confirmed = wallet.listUnspent().filter(({ confirmations }) => confirmations > 0);
   const spliced = statement.channels.flatMap(({ data }) => splicesOf(data)).flatMap((each) => each.contribution.inputs);
   const spent = new Set([...wallet.unconfirmedTransactions().flatMap(inputsOf), ...spliced].map(keyOf));
-  const isInSweep = ({ txid, outputIndex }: Outpoint): boolean =>
-    owner.self.broadcasts.has(wallet.history.spenderOf({ txid: displayTxid(txid), outputIndex }) ?? '');
+  // The child of a commitment that the node withholds is not broadcast either.
+  const withheld = owner.node.alarms.list().flatMap(({ code, channelIndex = -1 }) => {
+    const anchor = code === 'state_unconfirmed' && owner.node.channels.get(channelIndex)?.bump?.anchor;
+    return (anchor && owner.node.sweeper.status(anchor.outpoint)?.txid) || [];
+  });
+  const isInSweep = ({ txid, outputIndex }: Outpoint): boolean => {
+    const spender = wallet.history.spenderOf({ txid: displayTxid(txid), outputIndex });
+    return spender !== undefined && (owner.self.broadcasts.has(spender) || withheld.includes(spender));
+  };
   const free = holdings.coins.filter((coin) => !spent.has(keyOf(coin)) && !isInSweep(coin));
   const totalMsat = (coins: readonly { readonly amountSat: Sat }[]): Msat =>
     toMsat(sumOf(coins.map(({ amountSat }) => amountSat)));

@@ -1,8 +1,12 @@
 /** Finds what is stuck at an honest node, and tells whether an alarm names it. */
 import { matchesState } from 'xstate';
+import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
+import { attemptsOf } from '../../../../../machines/channel/splice/attempts.ts';
+import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import type { Alarm } from '../../../../common/alarms/alarms.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
+import { holdsCoins } from '../../../../lightning/channels/splicing/own-coins.ts';
 import type { Blocks } from '../blocks.ts';
 import type { Owner } from '../owners/owner.ts';
 
@@ -35,14 +39,19 @@ export function waitsForPeers(owner: Owner, answering: ReadonlySet<string>): Wai
 /** Lists the transactions that hold money of the node and that no block has. */
 export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
   const { channels, wallet } = owner.node;
+  const isUnspent = (coin: Outpoint): boolean =>
+    !blocks.spender(coin) && !wallet.history.spenderOf({ ...coin, txid: displayTxid(coin.txid) });
   const ofChannels = [...channels.all()].flatMap((channel) => {
     const { lifecycle, data, isConfirmed } = channel;
     if (data.fundingSpend !== undefined || data.toLocalMsat === 0n || lifecycle === 'opening') return [];
+    // A replacement begins a new wait.
+    const openings = signedOpenings(data);
+    const isLocking = holdsCoins(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
+    if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding`);
     if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'waits for its funding') : [];
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
     const splices = data.splices ?? [];
     const isWaiting = splices.length > 0 && splices.every(({ funding }) => !blocks.find(displayTxid(funding.txid)));
-    // A replacement begins a new wait.
     return isWaiting ? waitOf(owner, channel, `waits for attempt ${splices.length} of its splice`) : [];
   });
   const waiting = wallet.unconfirmedTransactions();
@@ -74,7 +83,7 @@ function waitOf(owner: Owner, channel: LiveChannel, what: string): Wait {
   const txids = [
     ...rivalTxids,
     ...(bump ? [bump.ownTxid] : []),
-    ...[data, ...(data.splices ?? [])].flatMap(({ funding }) => (funding ? displayTxid(funding.txid) : [])),
+    ...[data, ...attemptsOf(data)].flatMap(({ funding }) => (funding ? displayTxid(funding.txid) : [])),
   ];
   return {
     owner,

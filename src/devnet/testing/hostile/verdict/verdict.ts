@@ -12,6 +12,7 @@ import { feeFaults } from './fees.ts';
 import { NeighbourLosses } from './neighbour-losses.ts';
 import { OwnerLosses } from './owner-losses.ts';
 import { recordFaults } from './records.ts';
+import { zeroFeeFaults } from './zero-fee.ts';
 
 export interface Verdict {
   readonly faults: readonly string[];
@@ -24,7 +25,7 @@ export interface Verdict {
 const SWEEPABLE_SAT = 1_000n;
 
 /** The figure of money at risk leaves out fees, and what is no peer's doing. */
-const BESIDE_THE_FIGURE: ReadonlySet<Excuse> = new Set(['over budget', 'fee exposure', 'deep reorg']);
+const BESIDE_THE_FIGURE: ReadonlySet<Excuse> = new Set(['over budget', 'fee exposure', 'revoked dust', 'deep reorg']);
 
 const totalSat = (all: readonly { readonly amountSat: Sat }[]): Sat => sumOf(all.map(({ amountSat }) => amountSat));
 
@@ -39,6 +40,7 @@ export function judge(evidence: Evidence): Verdict {
     ...holdings.splices.map((each) => holdings.spliceFeeSat(each)),
     ...holdings.closings.map(closingCostSat),
     far.sharedFeesSat,
+    ...holdings.dualFundings.map(({ feeSat }) => feeSat),
   ]);
   const dueSat = owner.startSat - holdings.withdrawnSat + near.dueSat + far.dueSat;
   const ownedSat = holdings.walletSat + holdings.balancesSat + totalSat(holdings.unswept) + far.ownedSat;
@@ -63,6 +65,8 @@ export function judge(evidence: Evidence): Verdict {
       : []),
     ...near.faults,
     ...feeFaults(evidence),
+    ...zeroFeeFaults(evidence),
+    ...owner.locks.faults,
     ...left.flatMap(({ kind, amountSat }) =>
       amountSat < SWEEPABLE_SAT ? [] : `${name} never swept its ${kind} of ${amountSat} sat`,
     ),
@@ -86,10 +90,14 @@ function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
   const broughtSat = sumOf(
     tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)),
   );
-  const burntSat = sumOf(holdings.closings.filter(({ isRevoked }) => isRevoked).map(burntBy));
+  const revoked = holdings.closings.filter(({ isRevoked }) => isRevoked);
+  const burntSat = sumOf(revoked.filter(({ commitment }) => !commitment.isZeroFee).map(burntBy));
+  const trimmed = revoked.flatMap(({ commitment }) => (commitment.isZeroFee ? commitment.built.trimmedHtlcs : []));
+  const dustSat = toSatFloor(sumOf(trimmed.map(({ amountMsat }) => amountMsat)));
   return [
     // No penalty reaches the fee of a revoked commitment. The cheater's own balance mostly makes up for it.
     { what: 'as the fee of a revoked commitment', amountSat: burntSat, excuse: 'fee exposure' },
+    { what: 'as the dust of a revoked commitment', amountSat: dustSat, excuse: 'revoked dust' },
     // A penalty on the old funding cannot take what the neighbour paid with the coins of a splice that is gone.
     { what: 'with a locked splice', amountSat: broughtSat, excuse: 'deep reorg' },
   ];
@@ -98,11 +106,15 @@ function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
 const burntBy = (closing: Closing): Sat =>
   closing.commitment.built.feeSatoshis + 2n * ANCHOR_SAT - closingCostSat(closing);
 
-/** Returns what a commitment costs the victim: the opener's fee and anchors, and a balance too small for an output. */
+/**
+ * Returns what a commitment may cost the victim: a balance too small for an output, and the opener's fee and anchors. A
+ * zero-fee commitment has neither of these.
+ */
 function closingCostSat({ commitment }: Closing): Sat {
   const { built, request, isVictims } = commitment;
   const balanceSat = toSatFloor(isVictims ? request.spec.toLocalMsat : request.spec.toRemoteMsat);
   const output = built.outputs.find(({ kind }) => kind === (isVictims ? 'to_local' : 'to_remote'));
+  if (commitment.isZeroFee) return balanceSat < request.parameters.dustLimitSatoshis ? balanceSat : 0n;
   return balanceSat - (output?.amountSat ?? 0n);
 }
 

@@ -1,0 +1,83 @@
+/** Watches for how long peers lock a node's coins in dual fundings. */
+import { Transaction } from 'bitcoinjs-lib';
+import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
+import { displayTxid } from '../../../../../protocols/hex.ts';
+import type { Sat } from '../../../../../protocols/units.ts';
+import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
+import type { Mesh } from '../../simulated/mesh.ts';
+import type { MeshNode } from '../../simulated/node.ts';
+import { keyOf, type Blocks } from '../blocks.ts';
+import { LOCK } from './bounds.ts';
+
+const RESERVATION = /^splice-([0-9]+)$/;
+
+export class CoinLocks {
+  readonly faults = new Set<string>();
+  /** The node has signed a funding with each of these coins, to which it added this amount. */
+  readonly addedSat = new Map<string, Sat>();
+  /** The node has to take its coins back at these heights at the latest, since no block has their fundings. */
+  dueHeights: readonly number[] = [];
+  readonly #self: MeshNode;
+  readonly #mesh: Mesh;
+  /** Each lock was first seen at this time, or at this height if the node has signed. */
+  #since = new Map<string, number>();
+
+  constructor(self: MeshNode, mesh: Mesh) {
+    this.#self = self;
+    this.#mesh = mesh;
+  }
+
+  /** Must be called whenever time has passed. A start of the node begins its minutes anew. */
+  watch(blocks: Blocks): void {
+    const { name, node, isChainAway, mishaps } = this.#self;
+    const before = this.#since;
+    const note = (what: string, now: number, patience: number): void => {
+      const key = `${what} ${mishaps.crashes}`;
+      const since = before.get(key) ?? now;
+      this.#since.set(key, since);
+      if (now - since > patience) this.faults.add(`${name} leaves its coins locked ${what}`);
+    };
+    [this.#since, this.dueHeights] = [new Map(), []];
+    for (const index of node.wallet.reservations().flatMap((each) => RESERVATION.exec(each)?.[1] ?? [])) {
+      const channel = node.channels.get(Number(index));
+      if (channel !== undefined && channel.data.openingAttempts === undefined) continue;
+      if (channel === undefined || signedOpenings(channel.data).length === 0) {
+        // The channel's id tells one opening from the next, which may have the same index.
+        const id = displayTxid(channel?.data.temporaryChannelId ?? new Uint8Array(32)).slice(0, 8);
+        note(
+          `for over ${LOCK.unsignedMinutes} minutes in ${id}`,
+          this.#mesh.clock.now(),
+          LOCK.unsignedMinutes * 60_000,
+        );
+      } else {
+        const waited = this.#blocksToWait(channel, blocks);
+        if (waited === undefined) continue;
+        const dueHeight = channel.data.openedAtHeight + waited;
+        this.dueHeights = [...this.dueHeights, dueHeight];
+        // The node may not have seen the last block yet.
+        if (blocks.height >= dueHeight && !isChainAway)
+          note(`for over ${waited} blocks in channel ${index}`, blocks.height, 0);
+      }
+    }
+  }
+
+  /** Returns for how many blocks a signed funding may lock the coins, unless they are spent or it has none of the peer. */
+  #blocksToWait({ data }: LiveChannel, blocks: Blocks): number | undefined {
+    const { wallet, options } = this.#self.node;
+    const attempts = signedOpenings(data);
+    const coins = attempts.flatMap(({ contribution }) => contribution.inputs);
+    for (const { contribution } of attempts)
+      for (const coin of contribution.inputs) this.addedSat.set(keyOf(coin), contribution.amountSat);
+    const isSpent = coins.some(
+      (coin) => blocks.spender(coin) ?? wallet.history.spenderOf({ ...coin, txid: displayTxid(coin.txid) }),
+    );
+    if (isSpent || coins.length === 0) return undefined;
+    const hasPeerCoins = attempts.some(
+      ({ transaction, contribution }) => Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length,
+    );
+    // A light node sees no mempool.
+    const isMissing = options.chain.light === undefined && coins.every((coin) => blocks.waiting(coin) === undefined);
+    if (!hasPeerCoins) return undefined;
+    return isMissing ? LOCK.missingBlocks : LOCK.unconfirmedBlocks;
+  }
+}
