@@ -37,6 +37,7 @@ function needsVersion2(event: JournalEvent): boolean {
 function needsVersion3(event: JournalEvent): boolean {
   if (event.type === 'splice') return event.contribution.isAll === true;
   if (event.type === 'message') return event.name === 'tx_abort';
+  if (event.type === 'answerOverdue') return event.message === 'tx_abort';
   if (event.type !== 'checkpoint')
     return ['spliceApproved', 'spliceCoinsFreed', 'spliceCoinsReserved', 'rivalDepth'].includes(event.type);
   const { hasEchoedAbort, splices = [] } = event.snapshot.data;
