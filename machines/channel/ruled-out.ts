@@ -1,10 +1,10 @@
+/** Finds the transitions that a channel's data forbid for its next event, by asking the chart's own guards. */
 import { and, not, or, type AnyMachineSnapshot } from 'xstate';
 import { evaluateGuard } from 'xstate/guards';
 import type { Transition } from '../stepping/configuration.ts';
 import { transitionId } from '../stepping/transition-ids.ts';
 import { isAwaitingRevocation } from './context.ts';
 import type { ChannelData } from './data.ts';
-/** Finds the transitions that a channel's data forbid for its next event, by asking the chart's own guards. */
 import { mayFindFunding } from './dual-funding/found-fundings.ts';
 import { isOpeningTogether } from './splice/attempts.ts';
 

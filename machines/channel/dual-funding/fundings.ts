@@ -1,8 +1,8 @@
-import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
 /**
  * Until a dual-funded channel is ready, any of its signed attempts may confirm. The row describes one of them: the one
  * that a block holds, or else the last that this node has signed. So all else works as it does with one funding.
  */
+import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
 import { negotiated } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';

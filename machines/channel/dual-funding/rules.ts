@@ -1,3 +1,4 @@
+/** These are the rules of BOLT 2, "Channel Establishment v2", beyond those of the first protocol and of a splice. */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -6,7 +7,6 @@ import { isOpeningDecided, isOpeningTogether } from '../splice/attempts.ts';
 import { capacityFault } from '../splice/rules.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
-/** These are the rules of BOLT 2, "Channel Establishment v2", beyond those of the first protocol and of a splice. */
 import { isLargeEnough, mayFindFunding } from './found-fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
 

@@ -1,7 +1,7 @@
+/** Reads a channel for the books, with its funding and its splices. */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-/** Reads a channel for the books, with its funding and its splices. */
 import { firstContributions, hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
 import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';

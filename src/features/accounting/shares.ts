@@ -1,4 +1,3 @@
-import type { ChannelData } from '../../../machines/channel/data.ts';
 /**
  * Reads our share of each channel at a time off its journal, without a look at the entries of the books.
  *
@@ -7,6 +6,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
  *
  * A share leaves splices out. The journal has them from their lock, and the books from their block.
  */
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { sumOf, type Msat } from '../../../protocols/units.ts';

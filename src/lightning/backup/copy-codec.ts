@@ -1,5 +1,5 @@
-import { concat, fromString } from 'uint8arrays';
 /** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
+import { concat, fromString } from 'uint8arrays';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';

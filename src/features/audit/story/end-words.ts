@@ -1,6 +1,6 @@
+/** Tells how a channel stands or has ended, and what became of its HTLCs and its money. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasForceClosed, isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-/** Tells how a channel stands or has ended, and what became of its HTLCs and its money. */
 import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';

@@ -1,6 +1,6 @@
+/** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
 import { stageIn } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-/** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
 import { firstContributions } from '../../../../machines/channel/dual-funding/fundings.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { capacityAfter } from '../../../../machines/channel/splice/fundings.ts';
