@@ -55,8 +55,8 @@ export const opening = channelSetup.createStateConfig({
       on: {
         open: [
           { guard: 'cannotOpen', target: '#channel.lifecycle.abandoned', actions: 'refuseToOpen' },
-          { guard: 'isOpeningTogether', target: 'awaitingAcceptance', actions: 'sendOpenChannel2' },
-          { target: 'awaitingAcceptance', actions: 'sendOpenChannel' },
+          { guard: not('isOpeningTogether'), target: 'awaitingAcceptance', actions: 'sendOpenChannel' },
+          { target: 'awaitingAcceptance', actions: 'sendOpenChannel2' },
         ],
         open_channel2: [refuse, { target: 'fundingTogether', actions: ['noteOpenChannel2', 'tellTermsAgreed'] }],
         open_channel: [refuse, { target: 'awaitingFunding', actions: 'acceptChannel' }],
