@@ -19,6 +19,7 @@ const someBounds = z
     announces: z.boolean(),
     isZeroConf: z.boolean(),
     format: z.enum(['anchors', 'zero_fee']),
+    contribution: count,
     htlcs: z.tuple([count.max(3), count.max(3)]),
     feeUpdates: count,
     close: z.enum(['legacy', 'simple']),

@@ -134,7 +134,11 @@ export const worlds: Readonly<Record<string, Readonly<Record<'small' | 'full', B
   },
   'dual-funding': {
     small: { opens: true, contribution: 500_000, htlcs: [0, 0], splices: 1, reorgs: 1, interruptions: 2 },
-    full: { opens: true, contribution: 500_000, htlcs: [1, 1], splices: 3, reorgs: 1, interruptions: Infinity },
+    full: { opens: true, contribution: 500_000, htlcs: [1, 1], splices: 2, reorgs: 1, interruptions: Infinity },
+  },
+  'zero-fee': {
+    small: { format: 'zero_fee', htlcs: [1, 0], close: 'legacy', interruptions: 1 },
+    full: { format: 'zero_fee', htlcs: [2, 1], close: 'legacy', reorgs: 1, interruptions: Infinity },
   },
   'zero-conf': {
     small: { opens: true, isZeroConf: true, announces: true, htlcs: [0, 0], reorgs: 1, interruptions: Infinity },

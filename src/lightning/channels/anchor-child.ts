@@ -13,10 +13,15 @@ export function unseenChildOf(row: OutputRow, history: Pick<WalletHistory, 'spen
   return history.spenderOf({ txid: displayTxid(outpoint.txid), outputIndex: outpoint.outputIndex });
 }
 
+const AS_OURS: Partial<Record<OutputRow['state'], OutputRow['state']>> = {
+  taken: 'claimed',
+  takeBuried: 'claimBuried',
+};
+
 /** Returns the row as ours if the wallet's transaction has spent a shared anchor. The channel cannot tell whose that is. */
 export function withOwnChild(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
   const { spend } = row;
   if (!isSharedAnchor(row) || spend === undefined) return row;
   const isOwn = unseenChildOf({ ...row, spend: undefined }, history) === displayTxid(spend.txid);
-  return isOwn ? { ...row, spend: { ...spend, by: 'us' } } : row;
+  return isOwn ? { ...row, state: AS_OURS[row.state] ?? row.state, spend: { ...spend, by: 'us' } } : row;
 }

@@ -1,6 +1,7 @@
 /** Tells how a channel stands or has ended, and what became of its HTLCs and its money. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasForceClosed, isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { formatRulesOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
@@ -77,7 +78,8 @@ function ended(facts: ChannelFacts, ending: Ending, payouts: readonly Payout[]):
         `${forceClosed(data)}, and its commitment ${confirmed}`,
       ];
     case 'peers':
-      return hasForceClosed(data)
+      // A peer that fails a channel with zero-fee commitments gets time to broadcast its own.
+      return hasForceClosed(data) && (formatRulesOf(data).hasFeerate || data.failure?.by === 'local')
         ? [
             'Both sides force closed the channel',
             `${forceClosed(data)}, but the peer broadcast its commitment too, and the peer's ${confirmed}`,

@@ -35,7 +35,8 @@ describe('a message for a channel that is not known', () => {
     const answers = bench.receive('mallory', example!);
     const { channelId, temporaryChannelId } = example as { channelId?: Uint8Array; temporaryChannelId?: Uint8Array };
     const known = channelId ?? temporaryChannelId;
-    if (known === undefined || name === 'error' || name === 'warning') expect(answers).toEqual([]);
+    // A tx_abort may be the echo of one that ended an opening.
+    if (known === undefined || ['error', 'warning', 'tx_abort'].includes(name)) expect(answers).toEqual([]);
     else expect(answers).toMatchObject([{ type: 'error', channelId: known }]);
     expect([...bench.channels.all()]).toEqual([]);
     expect(bench.store.nextIndex()).toBeLessThanOrEqual(1);

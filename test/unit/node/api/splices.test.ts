@@ -111,7 +111,7 @@ describe('a splice out', () => {
 describe('a splice is refused with the next step', () => {
   it.each([
     ['spliceIn', { amountSat: 0n }, 'expected at least 330 sat', undefined],
-    ['spliceOut', { amountSat: 100n }, 'expected at least 354 sat', 'nothing was spliced'],
+    ['spliceOut', { amountSat: 100n }, 'expected at least 354 sat', 'no money has moved'],
     ['spliceIn', { amountSat: 5_000n, maxTotalSat: 5_000n }, 'more than the 5000 sat allowed', 'estimate the fee'],
     ['spliceOut', { amountSat: 5_000n, address: '1BoatSLRHtKNngkdXEeobR76b53LETtpyT' }, 'of this network', undefined],
   ] as const)('%s with %o', async (name, input, message, hint) => {

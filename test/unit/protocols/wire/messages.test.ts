@@ -97,7 +97,7 @@ describe('decodeMessage', () => {
     };
     expect(unknown(32769)).toBeInstanceOf(UnknownMessageError);
     expect(unknown(32769)).toMatchObject({ typeNumber: 32769, ignorable: true, code: 'wire_unknown_message' });
-    expect(unknown(64)).toMatchObject({ typeNumber: 64, ignorable: false });
+    expect(unknown(62)).toMatchObject({ typeNumber: 62, ignorable: false });
   });
 
   test('keeps nothing of the buffer that it read', () => {
