@@ -97,7 +97,12 @@ describe('a channel with zero-fee commitments', () => {
     expect([closing.version, mesh.chain.feeSat(closing)]).toEqual([3, 60n]);
     const pendingOf = async ({ node }: MeshNode) => (await apiOfNode(node).pending({})).channels[0]!;
     const anchorOf = async (node: MeshNode) => (await pendingOf(node)).outputs.find(({ kind }) => kind === 'anchor');
-    expect(await anchorOf(opener)).toMatchObject({ what: 'the shared anchor', amountSat: 240n, holder: 'us' });
+    expect(await anchorOf(opener)).toMatchObject({
+      what: 'the shared anchor',
+      amountSat: 240n,
+      holder: 'us',
+      state: 'claimed',
+    });
     expect(await anchorOf(accepter)).toMatchObject({ holder: 'peer' });
 
     expect(await faultsAfterEnd(pair)).toEqual([]);

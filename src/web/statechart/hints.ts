@@ -78,7 +78,7 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.lifecycle signingClose': 5523,
   'channel.lifecycle simple': 2762,
   'channel.lifecycle remote': 2511,
-  'channel.lifecycle all': 503,
+  'channel.lifecycle all': 7,
   'channel.quiescence paused': 252,
   'channel.connection': 252,
   'channel.announcement': 252,

@@ -178,7 +178,12 @@ function endings(dual: DualWorld, program: DualProgram): void {
     'by force, with HTLCs both ways and a full mempool, where $opener has opened and $closer closes',
     async ({ opener, closer }) => {
       const { world } = dual;
-      const { channelId } = await opened(opener);
+      const fresh = await opened(opener);
+      const { channelId } = fresh;
+      // Runnel forgets the name of a node whose channels have all closed. Core Lightning tells it on each connection.
+      await world.runnel.client.disconnect({ nodeId: world.foreign.nodeId, force: true });
+      await dual.connect();
+      await world.usable(txidOf(fresh));
       await world.gossipArrives();
       const underway = [];
       for (const htlc of HTLCS) underway.push({ ...htlc, ...(await hold(world, htlc.from, htlc.amountMsat)) });

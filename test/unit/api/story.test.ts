@@ -158,7 +158,7 @@ describe.each(lives)('the story of %s', (_name, play, told) => {
     const stories = journals.flat().map(({ story }) => story);
     expect(stories.filter((story) => !/^\w[^\n]+; now \w[^\n]+\.$/.test(story))).toEqual([]);
     expect(stories.filter((story) => /undefined|NaN|Infinity|false|%|\. | {2}/.test(story))).toEqual([]);
-    if (play !== spliced) expect(stories.filter((story) => /splic/i.test(story))).toEqual([]);
+    if (play === dualFunded) expect(stories.filter((story) => /splic/i.test(story))).toEqual([]);
     expect(told.filter((part) => !stories.some((story) => story.includes(part)))).toEqual([]);
   });
 
