@@ -29,7 +29,7 @@ export const channelRoutes: readonly Route[] = [
     title: 'Dual funding',
     text: 'The two sides exchange open_channel2 and accept_channel2, add their coins to one transaction, and sign it. When it has confirmed, each sends channel_ready.',
     states: lifecycle('opening.idle opening.awaitingAcceptance opening.fundingTogether confirming normal'),
-    by: 'isOpeningTogether open_channel2 accept_channel2 hasAttempt fundingDepth channel_ready onDone'.split(' '),
+    by: 'open open_channel2 accept_channel2 hasAttempt fundingDepth channel_ready onDone'.split(' '),
   },
   {
     title: 'Update',
