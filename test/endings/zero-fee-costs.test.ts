@@ -56,7 +56,12 @@ describe('the child of a zero-fee commitment', () => {
     const pair = await zeroFeePair('bidding');
     const { mesh, opener, accepter, accepterHolds } = pair;
     const hash = await hold(pair, opener, accepterHolds, 10_000_000n);
-    const rival = await pinOwnCommitment(pair, 190_000n);
+    const { wallet } = opener.node;
+    const coin = wallet.listUnspent()[0]!;
+    const change = { script: wallet.payoutScript(), amountSat: coin.amountSat - 191_000n };
+    const withoutAnchor = unsignedTransaction([{ ...coin, sequence: REPLACEABLE }], [change], 0);
+    wallet.signInputs(withoutAnchor);
+    await pinOwnCommitment(pair, 190_000n);
     await accepterHolds.answer(mesh, hash);
     await mineUntil(
       mesh,
@@ -67,8 +72,7 @@ describe('the child of a zero-fee commitment', () => {
     for (let blocks = 0; blocks < 12; blocks++) await mineOnly(mesh);
     const from = mesh.chain.height + 1;
     // The peer takes its child back by replacement cycling.
-    const { mempool } = mesh.chain.embedded;
-    mempool.removeWithDescendants([mempool.get(rival.getId())!]);
+    await mesh.chain.rpc.call('sendrawtransaction', [withoutAnchor.toHex()]);
     await mesh.runFor(31_000);
     await mineAbove(mesh);
     expect(isSpent(pair)).toBe(true);
