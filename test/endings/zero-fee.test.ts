@@ -164,6 +164,10 @@ describe('a channel with zero-fee commitments', () => {
     expect(balanceFaults(mesh)).toEqual([]);
     expect(await faultsAfterEnd(pair, /sends error|fee_reserve_low/)).toEqual([]);
     expect(walletSat(accepter)).toBeGreaterThan(495_000n);
+    const { channelStore, options } = accepter.node;
+    const lines = auditLines(channelStore.journal(0, 0, 10_000), channelStore.load(0)!.data, options.signer);
+    const [share] = verifyTexts(lines).story!.flow!.shares;
+    expect(share).toMatchObject({ party: 'node', amountMsat: `${walletSat(accepter)}000` });
   });
 
   it('does not outbid a better child on the shared anchor while nothing is urgent', async () => {

@@ -177,7 +177,10 @@ export function sweepFeesOf(payouts: readonly Payout[], spends: readonly Uint8Ar
   const txids = new Set(rows.flatMap(({ spend }) => (spend ? displayTxid(spend.txid) : [])));
   const fees = new Map<string, Sat>();
   for (const sweep of spends.flatMap((bytes) => readTransaction(bytes) ?? [])) {
-    const ins = sweep.ins.flatMap(({ hash, index }) => amounts.get(keyOf({ txid: hash, outputIndex: index })) ?? []);
+    // An input without a witness spends the shared anchor, which is not among this node's payouts.
+    const ins = sweep.ins.flatMap(({ hash, index, witness }) =>
+      witness.length === 0 ? 0n : (amounts.get(keyOf({ txid: hash, outputIndex: index })) ?? []),
+    );
     const feeSat = sumOf(ins) - sumOf(sweep.outs.map(({ value }) => value));
     if (txids.has(sweep.getId()) && ins.length === sweep.ins.length && feeSat >= 0n) fees.set(sweep.getId(), feeSat);
   }
