@@ -49,7 +49,9 @@ export const isGivenUp = ({ data, value }: Channel): boolean =>
 export function dualFundingText(channel: Channel, away: string): string | undefined {
   const { data, value } = channel;
   if (isGivenUp(channel)) {
-    const coins = hasOwnFunds(data) ? 'our coins go back to the wallet' : 'it has no coins of ours';
+    const coins = hasOwnFunds(data)
+      ? 'our coins go back to the wallet, for a fee that replaces our funding fee'
+      : 'it has no coins of ours';
     return `given up before a block held its funding: ${coins}, and our commitment counts only if the funding still confirms`;
   }
   if (lifecycleOf(value) !== 'confirming' || !isOpeningTogether(data) || data.confirmation !== undefined)

@@ -38,13 +38,13 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
   if (ending !== undefined) return ended(facts, ending, payouts);
   const lifecycle = lifecycleOf(snapshot.value);
   if (lifecycle === 'abandoned') {
-    const money = wasUsed(data) ? 'neither side can claim its balance' : 'no money moved';
+    const money = wasUsed(data) ? 'neither side can claim its balance' : 'it never held money';
     return ['The channel was never funded', `no block held its funding, so it was given up, and ${money}`];
   }
   if (hasLostState(snapshot))
     return ['This node has lost state', 'this node does not know the balances, and waits for the peer to force close'];
   if (lifecycle === 'failed' && isOpeningTogether(data) && !isFunded)
-    return ['The opening has failed', 'the channel failed before a block held its funding, so no money has moved'];
+    return ['The opening has failed', 'the channel failed before a block held its funding, so it has never held money'];
   if (lifecycle === 'failed' && data.localSignatures === undefined)
     return ['The channel has failed', 'the channel failed, and this node has no commitment to broadcast'];
   if (lifecycle === 'failed')
