@@ -312,7 +312,7 @@ export class Machines {
   }
 
   /** Lets everything end, and returns what is wrong: with money, payments, channels, answers or the standbys' tables. */
-  async faults(): Promise<string[]> {
+  async faults(channels = 2): Promise<string[]> {
     const { mesh } = this;
     this.stopTraffic();
     if (mesh.problems.length > 0) return mesh.problems;
@@ -321,7 +321,7 @@ export class Machines {
     const faults = faultsOf(mesh);
     const [alice] = mesh.nodes as [MeshNode];
     const open = [...alice.node.channels.all()].filter(({ isUsable }) => isUsable);
-    if (open.length !== 2) faults.push(`${open.length} channels are usable`);
+    if (open.length !== channels) faults.push(`${open.length} channels are usable`);
     const hashes = (node: MeshNode, sql: string): string[] =>
       node.database.all<{ payment_hash: Uint8Array }>(sql).map(({ payment_hash: hash }) => hexOf(hash));
     const paid = new Set(
