@@ -122,7 +122,7 @@ export const balanceChart = outputSetup.createMachine({
     waiting: {
       description:
         'The output cannot be spent before its delay is over: to_self_delay for to_local, and one block for ' +
-        'to_remote unless the commitment is a zero-fee one. ' +
+        'to_remote, except in zero-fee channels. ' +
         '(BOLT 5, "Unilateral Close Handling: Local Commitment Transaction")',
       on: { blockConnected: { guard: 'isMature', target: 'claimable' }, blockDisconnected: orphaned, ...spent },
     },
@@ -256,8 +256,8 @@ export const penaltyChart = outputSetup.createMachine({
 export const anchorChart = outputSetup.createMachine({
   id: 'anchor output',
   description:
-    'The anchor of this node, or the one that both sides share. It is of use only while the commitment waits for ' +
-    'a block: it raises the fee.',
+    "This node's anchor, or the shared one. It is of use only while the commitment waits for a block: it raises " +
+    'the fee.',
   context: ({ input }) => input,
   initial: 'waiting',
   states: {

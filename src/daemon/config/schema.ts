@@ -256,7 +256,7 @@ export const configSchema = z.strictObject({
     .strictObject({
       private: toggle.describe('Do not announce the channels that this node opens, unless `open` has --public'),
       zeroFee: toggle.describe(
-        'Open channels with zero-fee commitments if the peer has them and bitcoind is 29 or later; a force close then needs coins, and each side can offer 114 HTLCs',
+        'Open channels with zero-fee commitments where possible; a force close then needs coins',
       ),
       minDepth: integer(1, 144)
         .default(3)

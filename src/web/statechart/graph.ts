@@ -24,7 +24,10 @@ const LEAST_SAVED = 2;
 
 export function inReadingOrder(chart: Chart, parent: ChartState): ChartState[] {
   const { order } = hintsOf(chart.name);
-  const rank = ({ label }: ChartState): number => (order.includes(label) ? order.indexOf(label) : order.length);
+  const rank = ({ id }: ChartState): number => {
+    const place = order.findIndex((name) => id.endsWith(`.${name}`));
+    return place === -1 ? order.length : place;
+  };
   return substates(chart, parent).toSorted((a, b) => rank(a) - rank(b));
 }
 

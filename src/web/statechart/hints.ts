@@ -5,7 +5,7 @@ export interface Hints {
   readonly width: number;
   /** Text is broken into lines of this width where the arrows lead to the right. */
   readonly textWidth: number;
-  /** The states of these names come first among their siblings, in this order. */
+  /** The states whose paths end in these names come first among their siblings, in this order. */
   readonly order: readonly string[];
   /** The arrows from each of these states to the next are kept straight. */
   readonly spine: readonly string[];
@@ -40,6 +40,10 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
       'single',
       'negotiating',
       'aborting',
+      'negotiating.requested',
+      'negotiating.constructing',
+      'negotiating.checking',
+      'negotiating.proposed',
     ],
     spine: ['opening', 'confirming', 'normal', 'shuttingDown', 'signingClose', 'closing', 'closed'],
     folded: ['lifecycle', 'quiescence', 'funding'],
@@ -83,9 +87,9 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.connection': 252,
   'channel.announcement': 252,
   'channel.funding': 252,
-  'channel.funding negotiating': 1005,
+  'channel.funding negotiating': 503,
   'channel.funding signing': 1507,
-  'channel.funding all': 6025,
+  'channel.funding all': 252,
   forwarding: 1256,
   payment: 8535,
   'stream-payer': 252,

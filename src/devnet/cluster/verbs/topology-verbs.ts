@@ -17,7 +17,7 @@ const channelOptions = (): Option[] => [
     '--push <amount>',
     "Part of the capacity on the other node's side: sat, or a share such as 30% (default: 50%)",
   ),
-  new Option('--contribution <amount>', 'In place of --push: part of the capacity that the other node funds itself'),
+  new Option('--contribution <amount>', 'Part that the other node funds, instead of --push'),
   new Option('--private', 'Do not announce the channel'),
   new Option('--policy <node.name=value>', 'Fee of one side, such as bob.feePpm=500; may be repeated').argParser(
     withField,

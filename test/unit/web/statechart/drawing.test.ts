@@ -26,7 +26,7 @@ const folder = resolve(import.meta.dirname, '../../../../docs/reference/statecha
 const PAGE_WIDTH = 1_012;
 /** The lines of these charts cross so often, on all their views together. Those of the others never do. */
 const mostCrossings: Partial<Record<ChartName, number>> = {
-  channel: 12,
+  channel: 9,
   interactive: 1,
   forwarding: 1,
   invoice: 1,
