@@ -1,5 +1,5 @@
 /** Every node that has dual funding goes through these flows with Runnel, in one channel after the other. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { matchesState } from 'xstate';
 import { bitcoind } from '../chain/bitcoind.ts';
 import type { DualProgram } from './dual-peers.ts';
@@ -24,23 +24,33 @@ const HTLCS: readonly PendingHtlc[] = [
   { from: 'foreign', amountMsat: 14_000_000n, isClaimed: false },
 ];
 
-/** All tests share one world. `ownOpenings` adds those that only this program needs. */
+/** `ownOpenings` adds the tests that only this program needs. */
 export function dualFlows(program: DualProgram, ownOpenings?: (dual: DualWorld) => void): void {
   const isSkipped = program.path === undefined || bitcoind === undefined;
   describe.skipIf(isSkipped)(`dual funding with ${program.name}`, { timeout: TIMEOUT_MS }, () => {
-    const dual = new DualWorld(program);
-    beforeAll(() => dual.start(), TIMEOUT_MS);
-    afterAll(() => dual.stop(), TIMEOUT_MS);
-    describe.each(SIDES)('opening by the %s node', (opener) => {
-      replacements(dual, program, opener);
-      interruptions(dual, opener);
+    describe('opening', () => {
+      const dual = sharedWorld(program);
+      describe.each(SIDES)('by the %s node', (opener) => {
+        replacements(dual, program, opener);
+        interruptions(dual, opener);
+      });
+      describe('otherwise', () => {
+        ownOpenings?.(dual);
+        otherOpenings(dual);
+      });
     });
-    describe('opening otherwise', () => {
-      ownOpenings?.(dual);
-      otherOpenings(dual);
-    });
-    describe('ending', () => endings(dual, program));
+    // These tests wait for gossip, and so need new nodes: once all its channels have closed, Core Lightning deletes its own
+    // `node_announcement`, and does not repeat it for the next channel.
+    describe('ending', () => endings(sharedWorld(program), program));
   });
+}
+
+/** Returns a world for all tests of the enclosing suite. */
+function sharedWorld(program: DualProgram): DualWorld {
+  const dual = new DualWorld(program);
+  beforeAll(() => dual.start(), TIMEOUT_MS);
+  afterAll(() => dual.stop(), TIMEOUT_MS);
+  return dual;
 }
 
 function replacements(dual: DualWorld, program: DualProgram, opener: Side): void {
@@ -160,6 +170,7 @@ function otherOpenings(dual: DualWorld): void {
 
 function endings(dual: DualWorld, program: DualProgram): void {
   beforeAll(() => dual.world.openBeyond('runnel', 'foreign'), TIMEOUT_MS);
+  beforeEach(() => program.sweep?.(dual.world), TIMEOUT_MS);
 
   async function opened(opener: Side): Promise<RunnelChannel> {
     const channel = await dual.confirm(await dual.begin(opener));
@@ -178,12 +189,7 @@ function endings(dual: DualWorld, program: DualProgram): void {
     'by force, with HTLCs both ways and a full mempool, where $opener has opened and $closer closes',
     async ({ opener, closer }) => {
       const { world } = dual;
-      const fresh = await opened(opener);
-      const { channelId } = fresh;
-      // Runnel forgets the name of a node whose channels have all closed. Core Lightning tells it on each connection.
-      await world.runnel.client.disconnect({ nodeId: world.foreign.nodeId, force: true });
-      await dual.connect();
-      await world.usable(txidOf(fresh));
+      const { channelId } = await opened(opener);
       await world.gossipArrives();
       const underway = [];
       for (const htlc of HTLCS) underway.push({ ...htlc, ...(await hold(world, htlc.from, htlc.amountMsat)) });

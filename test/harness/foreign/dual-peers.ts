@@ -15,12 +15,15 @@ export interface DualProgram extends ForeignProgram {
   readonly hasAccepterReplacements: boolean;
   /** Replaces the channel's funding, with the amount that it has contributed. */
   replace(world: ForeignWorld, channel: RunnelChannel, feeratePerKw: number): Promise<void>;
+  /** Turns what force closes have paid it into coins with which it can fund a channel. */
+  sweep?(world: ForeignWorld): Promise<void>;
   /** Publishes its commitment of one among several channels, while Runnel is down. */
   closeAlone(world: ForeignWorld, channel: RunnelChannel): Promise<unknown>;
 }
 
 /** The common fields and the funding output have this weight. */
 const OPENER_WEIGHT = 42 + 172;
+const P2WSH_PREFIX = '0020';
 const outpoint = z.object({ txid: z.string(), output: z.int() });
 const step = z.object({ psbt: z.string(), commitments_secured: z.boolean().default(false) });
 
@@ -37,6 +40,19 @@ export const dualCoreLightning: DualProgram = {
   hasAccepterReplacements: false,
   closeAlone: ({ foreign }, { channelId: id }) =>
     (foreign as CoreLightning).call('close', { id, unilateraltimeout: 1 }),
+  // 26.06 counts 36 weight units too few for a `to_remote` output, and then fails the channel over its own low fee.
+  async sweep(world) {
+    const node = world.foreign as CoreLightning;
+    const coin = outpoint.extend({ scriptpubkey: z.string() });
+    const { outputs } = await node.call('listfunds', {}, z.object({ outputs: z.array(coin) }));
+    const utxos = outputs
+      .filter(({ scriptpubkey }) => scriptpubkey.startsWith(P2WSH_PREFIX))
+      .map(({ txid, output }) => `${txid}:${output}`);
+    if (utxos.length === 0) return;
+    const { bech32 } = await node.call('newaddr', { addresstype: 'bech32' }, z.object({ bech32: z.string() }));
+    await node.call('withdraw', { destination: bech32, satoshi: 'all', utxos });
+    await world.mine(1);
+  },
   async replace({ foreign, chain }, { channelId: channel_id, fundingOutpoint, remoteMsat }, feeratePerKw) {
     const node = foreign as CoreLightning;
     const [amount, feerate] = [`${remoteMsat}msat`, `${feeratePerKw}perkw`];
