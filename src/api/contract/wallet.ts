@@ -277,7 +277,7 @@ export const walletMethods = {
       'amount sent). So are transactions that merge coins, or collect money from a closed channel.\n\n' +
       'A splice that this node began is replaced together with the peer, which must be online. Its change pays the ' +
       'higher fee, or else our balance in the channel.\n\n' +
-      'The funding of a dual-funded channel is replaced in the same way, by either side that has coins in it.\n\n' +
+      'A dual funding is replaced likewise, by either side that has coins in it.\n\n' +
       'A cooperative close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
       'signs it. For other transactions that fund or close a channel the node makes a second transaction, which ' +
       'spends an output of the first and pays for both (CPFP).',

@@ -279,7 +279,7 @@ export const configSchema = z.strictObject({
       contribute: contributions
         .default([])
         .describe(
-          'What this node adds to the channels that a peer opens, as <node id>=<sat>; any=<sat> holds for all other peers',
+          'What this node adds to channels that a peer opens, as <node id>=<sat>; any=<sat> is for other peers',
         ),
       contributeTotalSat: amount(0n, MAX_SATOSHIS)
         .optional()
