@@ -7,9 +7,9 @@ import { range } from './topology.ts';
 
 /**
  * These ports are below those that the system gives to programs that ask for any port (from 32768 on Linux). So a free
- * port stays free for a while.
+ * port stays free for a while. They are above 10080, the highest port that `fetch` and browsers refuse.
  */
-const [LOWEST, HIGHEST] = [10_000, 32_000];
+const [LOWEST, HIGHEST] = [10_100, 32_000];
 const ATTEMPTS_PER_PORT = 100;
 
 /**
