@@ -3,6 +3,7 @@ import { equals } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { MAX_CLOSES } from '../../../../machines/channel/simple-close/closes.ts';
 import type { MessageName } from '../../../../protocols/wire/messages.ts';
+import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { signedClosing } from '../../../../src/lightning/channels/channel-wire.ts';
 import { answerTo, recover } from '../../../harness/channel/answers.ts';
 import { addHtlc, ChannelPair, fundingDepth, reachNormal, type Party } from '../../../harness/channel/pair.ts';
@@ -18,6 +19,7 @@ import {
   typesIn,
 } from '../../../harness/channel/splices.ts';
 import { close, scenes, turnEnded, type Scene } from '../../../harness/channel/states.ts';
+import { forceClose } from '../../../harness/endings/forwarding-line.ts';
 
 const SIMPLE = ['option_simple_close'] as const;
 const NO_SCRIPT = { scriptpubkey: Uint8Array.of(1, 2, 3) };
@@ -36,6 +38,7 @@ function resume(pair: ChannelPair): void {
 }
 
 const rare: Record<string, () => Scene> = {
+  'shuttingDown, never ready': () => after('confirming, shallow', ({ alice }) => alice.send(close)),
   'signingClose.resuming': () => after('signingClose.ready', resume),
   'closing.simple.proposed': () =>
     after('closing.simple.ready', ({ alice }) => alice.send({ ...close, feeratePerKw: 5_000 })),
@@ -65,7 +68,9 @@ describe('a message that breaks a rule', () => {
     ['shuttingDown.replying', 'shutdown', NO_SCRIPT, 'shutdown_script_changed'],
     ['negotiatingClose, opener', 'shutdown', NO_SCRIPT, 'shutdown_script_changed'],
     ['closing.mutual', 'shutdown', NO_SCRIPT, 'shutdown_script_changed'],
+    ['signingClose.ready', 'shutdown', NO_SCRIPT, 'shutdown_script'],
     ['closing.simple.resuming', 'shutdown', NO_SCRIPT, 'shutdown_script'],
+    ['shuttingDown, never ready', 'channel_ready', { channelId: new Uint8Array(32).fill(9) }, 'wrong_channel_id'],
     ['shuttingDown.draining', 'update_fail_htlc', { id: 7n }, 'remove_unknown_htlc'],
     ['shuttingDown.requested', 'update_add_htlc', { amountMsat: 0n }, 'add_below_minimum'],
     ['shuttingDown.sent', 'update_add_htlc', { amountMsat: 0n }, 'add_below_minimum'],
@@ -101,14 +106,17 @@ describe('a message that breaks a rule', () => {
 });
 
 describe('a message that is repeated', () => {
-  it.each(['confirming, theirs received', 'signingClose.ready', 'closing.mutual'])(
-    'may bring a new alias in %s',
-    (name) => {
-      const scene = sceneOf(name);
-      expect(answerIn(scene, 'channel_ready', { shortChannelIdAlias: 77n })).toBe('taken');
-      expect(victimOf(scene).data.remoteAlias).toBe(77n);
-    },
-  );
+  it.each([
+    'confirming, theirs received',
+    'negotiatingClose, opener',
+    'signingClose.ready',
+    'closing.mutual',
+    'closing.simple.ready',
+  ])('may bring a new alias in %s', (name) => {
+    const scene = sceneOf(name);
+    expect(answerIn(scene, 'channel_ready', { shortChannelIdAlias: 77n })).toBe('taken');
+    expect(victimOf(scene).data.remoteAlias).toBe(77n);
+  });
 
   it.each([
     ['shuttingDown.requested', true],
@@ -141,7 +149,33 @@ describe('a message that is repeated', () => {
   });
 });
 
+it('a channel of an earlier version that waits for the peer repeats its channel_ready with the new alias', () => {
+  const party = victimOf(sceneOf('confirming, deep'));
+  party.send({ type: 'giveAlias', alias: 77n });
+  expect(decodeMessage(party.outbox.at(-1)!)).toMatchObject({ type: 'channel_ready', shortChannelIdAlias: 77n });
+});
+
+it("a journal's replay of a restart before the peer's channel_reestablish ends where the restart does", () => {
+  const { alice } = sceneOf('reestablishing').pair;
+  const replayed = alice.clone();
+  alice.restart();
+  replayed.send({ type: 'restored' });
+  expect([replayed.state('connection'), replayed.data]).toEqual([alice.state('connection'), alice.data]);
+});
+
 describe('a close', () => {
+  it('does not offer again a replacement whose fee the peer has refused', () => {
+    const scene = sceneOf('closing.simple.proposed');
+    const { alice } = scene.pair;
+    answerIn(scene, 'warning');
+    expect(alice.data.closing.refusedFeeratePerKw).toBe(5_000);
+    const told = alice.told('send').length;
+    recover(scene.pair);
+    const sent = alice.told('send').slice(told);
+    expect(sent.map(({ message }) => message.type)).not.toContain('closing_complete');
+    expect(alice.state('lifecycle')).toBe('closing.simple.ready');
+  });
+
   it('that is asked for before the funding is deep has the script and the feerate of the command', () => {
     const { pair } = sceneOf('confirming, shallow');
     pair.alice.send({ ...close, scriptpubkey: ELSEWHERE, feeratePerKw: 2_000 });
@@ -221,6 +255,13 @@ describe('a close', () => {
   it('that a block holds lets a late message pass in silence', () => {
     const scene = confirmed();
     expect([victimOf(scene).state('connection'), answerIn(scene, 'shutdown')]).toEqual(['silent', 'ignored']);
+  });
+
+  it('that a block holds is not answered with our commitment when the channel fails', () => {
+    const alice = victimOf(confirmed());
+    alice.send(forceClose);
+    expect([alice.state('lifecycle'), alice.state('connection')]).toEqual(['closing.mutual', 'refusing']);
+    expect(alice.told('broadcastCommitment')).toEqual([]);
   });
 
   it.each([
