@@ -175,11 +175,13 @@ export function sweepFeesOf(payouts: readonly Payout[], spends: readonly Uint8Ar
   const rows = payouts.flatMap(({ swept }) => swept ?? []);
   const amounts = new Map(rows.flatMap(({ outpoint, amountSat }) => (outpoint ? [[keyOf(outpoint), amountSat]] : [])));
   const txids = new Set(rows.flatMap(({ spend }) => (spend ? displayTxid(spend.txid) : [])));
+  const commitment = rows.find(({ parent }) => parent === undefined)?.outpoint?.txid;
   const fees = new Map<string, Sat>();
   for (const sweep of spends.flatMap((bytes) => readTransaction(bytes) ?? [])) {
-    // An input without a witness spends the shared anchor, which is not among this node's payouts.
-    const ins = sweep.ins.flatMap(({ hash, index, witness }) =>
-      witness.length === 0 ? 0n : (amounts.get(keyOf({ txid: hash, outputIndex: index })) ?? []),
+    // Beside its payouts, this node can spend only an anchor of the commitment, and that takes nothing from them.
+    const ins = sweep.ins.flatMap(
+      ({ hash, index }) =>
+        amounts.get(keyOf({ txid: hash, outputIndex: index })) ?? (commitment && equals(hash, commitment) ? 0n : []),
     );
     const feeSat = sumOf(ins) - sumOf(sweep.outs.map(({ value }) => value));
     if (txids.has(sweep.getId()) && ins.length === sweep.ins.length && feeSat >= 0n) fees.set(sweep.getId(), feeSat);
