@@ -2,8 +2,7 @@
 import { equals } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { MAX_CLOSES } from '../../../../machines/channel/simple-close/closes.ts';
-import type { MessageName } from '../../../../protocols/wire/messages.ts';
-import { decodeMessage } from '../../../../protocols/wire/messages.ts';
+import { decodeMessage, type MessageName } from '../../../../protocols/wire/messages.ts';
 import { signedClosing } from '../../../../src/lightning/channels/channel-wire.ts';
 import { answerTo, recover } from '../../../harness/channel/answers.ts';
 import { addHtlc, ChannelPair, fundingDepth, reachNormal, type Party } from '../../../harness/channel/pair.ts';
