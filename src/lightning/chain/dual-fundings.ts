@@ -10,7 +10,7 @@ import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { openerCost } from '../../../machines/commitment/fees.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { minOf, type Sat } from '../../../protocols/units.ts';
+import { minOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import type { Outpoint } from '../../bitcoin/wallet/records.ts';
@@ -117,7 +117,7 @@ export class DualFundings {
   async #reclaim(channel: LiveChannel, height: number): Promise<void> {
     const { wallet, chain, funding, logger } = this.#options;
     const attempt = signedOpenings(channel.data).at(-1);
-    const coin = attempt && this.#unspentCoin(attempt);
+    const coin = attempt && this.#unspentCoins(channel, attempt)[0];
     if (attempt === undefined || coin === undefined) return;
     const [spender] = chain.light === undefined ? await chain.mempoolSpends([coin]) : [];
     const isInMempool = chain.light !== undefined || spender !== undefined;
@@ -126,7 +126,8 @@ export class DualFundings {
     const reason = whyReclaimed(channel, height, isInMempool);
     if (reason === undefined) return;
     const feeratePerKw = (await estimateFor(chain, CLOSING_TARGET_BLOCKS)) ?? attempt.feeratePerKw;
-    if (channel.isConfirmed || this.#unspentCoin(attempt) === undefined) return;
+    const coins = this.#unspentCoins(channel, attempt);
+    if (channel.isConfirmed || coins.length === 0) return;
     const spend = (childFeeSat: Sat): Transaction => {
       const leastFeeSat = (weight: number): Sat => (isInMempool ? outbiddingSat(outbid, childFeeSat, weight) : 0n);
       const { transaction } = wallet.buildSplit({ coin, pieces: 1, feeratePerKw, leastFeeSat });
@@ -135,7 +136,10 @@ export class DualFundings {
       logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
       return transaction;
     };
+    const wasInBlock = this.#removedAttempt(channel) !== undefined;
     const first = spend(0n);
+    // That block has ended the reservation of our other coins, which the funding may still spend.
+    if (wasInBlock) wallet.reserveCoins(coins.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       // Other nodes answer our error with their commitment. If that reaches the mempool first, it has to be outbid too.
       const { txid, outputIndex } = outbid.funding;
@@ -145,16 +149,24 @@ export class DualFundings {
     });
   }
 
-  /** Returns our largest coin in the attempt, unless the wallet has spent one of them already. */
-  #unspentCoin({ contribution: { inputs } }: Splice): Outpoint | undefined {
-    if (inputs.length === 0) return undefined;
+  /** Returns the attempt that a reorg has removed, while the wallet takes our coins for spent by it. */
+  #removedAttempt({ data }: LiveChannel): DisplayTxid | undefined {
+    const txids = signedOpenings(data).map(({ funding }) => displayTxid(funding.txid));
+    return txids.find((txid) => this.#options.wallet.expects(txid));
+  }
+
+  /** Returns our coins in the attempt, the largest first, or none if the wallet has spent one of them or their change. */
+  #unspentCoins(channel: LiveChannel, { contribution: { inputs } }: Splice): Outpoint[] {
+    if (inputs.length === 0) return [];
     const unspent = new Set(
       this.#options.wallet.listUnspent().map(({ txid, outputIndex }) => `${txid}:${outputIndex}`),
     );
     const coins = inputs
       .toSorted((a, b) => Number(b.amountSat - a.amountSat))
       .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
-    return coins.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? coins[0] : undefined;
+    const removed = this.#removedAttempt(channel);
+    if (removed !== undefined) return this.#options.wallet.isBuiltOn(removed) ? [] : coins;
+    return coins.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? coins : [];
   }
 }
 

@@ -3,6 +3,7 @@ import type { Message } from '../../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
+import { drainingTransaction } from '../../../../src/devnet/testing/simulated/wallets.ts';
 import { withParents } from '../../../../src/lightning/channels/splicing/own-coins.ts';
 import { apiOfNode } from '../../../harness/api/api-of.ts';
 import { rewrite, say } from '../../../harness/dishonest/splicing.ts';
@@ -55,6 +56,28 @@ describe('a dual funding and a reorg', { timeout: 120_000 }, () => {
     const { data, isConfirmed } = channelOf(accepter, opener);
     expect([data.funding!.txid, isConfirmed]).toEqual([first!.getHash(), true]);
   });
+
+  it.each([false, true])(
+    'takes our coins back from a funding that does not return, unless its change is spent (%s)',
+    async (isChangeSpent) => {
+      const pair = await dualPair('not back', 4_000_000n);
+      const { mesh, opener, accepter } = pair;
+      const { fundingTxid } = await openDual(pair);
+      await mine(mesh);
+      opener.crash();
+      const { wallet } = accepter.node;
+      if (isChangeSpent) wallet.recordTransaction(drainingTransaction(accepter, wallet.payoutScript()));
+      await mesh.reorg(1);
+      await quiet(mesh);
+      await mesh.chain.setFees({ mempoolMinimum: 2_400, estimate: 2_500 });
+      await tell(mesh, accepter, opener, { type: 'forceClose' });
+      await quiet(mesh);
+      expect([wallet.expects(fundingTxid), reservedAt(accepter)]).toEqual(isChangeSpent ? [true, 0] : [false, 1]);
+      if (isChangeSpent) return;
+      for (let blocks = 0; blocks < 4; blocks++) await mine(mesh);
+      expect(WALLET_SAT - wallet.balance().confirmedSat).toBeLessThan(2_000n);
+    },
+  );
 
   it('follows a commitment that shares its block with an earlier attempt', async () => {
     const pair = await dualPair('one block', 400_000n);
