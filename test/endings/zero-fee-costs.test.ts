@@ -110,12 +110,16 @@ describe('the child of a zero-fee commitment', () => {
   });
 
   it.each([
-    ['takes a balance that is meant for cold storage if the wallet is empty', true],
-    ['leaves a balance to cold storage if the coins can pay', false],
-  ])('%s', async (_name, isEmpty) => {
+    ['takes a balance that is meant for cold storage if the wallet is empty', true, 0],
+    ['takes that balance too if the coins add up to the reserve, but are too small for fees', true, 40],
+    ['leaves a balance to cold storage if the coins can pay', false, 0],
+  ])('%s', async (_name, isEmpty, numSmallCoins) => {
     const pair = await zeroFeePair('cold');
     const { mesh, opener, accepter } = pair;
     if (isEmpty) await drain(mesh, accepter, opener);
+    const small = { script: accepter.node.wallet.payoutScript(), amountSat: 300n };
+    if (numSmallCoins > 0) mesh.chain.fund(Array.from({ length: numSmallCoins }, () => small));
+    await mesh.everybodySees();
     await nameCold(mesh, accepter);
     await usable(mesh);
     const holder = new Holder(accepter);

@@ -48,7 +48,9 @@ export interface EndingsOptions {
   /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
   readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
   readonly canRelayCommitment: (channel: LiveChannel) => boolean;
-  readonly sweeper: Pick<Sweeper, 'update' | 'takesBalance'>;
+  /** Tells whether the coins that can pay fees now make up the fee reserve. */
+  readonly hasFeeReserve: () => boolean;
+  readonly sweeper: Pick<Sweeper, 'update' | 'status' | 'takesBalance'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
@@ -224,13 +226,15 @@ export class Endings {
   }
 
   /**
-   * A child pays to the wallet, so it leaves alone a balance that is to go to cold storage. The wallet has its reserve then,
-   * unless it only expects that reserve from this very child.
+   * A child pays to the wallet, so it leaves alone a balance that is to go to cold storage, if coins pay in its place.
+   * A child that exists keeps its way of paying, since it has changed the wallet's coins itself.
    */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
-    const { sweepScript, sweeper } = this.#options;
-    const { balance, ownTxid } = each.bump;
-    const isCold = balance !== undefined && !sweeper.takesBalance(ownTxid) && sweepScript(channel) !== undefined;
+    const { sweepScript, sweeper, hasFeeReserve } = this.#options;
+    const { anchor, balance, ownTxid } = each.bump;
+    if (anchor === undefined || balance === undefined) return each;
+    const hasChild = sweeper.status(anchor.outpoint) !== undefined;
+    const isCold = (hasChild ? !sweeper.takesBalance(ownTxid) : hasFeeReserve()) && sweepScript(channel) !== undefined;
     return isCold ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
   }
 
