@@ -1,5 +1,6 @@
 /** Channels with zero-fee commitments end in each way, between two whole nodes. */
 import { describe, expect, it } from 'vitest';
+import { RETURN_MS } from '../../machines/backup/peer-copy.machine.ts';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';
 import { sumOf } from '../../protocols/units.ts';
 import { auditLines, verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
@@ -8,6 +9,7 @@ import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { missingMsat } from '../harness/audit/story-faults.ts';
+import { makeLight } from '../harness/chain/as-light.ts';
 import { expiryOf, hold } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, isClosed, openBetween, quiet, settled } from '../harness/endings/endings.ts';
@@ -261,6 +263,25 @@ describe('a channel with zero-fee commitments', () => {
     expect([copy.commitment.version, guarded.penaltyOf(copy) !== undefined]).toEqual([3, true]);
     expect(guarded.problems).toEqual([]);
     guarded.mesh.end();
+  });
+
+  it("ends at a light node that restores it from the peer's copy after its balance was swept", async () => {
+    const pair = await zeroFeePair('swept');
+    const { mesh, opener, accepter } = pair;
+    await mesh.runFor(RETURN_MS + 5_000);
+    mesh.cut(opener, accepter);
+    await closeByForce(pair, opener);
+    for (let blocks = 0; blocks < 20; blocks++) await mineAbove(mesh);
+    await makeLight(mesh, accepter);
+    accepter.crash();
+    accepter.loseData();
+    accepter.recovery = { seed: 'restored' };
+    accepter.start();
+    mesh.heal(opener, accepter);
+    await mesh.until('it is ready', () => accepter.isReady);
+    await mesh.outcome(mesh.connect(accepter, opener));
+    await mesh.until('it has the channel', () => accepter.node.channels.known().length === 1);
+    await mineUntil(mesh, 'the channel is closed', () => isClosed(accepter, opener));
   });
 
   it('comes back from a backup', async () => {

@@ -1,5 +1,7 @@
 import { fundingScriptOf } from '../../../machines/channel/dual-funding/fundings.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
+import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
+import { scriptPubkeyOf, toRemoteItem } from '../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Chain, ChainEvent } from '../../bitcoin/chain/chain.ts';
@@ -172,6 +174,7 @@ export class CopyRestorer {
     const from = await startChain.blockAt(Math.max(0, openedAt - MAX_REORG_DEPTH));
     const scripts = [
       ...wanted.restored.map(fundingScriptOf),
+      ...wanted.restored.map((each) => scriptPubkeyOf(toRemoteItem(formatOf(each), each.local.paymentBasepoint))),
       ...wanted.streams.flatMap((stream) => scriptsOfStream(fromBackup(stream, signer.streams).terms)),
     ];
     const history = new FundingHistory(

@@ -29,8 +29,8 @@ export class FundingHistory {
   #tip: BlockRef;
 
   /**
-   * `scripts` are those of the funding outputs, and `fundingKeys` are ours in the Lightning channels among them. Each
-   * output with one of the `sought` scripts counts as a funding too.
+   * `scripts` are those of the funding outputs and of our `to_remote`, and `fundingKeys` are ours in the Lightning
+   * channels. Each output with one of the `sought` scripts counts as a funding too.
    */
   constructor(
     fundings: readonly Funding[],
@@ -84,7 +84,7 @@ export class FundingHistory {
       const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), input }));
       if (spent.some((each) => this.#spendsFunding(each.txid, each.input))) {
         this.#endings.add(txid);
-        // Channels claim only P2WSH outputs. Any other output of a close may be an address that is paid in every block.
+        // Beside `to_remote`, channels claim only P2WSH. Any other output may be an address that is paid in every block.
         this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
       }
       for (const [outputIndex, { script }] of this.#sought.size === 0 ? [] : transaction.outs.entries()) {
