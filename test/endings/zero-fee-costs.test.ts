@@ -109,6 +109,25 @@ describe('the child of a zero-fee commitment', () => {
     expect((await apiOfNode(accepter.node).books({})).isBalanced).toBe(true);
   });
 
+  it("brings back the peer's commitment that a full mempool has dropped, if the node has no coins", async () => {
+    const pair = await zeroFeePair('dropped');
+    const { mesh, opener, accepter, accepterHolds } = pair;
+    await drain(mesh, accepter, opener);
+    const hash = await hold(pair, opener, accepterHolds, 100_000_000n);
+    const expiry = expiryOf(opener, accepter);
+    await pinOwnCommitment(pair);
+    await accepterHolds.answer(mesh, hash);
+    await mesh.chain.setFees({ estimate: 1_000 });
+    const hasFailed = () => lifecycleOf(accepter, opener) === 'failed';
+    await mineUntil(mesh, 'the channel fails', hasFailed, () => mineOnly(mesh));
+    await mineOnly(mesh);
+    await mesh.chain.setFees({ estimate: 12_000, mempoolMinimum: 10_000 });
+    expect(await mesh.chain.rpc.call('getrawmempool', [])).toEqual([]);
+    while (mesh.chain.height < expiry) await mineAbove(mesh, 900);
+    // The balance alone is 400,000 sat.
+    expect(accepter.node.wallet.balance().confirmedSat).toBeGreaterThan(450_000n);
+  });
+
   it.each([
     ['takes a balance that is meant for cold storage if the wallet is empty', true, 0],
     ['takes that balance too if the coins add up to the reserve, but are too small for fees', true, 40],

@@ -117,9 +117,8 @@ const frozen: (typeof alarming)[string] = {
 
 /**
  * Gives the sweeper what ending channels may claim, and the commitments and fundings that wait for a block.
- * This happens after each
- * block and after each turn that changed such a channel. Nothing is remembered here: all of it follows from the
- * channels on disk and from the mempool.
+ * This happens after each block and after each turn that changed such a channel. All of it follows from the channels
+ * on disk and from what the mempool has shown.
  */
 export class Endings {
   readonly #options: EndingsOptions;
@@ -129,6 +128,11 @@ export class Endings {
   /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
   #looks = 0;
   #lastAnswered = 0;
+  /**
+   * Each view has a commitment of the peer that our balance can pay for. A node without coins has no other way to the
+   * chain, and cannot sign that commitment again if a full mempool drops it.
+   */
+  readonly #lastShown = new WeakMap<LiveChannel, MempoolView>();
 
   constructor(options: EndingsOptions) {
     this.#options = options;
@@ -215,7 +219,9 @@ export class Endings {
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const bump = commitmentBump(channel, mempool, upstreamExpiryOf, chain.light && height);
+        const [dropped] = this.#lastShown.get(channel)?.endings(channel) ?? [];
+        const bump = commitmentBump(channel, mempool, dropped, upstreamExpiryOf, chain.light && height);
+        if (bump?.bump.balance !== undefined && bump.bump.isInMempool) this.#lastShown.set(channel, mempool);
         if (bump !== undefined) bumps.push(this.#keepingCold(channel, bump));
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
@@ -304,11 +310,13 @@ function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): FundingB
 /**
  * Returns the ways to get a commitment into a block, given what the mempool showed. One follows the mempool: it is the
  * peer's commitment, or a commitment on the splice there. Our commitment on the locked funding could replace that, and
- * the sweeper chooses between the two. A light node passes its height as `turn`.
+ * the sweeper chooses between the two. If the mempool has neither, the peer's commitment that it has `dropped` takes
+ * their place. A light node passes its height as `turn`.
  */
 function commitmentBump(
   channel: LiveChannel,
   mempool: MempoolView,
+  dropped: Transaction | undefined,
   expiryOf: UpstreamExpiryOf,
   turn: number | undefined,
 ): ChannelBump | undefined {
@@ -329,7 +337,9 @@ function commitmentBump(
   };
   const splice = mempool.waitingSplice(channel);
   if (turn === undefined) {
-    const bump = bumpOn(splice, mempool.endings(channel, splice?.splice)[0]);
+    const [shown] = mempool.endings(channel, splice?.splice);
+    if ((splice ?? shown) === undefined) return withReplacement(bumpOn(undefined, dropped), false);
+    const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
   }
   // A Bitcoin peer may show a transaction that no miner has, and nobody says whether the child of a real one is taken.
