@@ -45,7 +45,10 @@ export class Parents {
     const raw = withoutWitnesses(transaction);
     if (raw.length <= MAX_BYTES) return raw;
     const advice = 'send that coin to an address of this wallet first';
-    throw new WalletError('transaction_too_large', `the transaction ${txid} is too large for a splice: ${advice}`);
+    throw new WalletError(
+      'transaction_too_large',
+      `the transaction ${txid} is too large to show to the peer: ${advice}`,
+    );
   }
 }
 

@@ -17,6 +17,7 @@ import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
 import { coldClosingScript } from '../../../lightning/chain/cold-payouts.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { SIGNING_MINUTES } from '../../../lightning/channels/splicing/splicer.ts';
 import { closingFeerate } from '../../../lightning/fees/feerates.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
@@ -214,6 +215,11 @@ function refusal(node: ApiNode, channel: LiveChannel, isForced: boolean): ApiErr
           hint: 'the opening ends by itself if the peer does not go on with it, or with `runnel disconnect`',
         },
       );
+    // Only a dual funding is stored before this node has a commitment.
+    case 'confirming':
+      return new ApiError('conflict', 'channel_opening', 'the peer has not signed yet, so there is nothing to close', {
+        hint: `the opening ends and frees our coins if the peer does not sign within ${SIGNING_MINUTES} minutes`,
+      });
     case 'fallenBehind':
       return new ApiError('refused', 'channel_fallen_behind', `this node cannot close the channel: ${text}`, {
         hint: 'keep the node running, and the peer reachable; by an old commitment the peer could take everything',

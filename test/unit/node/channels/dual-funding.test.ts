@@ -180,6 +180,9 @@ describe('a dishonest opener', { timeout: 120_000 }, () => {
     loseFrom(opener, accepter.nodeId, 'commitment_signed');
     await openDual(pair).catch(() => {});
     expect(reservedAt(accepter)).toBe(1);
+    const api = apiOfNode(accepter.node);
+    const { channelId: channel } = (await api.channels({})).channels[0]!;
+    await expect(mesh.outcome(api.close({ channel, force: true }))).rejects.toThrow('the peer has not signed yet');
     await mesh.runFor(31 * 60_000);
     expect([reservedAt(accepter), addedBy(pair), confirmedAt(accepter)]).toEqual([0, [], WALLET_SAT]);
   });
