@@ -76,7 +76,7 @@ export function renderClose(close: Output<'close'>): string {
   if (isForced && close.dualFunding !== undefined && close.shortChannelId === undefined && close.limboSat === 0n)
     return `${facts}\n\nNo block holds the funding, so the node takes back any coins that it put in. See \`runnel pending\`.`;
   if (isForced)
-    return `${facts}\n\nThe closing transaction is broadcast. \`runnel pending\` shows when our money is back.`;
+    return `${facts}\n\nThe closing transaction waits for a block. \`runnel pending\` shows when our money is back.`;
   const waiting =
     splice === undefined
       ? facts
