@@ -185,7 +185,7 @@ function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Sho
             Announced: announced ? 'yes' : 'no',
             'Alias that we made': detail.localScidAlias,
             'Alias that the peer made': detail.remoteScidAlias,
-            Type: detail.channelType?.join(', '),
+            Type: detail.channelType?.join(', ').replaceAll('_', ' '),
             'Commitment feerate': detail.channelType?.includes('zero_fee_commitments')
               ? 'none: whoever broadcasts a commitment pays for it'
               : `${feeratePerKw} sat/kw`,
