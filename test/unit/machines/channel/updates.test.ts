@@ -3,6 +3,7 @@ import { spendableMsat } from '../../../../machines/channel/commitments/balances
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import { addHtlc, ChannelPair, crossSign, preimageOf, reachNormal, type Party } from '../../../harness/channel/pair.ts';
+import { hear } from '../../../harness/channel/splices.ts';
 
 const turnEnded = { type: 'turnEnded' } as const;
 const fulfilled: HtlcRemoval = { kind: 'fulfilled', paymentPreimage: preimageOf(1) };
@@ -229,4 +230,14 @@ describe('the opener and the HTLCs that the other side offers at the same time',
     expectPeace(pair);
     expect(pair.bob.data.feeratePerKw).toBe(5_000);
   });
+});
+
+it("a peer's update_fee replaces its unsigned one, and leaves the one that it has signed", () => {
+  const pair = paying();
+  const { alice, bob } = pair;
+  alice.send({ type: 'setFeerate', feeratePerKw: 3_000 });
+  alice.send(turnEnded);
+  while (pair.deliverOne(alice));
+  for (const feeratePerKw of [3_100, 3_200]) hear(bob, { type: 'update_fee', feeratePerKw });
+  expect(bob.data.feeUpdates.map(({ feeratePerKw }) => feeratePerKw)).toEqual([3_000, 3_200]);
 });
