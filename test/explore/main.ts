@@ -74,7 +74,16 @@ function report(name: string, bounds: Bounds, { message, steps }: Violation): vo
 }
 
 function explore(name: string, bounds: Bounds): void {
-  const explorer = new Explorer(bounds);
+  let explorer: Explorer;
+  try {
+    explorer = new Explorer(bounds);
+  } catch (error) {
+    console.log(
+      `${name}: its first state cannot be reached (${String(error)}). The world opening explores the way there.`,
+    );
+    process.exitCode = 1;
+    return;
+  }
   const startMs = performance.now();
   let toldMs = startMs;
   try {
