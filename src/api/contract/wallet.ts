@@ -166,8 +166,8 @@ export const walletMethods = {
   transactions: method({
     summary: 'List what came into the on-chain wallet and what left it',
     description:
-      'The sum of what came in, minus the sum of what left, is the balance of the wallet. Transactions that were ' +
-      'replaced are left out.',
+      'The sum of what came in, minus the sum of what left, is the balance of the wallet. Replaced transactions and ' +
+      'unconfirmed dual fundings are left out.',
     http: { method: 'GET', path: '/v1/wallet/transactions' },
     needs: ['read'],
     input: z.strictObject({
