@@ -5,7 +5,16 @@ import { bitcoind } from '../chain/bitcoind.ts';
 import type { DualProgram } from './dual-peers.ts';
 import { DEPTH, DualWorld, OPENER_SAT, txidOf } from './dual-world.ts';
 import { USUAL_SAT_PER_KW } from './foreign-bitcoind.ts';
-import { atRest, commitmentDues, finish, wallets, type PendingHtlc } from './foreign-endings.ts';
+import {
+  atRest,
+  commitmentDues,
+  finish,
+  finishMutualEnd,
+  untilShutdown,
+  wallets,
+  type PendingHtlc,
+  type Started,
+} from './foreign-endings.ts';
 import { claim, hold, refuse, runnelPays } from './foreign-payments.ts';
 import { otherSide, type RunnelChannel, type Side } from './foreign-world.ts';
 import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
@@ -178,6 +187,15 @@ function endings(dual: DualWorld, program: DualProgram): void {
     return channel;
   }
 
+  async function withHtlcs(opener: Side): Promise<Started> {
+    const { world } = dual;
+    const { channelId } = await opened(opener);
+    await world.gossipArrives();
+    const underway = [];
+    for (const htlc of HTLCS) underway.push({ ...htlc, ...(await hold(world, htlc.from, htlc.amountMsat)) });
+    return { channel: await atRest(world, channelId, HTLCS.length), underway, walletsBefore: await wallets(world) };
+  }
+
   function untilSpent({ fundingOutpoint }: RunnelChannel): Promise<void> {
     const [txid, index] = fundingOutpoint!.split(':');
     return eventually(async () =>
@@ -189,12 +207,9 @@ function endings(dual: DualWorld, program: DualProgram): void {
     'by force, with HTLCs both ways and a full mempool, where $opener has opened and $closer closes',
     async ({ opener, closer }) => {
       const { world } = dual;
-      const { channelId } = await opened(opener);
-      await world.gossipArrives();
-      const underway = [];
-      for (const htlc of HTLCS) underway.push({ ...htlc, ...(await hold(world, htlc.from, htlc.amountMsat)) });
-      const channel = await atRest(world, channelId, HTLCS.length);
-      const started = { channel, underway, walletsBefore: await wallets(world) };
+      const started = await withHtlcs(opener);
+      const { channel, underway } = started;
+      const { channelId } = channel;
       const { ofRunnel } = world.bitcoind;
       if (closer === 'runnel') await world.runnel.client.close({ channel: channelId, force: true });
       else await world.foreign.close(channel.fundingOutpoint!, { force: true });
@@ -213,6 +228,19 @@ function endings(dual: DualWorld, program: DualProgram): void {
       await finish(world, started, commitmentDues(world, started, closer));
     },
   );
+
+  it.each(SIDES)('by agreement, with HTLCs both ways, where the %s node has accepted and closes', async (closer) => {
+    const { world } = dual;
+    const opener = otherSide(closer);
+    const started = await withHtlcs(opener);
+    const { channelId, fundingOutpoint } = started.channel;
+    if (closer === 'runnel') await world.runnel.client.close({ channel: channelId });
+    else await world.foreign.close(fundingOutpoint!);
+    await untilShutdown(world.runnel.client, channelId);
+    await atRest(world, channelId, HTLCS.length);
+    const satPerKw = { runnel: USUAL_SAT_PER_KW, foreign: USUAL_SAT_PER_KW };
+    await finishMutualEnd(world, started, { opener, satPerKw });
+  });
 
   it('by a penalty in the channels of either opener, if the peer publishes revoked states', async () => {
     const { world } = dual;

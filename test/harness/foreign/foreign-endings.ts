@@ -8,6 +8,7 @@ import { matchesState } from 'xstate';
 import { closingFee } from '../../../machines/commitment/closing-transaction.ts';
 import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closing-transaction.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import type { Client } from '../../../src/sdk/client/client.ts';
 import { closingChannel, negotiate } from '../channel/closing-negotiation.ts';
 import { closingPeers } from '../channel/closing-peers.ts';
 import { ANCHOR_SAT, Books, isKeyHash, type Due, type Gains } from '../ldk/books.ts';
@@ -174,16 +175,32 @@ export interface MutualEnd extends OpenSettings {
 }
 
 /** Plays a channel to the end that both agree on, after fees have moved. */
-export async function playMutualEnd(
-  world: ForeignWorld,
-  { opener, beginner, satPerKw, htlcs = [], bumpedSatPerKw, raisedSatPerVbyte, expected, ...settings }: MutualEnd,
-): Promise<void> {
+export async function playMutualEnd(world: ForeignWorld, end: MutualEnd): Promise<void> {
+  const { opener, beginner, satPerKw, htlcs } = end;
   await world.setFeerates({ runnel: USUAL_SAT_PER_KW, foreign: USUAL_SAT_PER_KW });
-  const started = await begin(world, opener, htlcs, settings);
-  const { channel, underway } = started;
+  const started = await begin(world, opener, htlcs, end);
+  const { channel } = started;
   await world.setFeerates(satPerKw);
   if (beginner === 'runnel') await world.runnel.client.close({ channel: channel.channelId });
   else await world.foreign.close(channel.fundingOutpoint!);
+  await finishMutualEnd(world, started, end);
+}
+
+/** Resolves once the peer's `shutdown` has come. */
+export async function untilShutdown(client: Client, channelId: string): Promise<void> {
+  await waitUntil('the peer has sent shutdown', WAIT_MS, async () => {
+    const { entries } = await client.journal({ channel: channelId, limit: 1_000 });
+    return entries.some(({ event }) => event === 'shutdown') ? undefined : 'it has not';
+  });
+}
+
+/** Resolves the HTLCs of a channel whose close has begun, and plays it to its end. */
+export async function finishMutualEnd(
+  world: ForeignWorld,
+  started: Started,
+  { opener, satPerKw, bumpedSatPerKw, raisedSatPerVbyte, expected }: Omit<MutualEnd, 'beginner'>,
+): Promise<void> {
+  const { channel, underway } = started;
   for (const each of underway) (each.isClaimed ? claim : refuse)(world, each);
   await untilWaiting(world, 1);
   const bumpSat = bumpedSatPerKw === undefined ? 0n : await bumpClose(world, channel, bumpedSatPerKw);

@@ -5,12 +5,13 @@ import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closi
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
 import { bitcoind } from '../chain/bitcoind.ts';
-import { otherSide, replaceFolder, type Side } from './foreign-world.ts';
+import { untilShutdown } from './foreign-endings.ts';
+import { otherSide, replaceFolder, type RunnelChannel, type Side } from './foreign-world.ts';
 import { hashOf } from './invoice-hash.ts';
 import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
 import { eventually } from './splice-world.ts';
-import { DEPTH, FEERATE_PER_KW, type ZeroFeeProgram } from './zero-fee-peers.ts';
-import { anchorOf, ZeroFeeWorld } from './zero-fee-world.ts';
+import { DEPTH, FEERATE_PER_KW, type Hold, type ZeroFeeProgram } from './zero-fee-peers.ts';
+import { anchorOf, ZeroFeeWorld, type Wallet } from './zero-fee-world.ts';
 
 const SIDES: readonly Side[] = ['runnel', 'foreign'];
 
@@ -32,6 +33,10 @@ export function zeroFeeFlows(program: ZeroFeeProgram): void {
         await splice(world, otherSide(opener), 'out');
         await closeTogether(world, opener, program.hasLaterProtocols);
       });
+
+      it.each(SIDES)('the %s node closes by agreement with HTLCs in both directions', (closer) =>
+        agreedEnd(world, closer, program.hasLaterProtocols),
+      );
 
       it.each(SIDES)('the %s node closes by force with HTLCs in both directions', (closer) => forcedEnd(world, closer));
 
@@ -86,9 +91,47 @@ async function splice(world: ZeroFeeWorld, side: Side, direction: 'in' | 'out'):
 }
 
 async function closeTogether(world: ZeroFeeWorld, closer: Side, isSimple: boolean): Promise<void> {
-  const { fundingOutpoint, localMsat, remoteMsat, opener } = await world.atRest();
+  const channel = await world.atRest();
   const before = await world.wallet();
   await (closer === 'runnel' ? world.runnel.client.close(world.ref) : world.peer.close());
+  await confirmClose(world, channel, before, isSimple);
+}
+
+/** Of each side's HTLCs, one is fulfilled after `shutdown`, and one fails then. */
+async function agreedEnd(world: ZeroFeeWorld, closer: Side, isSimple: boolean): Promise<void> {
+  await world.open(otherSide(closer));
+  const { localMsat, remoteMsat } = await world.channel();
+  const holds = async (payer: Side, amountMsat: bigint) => ({
+    payer,
+    fulfilled: await world.hold(payer, amountMsat),
+    failed: await world.hold(payer, amountMsat + 5_000_000n),
+  });
+  const [offered, received] = [await holds('runnel', 20_000_100n), await holds('foreign', 30_000_200n)];
+  const before = await world.wallet();
+  await (closer === 'runnel' ? world.runnel.client.close(world.ref) : world.peer.close());
+  await untilShutdown(world.runnel.client, world.ref.channel);
+  const channel = await world.atRest(4);
+  for (const { fulfilled, failed } of [offered, received]) await Promise.all([fulfilled.settle(), failed.cancel()]);
+  const gainMsat = heldMsat(channel, received.fulfilled) - heldMsat(channel, offered.fulfilled);
+  const settled = { ...channel, localMsat: localMsat + gainMsat, remoteMsat: remoteMsat - gainMsat };
+  await confirmClose(world, settled, before, isSimple);
+  for (const { payer, fulfilled, failed } of [offered, received])
+    expect([await world.outcome(payer, fulfilled), await world.outcome(payer, failed)]).toEqual([
+      'succeeded',
+      'failed',
+    ]);
+}
+
+/** If eclair forwards, Runnel's HTLCs include its fee. */
+const heldMsat = ({ htlcs }: RunnelChannel, { invoice }: Hold): bigint =>
+  htlcs.find(({ paymentHash }) => paymentHash === hashOf(invoice))!.amountMsat;
+
+async function confirmClose(
+  world: ZeroFeeWorld,
+  { fundingOutpoint, localMsat, remoteMsat, opener }: RunnelChannel,
+  before: Wallet,
+  isSimple: boolean,
+): Promise<void> {
   await world.spender(fundingOutpoint!);
   await world.mine(1);
   const { closing } = await world.channel();
@@ -120,9 +163,7 @@ async function forcedEnd(world: ZeroFeeWorld, closer: Side): Promise<void> {
   expect(commitment.outs[anchorOf(commitment)]!.value).toBe(240n);
   await world.mine(1);
 
-  // If eclair forwards, Runnel's HTLCs include its fee.
-  const amountSat = ({ invoice }: { invoice: string }): bigint =>
-    toSatFloor(channel.htlcs.find(({ paymentHash }) => paymentHash === hashOf(invoice))!.amountMsat);
+  const amountSat = (held: Hold): bigint => toSatFloor(heldMsat(channel, held));
   for (const { fulfilled, expired, dust } of [offered, received]) {
     await Promise.all([fulfilled.settle(), expired.cancel(), dust.cancel()]);
     const index = commitment.outs.findIndex(({ value }) => value === amountSat(fulfilled));
