@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RETURN_MS } from '../../machines/backup/peer-copy.machine.ts';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';
 import { sumOf } from '../../protocols/units.ts';
+import { adviceOn } from '../../src/common/alarms/alarm-advice.ts';
 import { auditLines, verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { balanceFaults } from '../../src/devnet/testing/simulated/invariants/balances.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
@@ -141,6 +142,29 @@ describe('a channel with zero-fee commitments', () => {
     expect(mesh.chain.height - from).toBe(4);
     expect(await faultsAfterEnd(pair, /sends error|no_fee_coins|fee_reserve_low/)).toEqual([]);
     expect(walletSat(accepter)).toBeGreaterThan(399_000n);
+  });
+
+  it('advises a deposit, and not to wait, while a commitment without a fee stays unconfirmed', async () => {
+    const pair = await zeroFeePair('advice');
+    const { mesh, opener, accepter } = pair;
+    await drain(mesh, accepter, opener);
+    opener.crash();
+    await closeByForce(pair, accepter);
+    const alarm = () => accepter.node.alarms.list().find(({ code }) => code === 'unconfirmed');
+    await mineUntil(mesh, 'the alarm is raised', () => alarm() !== undefined);
+    expect(adviceOn(alarm()!)).toMatch(/needs a CPFP transaction.*runnel newaddress/);
+    expect(adviceOn(alarm()!)).not.toMatch(/feerates fall/);
+  });
+
+  it('books the shared anchor that it takes as dust, and no fee as income', async () => {
+    const pair = await zeroFeePair('anchor in the ledger');
+    const { mesh, opener } = pair;
+    await pay(pair);
+    await closeByForce(pair, opener);
+    expect(await faultsAfterEnd(pair)).toEqual([]);
+    const { entries } = await mesh.outcome(apiOfNode(opener.node).bookentries({}));
+    const gains = entries.filter(({ kind, amountMsat }) => amountMsat > 0n && /Fee$|^dust$/.test(kind));
+    expect(gains).toMatchObject([{ kind: 'dust', amountMsat: 1_000n }]);
   });
 
   it("lets a node without coins pay for the peer's pinned commitment, and claim its HTLC in time", async () => {

@@ -2,6 +2,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
+import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc, OutputRow, OutputSpend } from '../../../machines/onchain/output.ts';
@@ -131,11 +132,17 @@ export class Ending {
     const childMsat = toMsat(child?.amountSat ?? 0n);
     const gainMsat = (isTaken ? toMsat(amountSat) : childMsat) - this.#valueMsat(row);
     const isRounding = toSatFloor(gainMsat) === 0n;
-    const why = kind === 'anchor' ? 'closeFee' : isRevoked ? 'penalty' : isRounding ? 'dust' : 'htlcOnChain';
+    const why = kind === 'anchor' ? this.#anchorKind() : isRevoked ? 'penalty' : isRounding ? 'dust' : 'htlcOnChain';
     return [
       this.#entry(why, gainMsat, at),
       ...(isTaken ? [this.#entry('sweep', childMsat - toMsat(amountSat), at)] : []),
     ];
+  }
+
+  /** An anchor that this node takes refunds a fee only if it paid for the anchor. A shared anchor consists of dust. */
+  #anchorKind(): EntryKind {
+    const { data } = this.#channel;
+    return data.isOpener && formatRulesOf(data).anchors === 'each' ? 'closeFee' : 'dust';
   }
 
   #unseenSpend(row: OutputRow): OutputSpend | undefined {

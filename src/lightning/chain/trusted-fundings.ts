@@ -92,7 +92,8 @@ export class TrustedFundings {
     // The wallet raises this alarm for a funding of its own.
     if (!data.isOpener && waited >= PATIENCE_BLOCKS) {
       const message = `channel ${nameOf(channel)}: no block has taken the peer's funding for ${waited} blocks`;
-      alarms.raise('unconfirmed', keyOf(channel), { message, channelIndex: index });
+      const advice = 'ask the peer to raise the fee of its funding transaction, or wait until feerates fall';
+      alarms.raise('unconfirmed', keyOf(channel), { message, advice, channelIndex: index });
     }
     if (chain.light !== undefined) {
       const isTrusted = data.isOpener || waited < LIGHT_TRUST_BLOCKS;

@@ -1,9 +1,17 @@
 import type { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
+import { SHARED_ANCHOR_SCRIPT } from '../../../machines/commitment/scripts.ts';
 import { firstOf } from '../../bitcoin/chain/packages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 
 /** Six hours. A transaction with an estimated feerate is in a block long before that. */
 export const PATIENCE_BLOCKS = 36;
+
+/** Waiting cannot help a zero-fee commitment, which no node relays by itself at any feerate. */
+const ZERO_FEE_ADVICE =
+  'this commitment pays no fee, so it needs a CPFP transaction: if the wallet has no confirmed funds, send some to an address of `runnel newaddress`, and the node makes that transaction by itself; otherwise raise its fee with `runnel bumpfee <txid>`';
+
+const isZeroFee = ({ outs }: Transaction): boolean => outs.some(({ script }) => equals(script, SHARED_ANCHOR_SCRIPT));
 
 /**
  * Raises an alarm for each transaction that no block takes, so that its owner learns of it while there is time to pay
@@ -23,6 +31,7 @@ export class UnconfirmedWatch {
    */
   update(waiting: readonly Transaction[], height: number): void {
     const first = firstOf(waiting).map((transaction) => transaction.getId());
+    const zeroFee = new Set(waiting.filter(isZeroFee).map((transaction) => transaction.getId()));
     const before = this.#since;
     this.#since = new Map(first.map((txid) => [txid, before.get(txid) ?? height]));
     for (const txid of before.keys()) if (!this.#since.has(txid)) this.#alarms.clear('unconfirmed', txid);
@@ -30,6 +39,7 @@ export class UnconfirmedWatch {
       if (height - since < PATIENCE_BLOCKS) continue;
       this.#alarms.raise('unconfirmed', txid, {
         message: `no block has taken transaction ${txid} for ${height - since} blocks`,
+        ...(zeroFee.has(txid) && { advice: ZERO_FEE_ADVICE }),
       });
     }
   }
