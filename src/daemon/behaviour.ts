@@ -22,6 +22,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     maxRiskSat: config.channel.maxRiskSat,
     opensPrivately: config.channel.private,
     opensZeroFee: config.channel.zeroFee,
+    refusesZeroFee: config.channel.refuseZeroFee,
     zeroConfPeers: config.channel.zeroConfPeers,
     splicePeers: config.channel.splicePeers,
     dualFunding: config.channel.dualFunding || config.channel.contribute.length > 0,

@@ -76,6 +76,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly opensPrivately?: boolean;
   /** The channels that the owner opens have zero-fee commitments where both sides can (default: anchors). */
   readonly opensZeroFee?: boolean;
+  /** The node refuses all zero-fee channels that peers open (default: see `zeroFeeRefusal`). */
+  readonly refusesZeroFee?: boolean;
   /** These peers may use the channels that they open before the funding confirms (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
   /** The node offers option_dual_fund (default: no). */

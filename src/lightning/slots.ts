@@ -14,7 +14,11 @@ export interface Slots {
   /** Makes every invoice, since its payment may have to buy a channel, and says why one cannot be paid. */
   readonly inbound: InboundSlot;
   /** Decides which just-in-time channels the node takes, and what it receives over them. */
-  readonly jit: JitGate & { expects(nodeId: NodeId, message: MessageOf<'open_channel'>): boolean };
+  readonly jit: JitGate & {
+    expects(nodeId: NodeId, message: MessageOf<'open_channel'>): boolean;
+    /** Tells whether the owner has named this LSP, or the node is buying a channel from it. */
+    isOwnLsp(nodeId: NodeId): boolean;
+  };
   readonly purchases: {
     get(paymentHash: string): Purchase | undefined;
     /** Lists the prices that are paid, or being paid, for channels that have not confirmed. */

@@ -69,7 +69,8 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     mayCarryDust: (channel, changeMsat) => slots.soldChannels.mayCarryDust(channel, changeMsat),
   });
   const isJit: Slots['jit']['expects'] = (peer, message) => slots.jit.expects(peer, message);
-  const network = createNetwork(options, { nodeId, isJit, risk, dispatcher, ...rows, ...channels, ...chain });
+  const isOwnLsp: Slots['jit']['isOwnLsp'] = (peer) => slots.jit.isOwnLsp(peer);
+  const network = createNetwork(options, { nodeId, isJit, isOwnLsp, risk, dispatcher, ...rows, ...channels, ...chain });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const lsps = new LspsLink({ ...options, ...network });
   const tokens = new TokenStore(options);

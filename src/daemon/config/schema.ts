@@ -258,6 +258,9 @@ export const configSchema = z.strictObject({
       zeroFee: toggle.describe(
         'Open channels with zero-fee commitments where possible; a force close then needs coins',
       ),
+      refuseZeroFee: toggle.describe(
+        'Refuse all zero-fee channels that peers open (default: refuse those of unknown peers while the wallet could not pay for a force close)',
+      ),
       minDepth: integer(1, 144)
         .default(3)
         .describe('Confirmations that a channel needs before use, if a peer opened it; a large one needs at least 6'),

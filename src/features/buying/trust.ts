@@ -64,6 +64,11 @@ export class Trust implements JitGate {
     return opened.length < offered.length;
   }
 
+  isOwnLsp(nodeId: NodeId): boolean {
+    if (this.#parts.settings.providers.includes(nodeId)) return true;
+    return this.#purchases.all().some((each) => each.provider === nodeId && isPending(each));
+  }
+
   /** Tells whether a just-in-time channel has had no payment yet. */
   isUnbought({ data, index }: LiveChannel): boolean {
     return data.isJit === true && data.toLocalMsat === 0n && !this.#isBought(index);

@@ -116,6 +116,21 @@ export class FeeReserve {
     return { feeSat: feeOf(forceCloseWeight(formatOf(channel.data), htlcs.length), this.#feeratePerKw), htlcs };
   }
 
+  /**
+   * Tells whether the wallet could pay for the force close of one more zero-fee channel, beside the HTLCs in flight and
+   * the zero-fee channels that the node has or is accepting. A node without channels has not asked for the reserve's
+   * estimate, so the caller passes one that it knows.
+   */
+  couldCloseAnotherZeroFee(estimatePerKw: number): boolean {
+    const { channels, wallet } = this.#options;
+    const others = [...channels.all()].filter(
+      ({ data }) => formatOf(data) === 'zero_fee' && data.fundingSpend === undefined,
+    );
+    const weight = (others.length + 1) * forceCloseWeight('zero_fee', 0);
+    const feeSat = feeOf(weight, Math.max(this.#feeratePerKw, estimatePerKw * FEERATE_MULTIPLE));
+    return feeSat + this.htlcNeedSat() <= wallet().availableForFeesSat();
+  }
+
   /** Returns the largest further payment up to `wantedMsat` that the coins could enforce, or the node takes without them. */
   receivableMsat(wantedMsat: Msat): Msat {
     const inFlight = this.#inFlight();

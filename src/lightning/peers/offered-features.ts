@@ -50,14 +50,20 @@ export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 /** Adds and removes the features that depend on the owner's settings and on the chain backend. */
 export function asChosen(
   features: Uint8Array,
-  options: Pick<LightningOptions, 'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding'> & RelayOptions,
+  options: Pick<
+    LightningOptions,
+    'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding' | 'opensZeroFee' | 'refusesZeroFee'
+  > &
+    RelayOptions,
 ): Uint8Array {
   const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
   const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
   // bLIP 50, "Lightning Feature Bit": only providers set this bit.
   if (options.isProvider === true) bits.push(FEATURES.option_supports_lsps.bit + 1);
   if (options.dualFunding === true) bits.push(FEATURES.option_dual_fund.bit + 1);
-  if (relaysZeroFee(options)) bits.push(FEATURES.zero_fee_commitments.bit + 1);
+  // Without the feature, a peer that prefers zero-fee commitments opens a channel with anchors at its first attempt.
+  const usesZeroFee = options.opensZeroFee === true || options.refusesZeroFee !== true;
+  if (usesZeroFee && relaysZeroFee(options)) bits.push(FEATURES.zero_fee_commitments.bit + 1);
   return encodeFeatureBits(bits);
 }
 

@@ -20,6 +20,7 @@ import { localChannels } from '../../lightning/channels/local-channels.ts';
 import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
 import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
+import { zeroFeeRefusal } from '../../lightning/channels/opening/zero-fee-refusal.ts';
 import { Discovery } from '../../lightning/discovery/discovery.ts';
 import type { Stake } from '../../lightning/gossip/direct-gossip.ts';
 import { GossipService, type GossipServiceOptions } from '../../lightning/gossip/gossip-service.ts';
@@ -42,7 +43,7 @@ type Earlier = ChannelParts &
   StreamRows &
   ChainParts &
   Pick<CoreParts, 'nodeId' | 'dispatcher' | 'risk'> &
-  Pick<ChannelAccepterOptions, 'isJit'>;
+  Pick<ChannelAccepterOptions, 'isJit'> & { readonly isOwnLsp: (nodeId: NodeId) => boolean };
 
 export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
   const { database, clock, chainHash, network, logger, randomBytes, peerTiming, feeUpdateRate, weights } = options;
@@ -132,6 +133,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     newAlias: () => newAlias(channels, randomBytes),
     blockHeight: () => feed.height,
   };
+  const couldCloseAnother = (): boolean => earlier.reserve.couldCloseAnotherZeroFee(opening.feeEstimate());
   return {
     peers,
     discovery,
@@ -158,7 +160,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       ...opening,
       isJit: earlier.isJit,
       fundsTogether: (nodeId) => peers.fundsTogether(nodeId),
-      takesZeroFee: () => relaysZeroFee(options),
+      zeroFeeRefusal: (nodeId) =>
+        zeroFeeRefusal(options, { isOwnLsp: earlier.isOwnLsp, couldCloseAnother, peerLog: log }, nodeId),
       risk: earlier.risk,
       zeroConfPeers: options.zeroConfPeers ?? [],
       send: (nodeId, messages) => peers.send(nodeId, messages),

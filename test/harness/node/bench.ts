@@ -139,6 +139,7 @@ export class Bench {
       fund: (requests) => this.#leave(`fund ${[...requests.keys()].join(' ')}`),
     });
     this.accepter = new ChannelAccepter({
+      zeroFeeRefusal: () => 'this bench takes no zero-fee channel',
       ...opening,
       zeroConfPeers: [],
       isJit: () => false,

@@ -32,8 +32,8 @@ export interface ChannelAccepterOptions {
   readonly zeroConfPeers: readonly NodeId[];
   /** Tells whether a just-in-time invoice waits for this channel, which is then used before it confirms too. */
   readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
-  /** Tells whether a peer may open a channel with zero-fee commitments (default: no). */
-  readonly takesZeroFee?: () => boolean;
+  /** Returns why this peer may not open a channel with zero-fee commitments now, or undefined if it may. */
+  readonly zeroFeeRefusal: (nodeId: NodeId) => string | undefined;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
   readonly blockHeight: () => number;
   /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
@@ -83,7 +83,7 @@ export class ChannelAccepter {
     const refusal = isOverRisk
       ? OVER_RISK
       : (this.#protocolRefusal(nodeId, received) ??
-        typeRefusal(message, isTrusted, this.#options.takesZeroFee?.() === true) ??
+        typeRefusal(message, isTrusted, () => this.#options.zeroFeeRefusal(nodeId)) ??
         this.#refusal(nodeId, temporaryChannelId, turn));
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });

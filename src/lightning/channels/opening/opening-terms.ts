@@ -37,13 +37,15 @@ export function offeredTerms(
 }
 
 /** Returns the reason why this node refuses the channel type that a peer asks for (BOLT 2, "The open_channel Message"). */
-export function typeRefusal(message: OpenChannel, isTrusted: boolean, takesZeroFee: boolean): string | undefined {
+export function typeRefusal(
+  message: OpenChannel,
+  isTrusted: boolean,
+  zeroFeeRefusal: () => string | undefined,
+): string | undefined {
   const { channelType = new Uint8Array(), nextLocalNonce } = message;
   // Taproot channels had other bits before they were specified, but always the nonce.
   if (nextLocalNonce !== undefined || hasFeature(channelType, 'option_simple_taproot'))
     return 'the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors';
-  if (formatOf(message) === 'zero_fee' && !takesZeroFee)
-    return 'the accepter does not support the channel_type zero_fee_commitments with its chain backend: open a channel with option_anchors';
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
     return (
       'the accepter takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
@@ -51,7 +53,7 @@ export function typeRefusal(message: OpenChannel, isTrusted: boolean, takesZeroF
     );
   if (hasVariation(message, 'option_scid_alias') && wantsAnnouncement(message))
     return 'expected a channel_type without option_scid_alias for a channel that is to be announced';
-  return undefined;
+  return formatOf(message) === 'zero_fee' ? zeroFeeRefusal() : undefined;
 }
 
 /**
