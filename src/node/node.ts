@@ -166,7 +166,10 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));
-  chain.endings.start((channelIndex, id) => payments.upstreamExpiry(channelIndex, id));
+  chain.endings.start(
+    (channelIndex, id) => payments.upstreamExpiry(channelIndex, id),
+    (commitment) => doubts.withholds(commitment),
+  );
   dispatcher.start(turnHandlers(parts));
   return node;
 }

@@ -16,7 +16,7 @@ export const MAX_FEERATE_PER_KW = 250_000;
 export const URGENT_BLOCKS = 18;
 
 /** The fewest blocks over which the fee grows, if a deadline is near or missed from the start. */
-const LEAST_GROWTH_BLOCKS = 4;
+export const LEAST_GROWTH_BLOCKS = 4;
 
 /**
  * The confirmation targets, in blocks, for which estimates are asked. The last one is for transactions that can wait.

@@ -1,4 +1,7 @@
 import { rehearse, type Database } from '../../common/storage/database.ts';
+import { without } from '../wallet/coins.ts';
+import { WalletError } from '../wallet/errors.ts';
+import { BudgetExceededError } from './errors.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { SweepStore } from './sweep-store.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
@@ -17,12 +20,15 @@ export class SweepBook {
   readonly #sweeps = new Map<string, Sweep>();
   /** The active transaction that takes each output. */
   readonly #takers = new Map<string, Sweep>();
+  /** The txids of the active transactions that the wallet does not count on, so that their UTXOs are free. */
+  readonly #suspended = new Set<string>();
 
   constructor(database: Database, wallet: SweepWallet | undefined) {
     this.#database = database;
     this.#store = new SweepStore(database);
     this.#wallet = wallet;
     for (const sweep of this.#store.all()) this.#remember(sweep);
+    for (const sweep of this.active()) if (this.#lacksUtxos(sweep)) this.#suspended.add(sweep.txid);
   }
 
   get isEmpty(): boolean {
@@ -80,6 +86,42 @@ export class SweepBook {
     this.#forget(sweep);
   }
 
+  isSuspended({ txid }: Sweep): boolean {
+    return this.#suspended.has(txid);
+  }
+
+  /**
+   * Frees the UTXOs of a transaction that no mempool has. It stays in the book, so that the next round goes on from its
+   * fee. A split is dropped instead, since a round that still needs one makes it anew.
+   */
+  suspend(sweep: Sweep): void {
+    if (this.#wallet?.isBuiltOn(sweep.txid) !== false) return;
+    if (sweep.claimed.length === 0) return this.drop(sweep);
+    this.#wallet.abandonTransaction(sweep.txid);
+    this.#suspended.add(sweep.txid);
+  }
+
+  /**
+   * Gives a suspended transaction its UTXOs back. If one is taken, or `check` throws that the transaction may not have
+   * them, it drops the transaction and returns false.
+   */
+  resume(sweep: Sweep, check: () => void): boolean {
+    const free = this.#wallet?.listUnspent().filter(({ confirmations, reserved }) => confirmations > 0 && !reserved);
+    try {
+      if (without(coinsOf(sweep), free ?? []).length === 0) {
+        this.#database.transaction(() => {
+          check();
+          this.#wallet?.recordTransaction(sweep.transaction);
+        });
+        return this.#suspended.delete(sweep.txid);
+      }
+    } catch (error) {
+      if (!(error instanceof WalletError || error instanceof BudgetExceededError)) throw error;
+    }
+    this.drop(sweep);
+    return false;
+  }
+
   /** Drops a transaction, so that its coins are free again. */
   drop(sweep: Sweep): void {
     this.#database.transaction(() => this.#erase(sweep));
@@ -124,9 +166,16 @@ export class SweepBook {
     );
   }
 
+  #lacksUtxos(sweep: Sweep): boolean {
+    return sweep.claimed.length > 0 && coinsOf(sweep).length > 0 && this.#wallet?.expects(sweep.txid) !== true;
+  }
+
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {
+    // The UTXOs of a transaction that comes back were free meanwhile, and may be spent.
+    const isSuspended = endedHeight === undefined && this.#lacksUtxos(sweep);
     this.#database.transaction(() => {
       this.#store.setEnded(sweep.txid, endedHeight);
+      if (isSuspended) return;
       if (endedHeight === undefined) this.#wallet?.recordTransaction(sweep.transaction);
       // A reorg may have removed its claims, instead of a block taking them. Then this transaction can never be in a
       // block.
@@ -134,6 +183,7 @@ export class SweepBook {
     });
     this.#forget(sweep);
     this.#remember({ ...sweep, endedHeight });
+    if (isSuspended) this.#suspended.add(sweep.txid);
   }
 
   #erase({ txid }: Sweep): void {
@@ -148,6 +198,7 @@ export class SweepBook {
 
   #forget(sweep: Sweep): void {
     this.#sweeps.delete(sweep.txid);
+    this.#suspended.delete(sweep.txid);
     for (const { key } of sweep.claimed) if (this.#takers.get(key)?.txid === sweep.txid) this.#takers.delete(key);
   }
 }

@@ -68,7 +68,7 @@ export class SweepBuilder {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
     const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
-    if (built.transaction.ins.length > job.claims.length) checkKeptCoins(this.#wallet, job, feeratePerKw, built.feeSat);
+    this.check(job, feeratePerKw, built);
     const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
       const sighash = claimSighash(built.transaction, index, claim, sighashes);
@@ -77,6 +77,11 @@ export class SweepBuilder {
     }
     if (job.isFunded) this.#wallet.signInputs(built.transaction);
     return built;
+  }
+
+  /** Throws as `build` does if the transaction may not take the wallet's UTXOs in it, which must still be free. */
+  check(job: Job, feeratePerKw: number, built: BuiltSweep): void {
+    if (built.transaction.ins.length > job.claims.length) checkKeptCoins(this.#wallet, job, feeratePerKw, built.feeSat);
   }
 
   /** Builds a transaction whose claims pay its fee. */

@@ -14,6 +14,7 @@ import {
   leastFeerate,
   wantedFeerate,
 } from './fee-policy.ts';
+import { FirstBroadcasts } from './first-broadcasts.ts';
 import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
 import {
   anchorJob,
@@ -31,6 +32,7 @@ import {
   worthSat,
   type Job,
 } from './job.ts';
+import { refusalOf, type RejectionOf } from './refused-sweeps.ts';
 import { byPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
@@ -46,7 +48,7 @@ export interface SweepPlannerOptions {
    * Returns the chain's refusal by the name under which a transaction is offered: a commitment's txid, or the key of
    * the first claim.
    */
-  readonly rejectionOf: (name: string) => Rejection | undefined;
+  readonly rejectionOf: RejectionOf;
   readonly alarms: RoundAlarms;
   readonly logger: Logger;
 }
@@ -83,8 +85,7 @@ export class SweepPlanner {
    * transaction, which made that transaction invalid.
    */
   readonly #most = new Map<string, number>();
-  /** The height since which each claim or commitment has been broadcast, in whatever transaction. */
-  readonly #since = new Map<string, number>();
+  readonly #since = new FirstBroadcasts();
   /** The jobs of this round that lack coins, by their first claims. */
   readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
   #postponed = new Set<string>();
@@ -126,13 +127,17 @@ export class SweepPlanner {
     this.#postponed = new Set();
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
-    const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
-    for (const name of this.#since.keys()) if (!names.has(name)) this.#since.delete(name);
     this.#divideBroken(claims);
     book.settle((key, sweep) => isWanted(key, sweep, round), height);
-    for (const key of parents.keys()) this.#sentAt(key, height);
-    for (const { claimed, firstHeight } of book.active()) for (const { key } of claimed) this.#sentAt(key, firstHeight);
-    for (const sweep of book.active()) if (sweep.claimed.length > 0) this.#improve(sweep, round);
+    this.#since.begin(round);
+    for (const { claimed, firstHeight } of book.active())
+      for (const { key } of claimed) this.#since.note(key, firstHeight);
+    const sweeps = book.active().filter(({ claimed }) => claimed.length > 0);
+    // A suspended transaction that can wait gets its UTXOs back only if no other job takes them.
+    const last = new Set(
+      sweeps.filter((each) => book.isSuspended(each) && !isUrgent(jobOfSweep(each, round).deadline, height)),
+    );
+    for (const sweep of sweeps) if (!last.has(sweep)) this.#improve(sweep, round);
 
     const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
     const anchors = free.flatMap(([key, anchor]) => {
@@ -142,6 +147,7 @@ export class SweepPlanner {
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
     const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];
     for (const job of jobs.sort((a, b) => byPriority(a, b, height))) this.#start(job, round);
+    for (const sweep of last) this.#improve(sweep, round);
     this.#options.supply?.provide([...this.#shortages.values()], round);
     this.#watchDeadlines(round);
   }
@@ -198,9 +204,14 @@ export class SweepPlanner {
 
   /** Replaces a transaction if its fee or its group is no longer right, or drops it if the chain refuses it. */
   #improve(sweep: Sweep, round: Round): void {
-    const { book, supply } = this.#options;
+    const { book, builder, supply } = this.#options;
+    const job = jobOfSweep(sweep, round);
+    const refusal = refusalOf(job, this.#options.rejectionOf);
+    if (refusal !== undefined) this.#since.refused(job, refusal, round.height);
+    if (book.isSuspended(sweep) && !book.resume(sweep, () => builder.check(job, sweep.feeratePerKw, sweep)))
+      return this.#start(job, round);
     const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
-    if (rejection?.isCoinTaken === true && supply?.reclaimCoin(sweep, jobOfSweep(sweep, round), round) === true) return;
+    if (rejection?.isCoinTaken === true && supply?.reclaimCoin(sweep, job, round) === true) return;
     if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
       if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
       book.drop(sweep);
@@ -214,7 +225,6 @@ export class SweepPlanner {
       for (const { key } of sweep.claimed) this.#apart.add(key);
     }
     if (!mayStayTogether(claims, this.#situation(round)) && this.#split(sweep, claims, round)) return;
-    const job = jobOf(claims, round);
     const wanted = this.#wanted(job, round);
     this.#watchBudget(job, round);
     if (rejection?.kind === 'fee') {
@@ -254,7 +264,7 @@ export class SweepPlanner {
     if (parent !== undefined) {
       const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';
       if (!isRefused && needsNoChild(job, wanted)) return;
-      if (isTooEarly(parent, this.#sinceHeight(job.claims, round.height), round.height)) return;
+      if (isTooEarly(parent, this.#since.of(job, round.height), round.height)) return;
     }
     if (wanted < (parent === undefined ? leastFeerate(round.estimates) : FLOOR_FEERATE_PER_KW))
       return this.#postpone(job);
@@ -268,26 +278,8 @@ export class SweepPlanner {
 
   /** Returns the feerate for a job now, within its budget. */
   #wanted(job: Job, { estimates, height }: Round): number {
-    const { deadline, claims } = job;
-    const sinceHeight = this.#sinceHeight(claims, height);
-    const wanted = wantedFeerate(estimates, { height, deadline, sinceHeight }, budgetFeerates(job));
-    return Math.max(wanted, displacingFeerate(job));
-  }
-
-  #sentAt(key: string, height: number): void {
-    if (!this.#since.has(this.#nameOf(key))) this.#since.set(this.#nameOf(key), height);
-  }
-
-  /** All commitments of a channel have one name, so that a peer cannot set the fee back by swapping them. */
-  #nameOf(key: string): string {
-    return this.#round?.parents.get(key)?.ownTxid ?? key;
-  }
-
-  #sinceHeight(claims: readonly ChannelClaim[], height: number): number {
-    return Math.min(
-      height,
-      ...claims.map(({ claim }) => this.#since.get(this.#nameOf(outpointKey(claim.outpoint))) ?? height),
-    );
+    const haste = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height) };
+    return Math.max(wantedFeerate(estimates, haste, budgetFeerates(job)), displacingFeerate(job));
   }
 
   /**
@@ -343,14 +335,14 @@ export class SweepPlanner {
     const { book, builder, logger } = this.#options;
     const details = {
       claimed: job.claims.map(({ channelIndex, claim }) => ({ key: outpointKey(claim.outpoint), channelIndex })),
-      firstHeight: this.#sinceHeight(job.claims, height),
+      firstHeight: this.#since.of(job, height),
       madeHeight: height,
     };
     const sweep = book.make(details, replaced, () => {
       const built = builder.build(job, feeratePerKw, replaced);
       return { ...built, feeratePerKw: effectiveFeerate(job, built.feeSat, built.transaction.weight()) };
     });
-    for (const { key } of details.claimed) this.#sentAt(key, height);
+    for (const { key } of details.claimed) this.#since.note(key, height);
     logger.info(
       { txid: sweep.txid, feeSat: sweep.feeSat, replaces: replaced?.txid },
       'made a transaction that collects money from a closed channel',

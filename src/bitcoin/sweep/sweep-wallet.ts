@@ -85,6 +85,7 @@ export interface SweepWallet {
     htlcNeedSat(exceptChannelIndex?: number): Sat;
   };
   balance(): { readonly confirmedSat: Sat };
+  listUnspent(): readonly (Outpoint & { readonly confirmations: number; readonly reserved: boolean })[];
   /** Returns the unconfirmed coins that nobody else can take back. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */

@@ -15,6 +15,7 @@ import { FeeSource } from './fee-source.ts';
 import { FundingPayer } from './funding-payer.ts';
 import { isUrgent } from './grouping.ts';
 import { parentFeerate, waitsForSplice } from './job.ts';
+import { freeRefused, type RejectionOf } from './refused-sweeps.ts';
 import { type Round, roundOf } from './round.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
@@ -26,7 +27,7 @@ export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './swe
 
 export interface SweeperOptions extends SweepBuilderOptions {
   readonly database: Database;
-  readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw'>;
+  readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw' | 'mempoolSpends'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
 }
@@ -66,6 +67,7 @@ const CONFIRMATION_BLOCKS = 288;
  */
 export class Sweeper {
   readonly #logger: Logger;
+  readonly #chain: SweeperOptions['chain'];
   readonly #fees: FeeSource;
   readonly #book: SweepBook;
   readonly #planner: SweepPlanner;
@@ -84,6 +86,7 @@ export class Sweeper {
 
   constructor({ database, chain, wallet, sign, alarms, logger }: SweeperOptions) {
     this.#logger = logger;
+    this.#chain = chain;
     this.#fees = new FeeSource(chain, logger);
     this.#book = new SweepBook(database, wallet);
     this.#broadcaster = new Broadcaster(chain, logger);
@@ -229,6 +232,8 @@ export class Sweeper {
     // While the chain is away, nobody knows whether it would still refuse the transactions.
     if (!(await this.#offer(chosen, estimates))) return;
     if (this.#ways.review(request, chosen)) this.#next ??= request;
+    const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
+    await freeRefused(this.#book, this.#chain, rejectionOf, roundOf(chosen, estimates));
     await this.#fundings?.pay(fundings, height, estimates, () => this.#isStopped);
     this.#alarms.settle();
   }

@@ -4,12 +4,10 @@ import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isEndingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
-import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
-import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
-import { fundingStake } from '../../../machines/onchain/claims.ts';
+import type { Claim } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
-import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
@@ -21,8 +19,8 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { weightOf } from '../channels/splicing/splice-plans.ts';
-import { likelyInMempool, MempoolView, watchedInMempool, type WaitingSplice } from './mempool-view.ts';
+import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
+import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
 const PATIENCE_BLOCKS = 6;
@@ -123,6 +121,7 @@ const frozen: (typeof alarming)[string] = {
 export class Endings {
   readonly #options: EndingsOptions;
   #upstreamExpiries: UpstreamExpiries = () => undefined;
+  #isWithheld: (commitment: Transaction) => boolean = () => false;
   #isScheduled = false;
   readonly #tasks: Tasks;
   /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
@@ -139,7 +138,8 @@ export class Endings {
     this.#tasks = new Tasks(options.clock);
   }
 
-  start(upstreamExpiries: UpstreamExpiries): void {
+  start(upstreamExpiries: UpstreamExpiries, isWithheld: (commitment: Transaction) => boolean): void {
+    this.#isWithheld = isWithheld;
     this.#upstreamExpiries = upstreamExpiries;
   }
 
@@ -222,7 +222,8 @@ export class Endings {
         const [dropped] = this.#lastShown.get(channel)?.endings(channel) ?? [];
         const bump = commitmentBump(channel, mempool, dropped, upstreamExpiryOf, chain.light && height);
         if (bump?.bump.balance !== undefined && bump.bump.isInMempool) this.#lastShown.set(channel, mempool);
-        if (bump !== undefined) bumps.push(this.#keepingCold(channel, bump));
+        const allowed = bump && withoutWithheld(bump, this.#isWithheld);
+        if (allowed !== undefined) bumps.push(this.#keepingCold(channel, allowed));
       } catch (error) {
         // A fault in one channel must not keep the others from their money.
         this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
@@ -296,60 +297,3 @@ export class Endings {
 /** The channel's name for people. Its index in this node means nothing to them. */
 export const nameOf = ({ data }: LiveChannel): string =>
   data.shortChannelId === undefined ? hexOf(channelIdOf(data)).slice(0, 16) : formatScid(data.shortChannelId);
-
-// These functions tell the sweeper which waiting transactions of a channel it may pay for.
-
-/** Returns our own funding while it waits for a block and HTLCs depend on it. The peer pays for a funding of its own. */
-function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): FundingBump | undefined {
-  const { isOpener, funding, formerFundings } = channel.data;
-  if (!isOpener || funding === undefined || channel.isConfirmed || formerFundings !== undefined) return undefined;
-  const stake = fundingStake(channel, expiryOf);
-  return stake && { channelIndex: channel.index, txid: displayTxid(funding.txid), ...stake };
-}
-
-/**
- * Returns the ways to get a commitment into a block, given what the mempool showed. One follows the mempool: it is the
- * peer's commitment, or a commitment on the splice there. Our commitment on the locked funding could replace that, and
- * the sweeper chooses between the two. If the mempool has neither, the peer's commitment that it has `dropped` takes
- * their place. A light node passes its height as `turn`.
- */
-function commitmentBump(
-  channel: LiveChannel,
-  mempool: MempoolView,
-  dropped: Transaction | undefined,
-  expiryOf: UpstreamExpiryOf,
-  turn: number | undefined,
-): ChannelBump | undefined {
-  const own = channel.bumpBeside(undefined, expiryOf);
-  if (own === undefined) return undefined;
-  const bumpOn = (on: WaitingSplice | undefined, inMempool: Transaction | undefined): CommitmentBump => {
-    const bump = (on ?? inMempool) === undefined ? own : (channel.bumpBeside(inMempool, expiryOf, on?.splice) ?? own);
-    if (on === undefined) return bump;
-    const { isInitiator, contribution, feeSat } = on.splice;
-    const hasPeerPart = !isInitiator || on.weight > weightOf(contribution);
-    return { ...bump, ownTxid: own.ownTxid, splice: { weight: on.weight, feeSat, hasPeerPart } };
-  };
-  const withReplacement = (bump: CommitmentBump, isShown: boolean): ChannelBump => {
-    if (bump.commitment.getId() === own.ownTxid) return { channelIndex: channel.index, bump };
-    const displacedSat = (bump.splice?.feeSat ?? 0n) + (isShown ? bump.feeSat : 0n);
-    const isInMempool = isShown && turn === undefined;
-    return { channelIndex: channel.index, bump: { ...bump, isInMempool }, replacement: { ...own, displacedSat } };
-  };
-  const splice = mempool.waitingSplice(channel);
-  if (turn === undefined) {
-    const [shown] = mempool.endings(channel, splice?.splice);
-    if ((splice ?? shown) === undefined) return withReplacement(bumpOn(undefined, dropped), false);
-    const bump = bumpOn(splice, shown);
-    return withReplacement(bump, bump.isInMempool);
-  }
-  // A Bitcoin peer may show a transaction that no miner has, and nobody says whether the child of a real one is taken.
-  // So the peer's commitments and ours take turns, block by block, and each is offered together with its child.
-  const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
-    const spends = mempool.endings(channel, on?.splice);
-    const rivals = spends.length > 0 ? channel.rivalTxids : [];
-    const shown = spends.find((spend) => rivals.includes(spend.getId()));
-    return [...(shown === undefined ? [] : [bumpOn(on, shown)]), bumpOn(on, undefined)];
-  });
-  const [due = own, other] = [...turns.slice(turn % turns.length), ...turns.slice(0, turn % turns.length)];
-  return { ...withReplacement(due, due.isInMempool), ...(other && { other: { ...other, isInMempool: false } }) };
-}

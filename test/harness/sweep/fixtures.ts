@@ -11,12 +11,16 @@ import type { CommitmentHtlc } from '../../../machines/commitment/spec.ts';
 import type { Claim, ClaimWitness, CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
-import type { Chain } from '../../../src/bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../../src/bitcoin/chain/errors.ts';
 import { RpcChain } from '../../../src/bitcoin/chain/rpc-chain.ts';
 import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
 import { claimSignerOf } from '../../../src/bitcoin/sweep/claim-signer.ts';
-import { type ChannelBump, type ChannelClaim, Sweeper } from '../../../src/bitcoin/sweep/sweeper.ts';
+import {
+  type ChannelBump,
+  type ChannelClaim,
+  Sweeper,
+  type SweeperOptions,
+} from '../../../src/bitcoin/sweep/sweeper.ts';
 import { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import { type Alarm, Alarms } from '../../../src/common/alarms/alarms.ts';
 import type { Logger } from '../../../src/common/logging.ts';
@@ -102,7 +106,8 @@ export class SweepRig {
   }
 
   #start(): Sweeper {
-    const backend: Pick<Chain, 'broadcast' | 'submitPackage' | 'feeratePerKw' | 'floorFeeratePerKw'> = {
+    const backend: SweeperOptions['chain'] = {
+      mempoolSpends: (outputs) => this.#rpc.mempoolSpends(outputs),
       floorFeeratePerKw: () => this.#rpc.floorFeeratePerKw(),
       broadcast: async (transaction) => {
         this.#reach();

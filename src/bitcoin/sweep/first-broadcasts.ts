@@ -1,0 +1,55 @@
+import type { Rejection } from './broadcaster.ts';
+import { LEAST_GROWTH_BLOCKS } from './fee-policy.ts';
+import { isUrgent } from './grouping.ts';
+import type { Job } from './job.ts';
+import type { Round } from './round.ts';
+import { outpointKey } from './sweep.ts';
+
+/**
+ * Knows the height since which each claim or commitment has been broadcast, in whatever transaction. Near a deadline,
+ * a fee grows with the blocks that have passed since then.
+ */
+export class FirstBroadcasts {
+  readonly #heights = new Map<string, number>();
+  #parents: Round['parents'] = new Map();
+
+  /** Forgets the claims that are gone, and notes the commitments that are new. */
+  begin({ claims, parents, height }: Round): void {
+    this.#parents = parents;
+    const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
+    for (const name of this.#heights.keys()) if (!names.has(name)) this.#heights.delete(name);
+    for (const key of parents.keys()) this.note(key, height);
+  }
+
+  note(key: string, height: number): void {
+    if (!this.#heights.has(this.#nameOf(key))) this.#heights.set(this.#nameOf(key), height);
+  }
+
+  of(job: Job, height: number): number {
+    return Math.min(height, ...this.#namesOf(job).map((name) => this.#heights.get(name) ?? height));
+  }
+
+  /**
+   * Stops the growth of the fee if the chain has refused the job from the start, for a reason that no fee removes. No
+   * miner has passed it over. The fee still grows in the last blocks, so that a peer gains nothing by blocking it until
+   * then.
+   */
+  refused(job: Job, { kind, sinceHeight }: Rejection, height: number): void {
+    const { deadline } = job;
+    if (kind !== 'other' || deadline === undefined || !isUrgent(deadline, height)) return;
+    const latest = Math.min(height, deadline - 1 - LEAST_GROWTH_BLOCKS);
+    for (const name of this.#namesOf(job)) {
+      const first = this.#heights.get(name) ?? height;
+      if (sinceHeight <= first) this.#heights.set(name, Math.max(first, latest));
+    }
+  }
+
+  #namesOf({ claims }: Job): string[] {
+    return claims.map(({ claim }) => this.#nameOf(outpointKey(claim.outpoint)));
+  }
+
+  /** All commitments of a channel have one name, so that a peer cannot set the fee back by swapping them. */
+  #nameOf(key: string): string {
+    return this.#parents.get(key)?.ownTxid ?? key;
+  }
+}

@@ -1,0 +1,57 @@
+import type { Chain } from '../chain/chain.ts';
+import type { Rejection } from './broadcaster.ts';
+import { blocksLeft, isWorthReplacing, URGENT_BLOCKS } from './fee-policy.ts';
+import { isUrgent } from './grouping.ts';
+import { highestBid, type Job } from './job.ts';
+import { jobOfSweep, type Round } from './round.ts';
+import type { SweepBook } from './sweep-book.ts';
+import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
+
+export type RejectionOf = (name: string) => Rejection | undefined;
+
+/** Returns why the chain has refused a job's transaction, or the commitment that it pays for. */
+export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: RejectionOf): Rejection | undefined {
+  return (
+    (parent && rejectionOf(parent.commitment.getId())) ?? (first && rejectionOf(outpointKey(first.claim.outpoint)))
+  );
+}
+
+/**
+ * Frees the wallet's UTXOs in the transactions that no mempool has. A refusal alone does not show that: the mempool may
+ * hold the transaction that the refused one was to replace, and a light node only guesses at refusals. So the mempool
+ * is asked whether anything spends these UTXOs. If it does not answer, they stay where they are.
+ */
+export async function freeRefused(
+  book: SweepBook,
+  chain: Pick<Chain, 'mempoolSpends'>,
+  rejectionOf: RejectionOf,
+  round: Round,
+): Promise<void> {
+  const refused = book.active().filter((sweep) => {
+    if (coinsOf(sweep).length === 0 || book.isSuspended(sweep)) return false;
+    // The wallet offers a split together with its unconfirmed parent, which may get it into a block for an urgent job.
+    if (sweep.claimed.length === 0) return rejectionOf(sweep.txid) !== undefined && !hasUrgentClaim(round);
+    const job = jobOfSweep(sweep, round);
+    const rejection = refusalOf(job, rejectionOf);
+    return rejection !== undefined && !isBidding(sweep, job, rejection, round.height);
+  });
+  if (refused.length === 0) return;
+  const txids = refused.map(({ txid }) => txid);
+  const spends = await chain.mempoolSpends(refused.flatMap(coinsOf), txids).catch(() => undefined);
+  if (spends === undefined) return;
+  const keyOf = ({ hash, index }: Sweep['transaction']['ins'][number]): string =>
+    outpointKey({ txid: hash, outputIndex: index });
+  const spent = new Set(spends.flatMap(({ ins }) => ins.map(keyOf)));
+  for (const sweep of refused)
+    if (!coinsOf(sweep).some(({ txid, outputIndex }) => spent.has(`${txid}:${outputIndex}`))) book.suspend(sweep);
+}
+
+const hasUrgentClaim = ({ claims, height }: Round): boolean =>
+  [...claims.values()].some(({ claim }) => isUrgent(claim.deadline, height));
+
+/** Near its deadline, a transaction keeps its UTXOs for as long as a higher fee may get it past a pin. */
+function isBidding({ feeratePerKw }: Sweep, job: Job, rejection: Rejection, height: number): boolean {
+  const left = blocksLeft({ deadline: job.deadline, height }) ?? Infinity;
+  if (rejection.kind === 'other' || Math.abs(left) > URGENT_BLOCKS) return false;
+  return isWorthReplacing(feeratePerKw, highestBid(job, rejection), left);
+}

@@ -1,0 +1,79 @@
+/** Tells the sweeper which unconfirmed transactions of a channel it may pay for. */
+import type { Transaction } from 'bitcoinjs-lib';
+import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
+import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
+import { fundingStake } from '../../../machines/onchain/claims.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { ChannelBump, FundingBump } from '../../bitcoin/sweep/sweep.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { weightOf } from '../channels/splicing/splice-plans.ts';
+import type { MempoolView, WaitingSplice } from './mempool-view.ts';
+
+/** Returns our own funding while it waits for a block and HTLCs depend on it. The peer pays for a funding of its own. */
+export function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): FundingBump | undefined {
+  const { isOpener, funding, formerFundings } = channel.data;
+  if (!isOpener || funding === undefined || channel.isConfirmed || formerFundings !== undefined) return undefined;
+  const stake = fundingStake(channel, expiryOf);
+  return stake && { channelIndex: channel.index, txid: displayTxid(funding.txid), ...stake };
+}
+
+/**
+ * Returns the ways to get a commitment into a block, given what the mempool showed. One follows the mempool: it is the
+ * peer's commitment, or a commitment on the splice there. Our commitment on the locked funding could replace that, and
+ * the sweeper chooses between the two. If the mempool has neither, the peer's commitment that it has `dropped` takes
+ * their place. A light node passes its height as `turn`.
+ */
+export function commitmentBump(
+  channel: LiveChannel,
+  mempool: MempoolView,
+  dropped: Transaction | undefined,
+  expiryOf: UpstreamExpiryOf,
+  turn: number | undefined,
+): ChannelBump | undefined {
+  const own = channel.bumpBeside(undefined, expiryOf);
+  if (own === undefined) return undefined;
+  const bumpOn = (on: WaitingSplice | undefined, inMempool: Transaction | undefined): CommitmentBump => {
+    const bump = (on ?? inMempool) === undefined ? own : (channel.bumpBeside(inMempool, expiryOf, on?.splice) ?? own);
+    if (on === undefined) return bump;
+    const { isInitiator, contribution, feeSat } = on.splice;
+    const hasPeerPart = !isInitiator || on.weight > weightOf(contribution);
+    return { ...bump, ownTxid: own.ownTxid, splice: { weight: on.weight, feeSat, hasPeerPart } };
+  };
+  const withReplacement = (bump: CommitmentBump, isShown: boolean): ChannelBump => {
+    if (bump.commitment.getId() === own.ownTxid) return { channelIndex: channel.index, bump };
+    const displacedSat = (bump.splice?.feeSat ?? 0n) + (isShown ? bump.feeSat : 0n);
+    const isInMempool = isShown && turn === undefined;
+    return { channelIndex: channel.index, bump: { ...bump, isInMempool }, replacement: { ...own, displacedSat } };
+  };
+  const splice = mempool.waitingSplice(channel);
+  if (turn === undefined) {
+    const [shown] = mempool.endings(channel, splice?.splice);
+    if ((splice ?? shown) === undefined) return withReplacement(bumpOn(undefined, dropped), false);
+    const bump = bumpOn(splice, shown);
+    return withReplacement(bump, bump.isInMempool);
+  }
+  // A Bitcoin peer may show a transaction that no miner has, and nobody says whether the child of a real one is taken.
+  // So the peer's commitments and ours take turns, block by block, and each is offered together with its child.
+  const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
+    const spends = mempool.endings(channel, on?.splice);
+    const rivals = spends.length > 0 ? channel.rivalTxids : [];
+    const shown = spends.find((spend) => rivals.includes(spend.getId()));
+    return [...(shown === undefined ? [] : [bumpOn(on, shown)]), bumpOn(on, undefined)];
+  });
+  const [due = own, other] = [...turns.slice(turn % turns.length), ...turns.slice(0, turn % turns.length)];
+  return { ...withReplacement(due, due.isInMempool), ...(other && { other: { ...other, isInMempool: false } }) };
+}
+
+/**
+ * Leaves out the commitments that the node withholds. The sweeper would otherwise give a UTXO to a CPFP transaction
+ * that no mempool sees, and raise its fee block by block.
+ */
+export function withoutWithheld(
+  { channelIndex, bump, other, replacement }: ChannelBump,
+  isWithheld: (commitment: Transaction) => boolean,
+): ChannelBump | undefined {
+  const mayUse = (each: CommitmentBump | undefined): each is CommitmentBump =>
+    each !== undefined && (each.isInMempool || !isWithheld(each.commitment));
+  const [due, next] = [bump, other].filter(mayUse);
+  return due && { channelIndex, bump: due, ...(next && { other: next }), ...(mayUse(replacement) && { replacement }) };
+}
