@@ -6,6 +6,7 @@ import { lastCommitMigrations } from '../common/storage/last-commit.ts';
 import { copyMigrations } from '../lightning/backup/copy-store.ts';
 import { chainMigrations } from '../lightning/chain/chain-feed.ts';
 import { doubtMigrations } from '../lightning/channels/doubt-store.ts';
+import { contributionMigrations } from '../lightning/channels/opening/contribution-store.ts';
 import { channelMigrations } from '../lightning/channels/schema.ts';
 import { feedMigrations } from '../lightning/feed/schema.ts';
 import { updateMigrations } from '../lightning/gossip/own/channel-updates.ts';
@@ -49,6 +50,7 @@ export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   'payment keys': paymentKeyMigrations,
   books: booksMigrations,
   rates: rateMigrations,
+  contributions: contributionMigrations,
   doubts: doubtMigrations,
   offers: offersMigrations,
   orders: orderMigrations,

@@ -1,3 +1,4 @@
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
@@ -11,12 +12,14 @@ import { minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import type { Database } from '../../../common/storage/database.ts';
 import { estimateFor } from '../../fees/feerates.ts';
 import type { PeerLog } from '../../peers/peer-log.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import { dustLimitOf, holdsCoins, refused, spliceReference, takeCoins, withParents } from '../splicing/own-coins.ts';
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
+import { ContributionStore } from './contribution-store.ts';
 
 /** The owner says how much this node adds to the channels that peers open. */
 export interface ContributionRule {
@@ -30,6 +33,7 @@ export const totalOf = ({ amountsSat, totalSat }: ContributionRule): Sat => tota
 
 export interface ContributionsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly database: Database;
   readonly wallet: Wallet;
   readonly chain: Chain;
   readonly clock: Clock;
@@ -43,28 +47,22 @@ export interface ContributionsOptions {
  * named peer, and of all others together.
  */
 export const UNCONFIRMED_A_DAY = 3;
-const DAY_MS = 24 * 60 * 60_000;
 /** The peer chooses the feerate that this node pays for its own part. It may be this many times our estimate. */
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
 /** The opener has to keep 1% of the capacity. With this factor, that is at most half of what it brings. */
 export const MAX_FACTOR_OF_OPENER = 49n;
 
-interface Offer {
-  readonly channel: LiveChannel;
-  readonly entry: NodeId | 'any';
-  readonly amountSat: Sat;
-  readonly timeMs: number;
-}
-
 /** Decides what this node brings into a dual funding: as its opener, as its accepter, or when the peer replaces it. */
 export class Contributions {
   readonly #options: ContributionsOptions;
-  /** This node has added coins to these channels of peers within a day, since its start. */
-  #offers: readonly Offer[] = [];
+  readonly #store: ContributionStore;
+  /** This node has offered these amounts. A channel's row has its amount only once the funding transaction is built. */
+  readonly #offeredSat = new WeakMap<LiveChannel, Sat>();
 
   constructor(options: ContributionsOptions) {
     this.#options = options;
+    this.#store = new ContributionStore(options.database);
   }
 
   /** Reserves our coins and returns our part. Rejects with a `RunnelError` whose message the peer may read. */
@@ -105,10 +103,7 @@ export class Contributions {
     const allowedSat = rule?.amountsSat.get(entry);
     if (rule === undefined || allowedSat === undefined) return NO_PART;
     if (fault !== undefined) throw refused(fault);
-    this.#offers = this.#offers.filter(
-      (each) => each.timeMs > clock.now() - DAY_MS && each.channel.data.shortChannelId === undefined,
-    );
-    if (this.#offers.filter((each) => each.entry === entry).length >= UNCONFIRMED_A_DAY)
+    if (this.#numUnconfirmed(entry) >= UNCONFIRMED_A_DAY)
       throw refused(`${UNCONFIRMED_A_DAY} earlier contributions of the last day have not confirmed`);
     const openerSat = channel.data.fundingSatoshis;
     const amountSat = [
@@ -124,8 +119,19 @@ export class Contributions {
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
         throw refused(`the wallet would keep less than the fee reserve of ${neededSat} sat in confirmed coins`);
-      this.#offers = [...this.#offers, { channel, entry, amountSat, timeMs: clock.now() }];
+      this.#store.add(entry, channel.index, clock.now());
+      this.#offeredSat.set(channel, amountSat);
     });
+  }
+
+  #numUnconfirmed(entry: NodeId | 'any'): number {
+    const { channels, clock } = this.#options;
+    const hasConfirmed = (index: number | undefined): boolean => {
+      const data = index === undefined ? undefined : channels.get(index)?.data;
+      // A channel without our contribution may have taken the index of an aborted opening.
+      return data?.shortChannelId !== undefined && !data.isOpener && hasOwnFunds(data);
+    };
+    return this.#store.ofLastDay(entry, clock.now()).filter((index) => !hasConfirmed(index)).length;
   }
 
   /** Returns what this node has added to those channels of peers that have not ended, or is about to add. */
@@ -133,7 +139,7 @@ export class Contributions {
     const givenSat = (channel: LiveChannel): Sat => {
       const { funding, dualFunding } = channel.data;
       if (funding !== undefined) return dualFunding?.localContributionSat ?? 0n;
-      return this.#offers.find((each) => each.channel === channel)?.amountSat ?? 0n;
+      return this.#offeredSat.get(channel) ?? 0n;
     };
     return sumOf(
       [...this.#options.channels.all()].filter((each) => !each.data.isOpener && isCounted(each)).map(givenSat),
