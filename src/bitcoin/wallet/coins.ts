@@ -1,7 +1,7 @@
 import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
 import type { Coin, Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
-import type { WalletBalance } from './types.ts';
+import type { WalletBalance, WalletOptions } from './types.ts';
 
 /** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
 export const MAX_UNCONFIRMED_CHAIN = 25;
@@ -16,9 +16,11 @@ export function without<T extends Outpoint>(coins: readonly T[], taken: readonly
 /** The wallet's unspent outputs, and which of them can be spent for what. */
 export class Coins {
   readonly #store: WalletStore;
+  readonly #contestedUtxos: () => readonly Outpoint[];
 
-  constructor(store: WalletStore) {
+  constructor(store: WalletStore, { contestedUtxos = () => [] }: Pick<WalletOptions, 'contestedUtxos'>) {
     this.#store = store;
+    this.#contestedUtxos = contestedUtxos;
   }
 
   all(): Coin[] {
@@ -35,8 +37,11 @@ export class Coins {
    * transactions are short enough for one more to be relayed.
    */
   ownChange(): Coin[] {
-    return this.free().filter((coin) => {
-      if (coin.blockHeight !== undefined) return false;
+    const unconfirmed = this.free().filter((coin) => coin.blockHeight === undefined);
+    if (unconfirmed.length === 0) return [];
+    const contested = new Set(this.#contestedUtxos().flatMap((utxo) => this.#store.unconfirmedSpenders(utxo)));
+    return unconfirmed.filter((coin) => {
+      if (contested.has(coin.txid)) return false;
       const { count, isOwn } = this.#store.unconfirmedAncestry(coin.txid);
       return isOwn && count < MAX_UNCONFIRMED_CHAIN;
     });

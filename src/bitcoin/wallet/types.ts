@@ -5,7 +5,7 @@ import type { ColdWallet } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { Payment } from './coin-selection.ts';
 import type { Movement } from './history.ts';
-import type { Replaceable } from './records.ts';
+import type { Outpoint, Replaceable } from './records.ts';
 
 /** The wallet's balance. Each unspent output counts in exactly one field. */
 export interface WalletBalance {
@@ -135,6 +135,8 @@ export interface WalletOptions {
   readonly htlcNeedSat?: (exceptChannelIndex?: number) => Sat;
   /** The txids of the node's own zero-conf fundings that wait for a block. By default there are none. */
   readonly zeroConfFundings?: () => readonly DisplayTxid[];
+  /** A peer can still spend these UTXOs by a transaction that this node has signed. By default there are none. */
+  readonly contestedUtxos?: () => readonly Outpoint[];
   /** The change that dual fundings make of reserved coins once a block holds them. The default is 0. */
   readonly awaitedChangeSat?: () => Sat;
   /** The feerate that the reserve is made for. The default is 0, at which every coin counts. */

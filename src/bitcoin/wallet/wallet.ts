@@ -93,7 +93,7 @@ export class Wallet implements SweepWallet {
     this.#network = bitcoinNetwork(network);
     this.#addresses = new AddressBook(new AddressStore(database), signer, this.#network, gapLimit);
     this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses, this.parents);
-    this.#coins = new Coins(this.#store);
+    this.#coins = new Coins(this.#store, options);
     const reserve = (this.reserve = new ReserveRule(this.#coins, this.#bumps, options));
     const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer, reserve };
     const children = new ChildRule(this.#coins, this.#bumps, options);

@@ -4,15 +4,12 @@ import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import { hasOwnFunds, signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
-import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { attemptsOf, attemptWithTxid, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
-import { openerCost } from '../../../machines/commitment/fees.ts';
-import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { minOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
-import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
+import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import type { Outpoint } from '../../bitcoin/wallet/records.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Logger } from '../../common/logging.ts';
@@ -24,13 +21,12 @@ import { SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
 import { CLOSING_TARGET_BLOCKS, estimateFor } from '../fees/feerates.ts';
 import { nameOf } from './endings.ts';
 import type { Funding } from './funding.ts';
+import { outbiddingBudgetSat, raiseReclaim, recordReclaim } from './reclaiming.ts';
 
 /** After so many blocks, a funding with coins of the peer has to be in our mempool. */
 export const MISSING_BLOCKS = 6;
 /** After so many blocks, it has to be in a block. */
 export const STALLED_BLOCKS = 144;
-/** The replacement of a funding must pay the peer's part of its fee as well. This node pays at most so much for that. */
-const MAX_OUTBIDDING_PPM = 10_000n;
 
 /** The peer has so long for each of these groups of states of the region `funding`. */
 const PHASES = [
@@ -117,36 +113,45 @@ export class DualFundings {
   async #reclaim(channel: LiveChannel, height: number): Promise<void> {
     const { wallet, chain, funding, logger } = this.#options;
     const attempt = signedOpenings(channel.data).at(-1);
-    const coin = attempt && this.#unspentCoins(channel, attempt)[0];
-    if (attempt === undefined || coin === undefined) return;
-    const [spender] = chain.light === undefined ? await chain.mempoolSpends([coin]) : [];
-    const isInMempool = chain.light !== undefined || spender !== undefined;
-    // The peer can promise any fee in a later attempt that it never signs.
-    const outbid = (spender && attemptWithTxid(channel.data, spender.getHash())) ?? attempt;
-    const reason = whyReclaimed(channel, height, isInMempool);
-    if (reason === undefined) return;
+    const utxo = attempt && utxosIn(attempt)[0];
+    if (attempt === undefined || utxo === undefined) return;
+    const isLight = chain.light !== undefined;
+    const [spender] = isLight ? [] : await chain.mempoolSpends([utxo]);
+    const isInMempool = isLight || spender !== undefined;
     const feeratePerKw = (await estimateFor(chain, CLOSING_TARGET_BLOCKS)) ?? attempt.feeratePerKw;
+    if (channel.isConfirmed) return;
+    const budgetSat = outbiddingBudgetSat(attempt.contribution, height - channel.data.openedAtHeight);
+    const reclaim = { wallet, funding, utxo, feeratePerKw, budgetSat };
+    const rival = spender && attemptWithTxid(channel.data, spender.getHash());
+    const waiting = this.#waitingReclaim(utxo);
+    if (waiting !== undefined) {
+      // The lock time is the height at which the transaction was made. A light node cannot tell a pin from a full block.
+      const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
+      return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
+    }
+    const reason = whyReclaimed(channel, height, isInMempool);
     const coins = this.#unspentCoins(channel, attempt);
-    if (channel.isConfirmed || coins.length === 0) return;
-    const spend = (childFeeSat: Sat): Transaction => {
-      const leastFeeSat = (weight: number): Sat => (isInMempool ? outbiddingSat(outbid, childFeeSat, weight) : 0n);
-      const { transaction } = wallet.buildSplit({ coin, pieces: 1, feeratePerKw, leastFeeSat });
-      const txid = transaction.getId();
-      wallet.recordWithdrawal({ transaction, txid, changeIndex: undefined, outputIndexes: [0] }, true, true);
-      logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
-      return transaction;
-    };
+    if (reason === undefined || coins.length === 0) return;
     const wasInBlock = this.#removedAttempt(channel) !== undefined;
-    const first = spend(0n);
+    // The peer can promise any fee in a later attempt that it never signs, so the one in the mempool counts.
+    const first = recordReclaim(reclaim, isInMempool ? (rival ?? attempt).feeSat : undefined);
+    const txid = first.getId();
+    logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
     // That block has ended the reservation of our other coins, which the funding may still spend.
     if (wasInBlock) wallet.reserveCoins(coins.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
-      // Other nodes answer our error with their commitment. If that reaches the mempool first, it has to be outbid too.
-      const { txid, outputIndex } = outbid.funding;
-      const children = await chain.mempoolSpends([{ txid: displayTxid(txid), outputIndex }]);
-      if (children.length === 0 || !wallet.expects(first.getId()) || wallet.isBuiltOn(first.getId())) throw error;
-      await funding.broadcast(spend(openerCost(formatOf(channel.data), channel.data.feeratePerKw, 0)));
+      if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
+      await raiseReclaim(reclaim, first, true);
+      if (wallet.expects(txid)) throw error;
     });
+  }
+
+  /** Returns the wallet's unconfirmed transaction that spends nothing but this UTXO, to one output. */
+  #waitingReclaim(utxo: Outpoint): Transaction | undefined {
+    const { wallet } = this.#options;
+    const spender = wallet.history.spenderOf(utxo);
+    const found = spender && wallet.unconfirmedTransactions().find((each) => each.getId() === spender);
+    return found && found.ins.length === 1 && found.outs.length === 1 && wallet.isPaidBy(found) ? found : undefined;
   }
 
   /** Returns the attempt that a reorg has removed, while the wallet takes our coins for spent by it. */
@@ -156,14 +161,11 @@ export class DualFundings {
   }
 
   /** Returns our coins in the attempt, the largest first, or none if the wallet has spent one of them or their change. */
-  #unspentCoins(channel: LiveChannel, { contribution: { inputs } }: Splice): Outpoint[] {
-    if (inputs.length === 0) return [];
+  #unspentCoins(channel: LiveChannel, attempt: Splice): Outpoint[] {
     const unspent = new Set(
       this.#options.wallet.listUnspent().map(({ txid, outputIndex }) => `${txid}:${outputIndex}`),
     );
-    const coins = inputs
-      .toSorted((a, b) => Number(b.amountSat - a.amountSat))
-      .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
+    const coins = utxosIn(attempt);
     const removed = this.#removedAttempt(channel);
     if (removed !== undefined) return this.#options.wallet.isBuiltOn(removed) ? [] : coins;
     return coins.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? coins : [];
@@ -181,9 +183,12 @@ function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMemp
 const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
   Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length;
 
-/** BIP 125, rules 3 and 4. With less, the transaction waits until the mempools have dropped the funding. */
-const outbiddingSat = ({ feeSat, contribution }: Splice, childFeeSat: Sat, weight: number): Sat =>
-  minOf(
-    feeSat + childFeeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW),
-    (contribution.amountSat * MAX_OUTBIDDING_PPM) / 1_000_000n,
-  );
+/** Returns our UTXOs in the dual fundings that may still confirm. */
+export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[] =>
+  [...channels.all()].flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
+
+/** Returns our UTXOs in the attempt, the largest first. */
+const utxosIn = ({ contribution: { inputs } }: Splice): Outpoint[] =>
+  inputs
+    .toSorted((a, b) => Number(b.amountSat - a.amountSat))
+    .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));

@@ -11,6 +11,7 @@ import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
 import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
+import { contestedUtxos } from '../../lightning/chain/dual-fundings.ts';
 import { Endings } from '../../lightning/chain/endings.ts';
 import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
@@ -50,6 +51,7 @@ export function createChain(
     reserveSat: () => reserve.neededSat(),
     htlcNeedSat: (exceptChannelIndex) => reserve.htlcNeedSat(exceptChannelIndex),
     zeroConfFundings: () => zeroConfFundings(channels),
+    contestedUtxos: () => contestedUtxos(channels),
     awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),

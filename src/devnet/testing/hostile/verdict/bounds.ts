@@ -1,5 +1,5 @@
 /** States what docs/operating/security.md allows a node to lose. The figures are written out, so that no fault in the node moves them. */
-import type { Sat } from '../../../../../protocols/units.ts';
+import { maxOf, minOf, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 
 /** HTLCs that are too small for an output may add up to this in one commitment. */
@@ -15,8 +15,17 @@ export const TRUSTED_SAT = 250_000n;
 export const LOCK = { unsignedMinutes: 30, missingBlocks: 6, unconfirmedBlocks: 144 } as const;
 /** The child of a zero-fee commitment may pay this much, however little the node has in the channel. */
 export const LEAST_CHILD_BUDGET_SAT = 2_500n;
-/** To take its coins back, a node outbids a dual funding with at most this part of what it has added. */
-export const OUTBIDDING_PERCENT = 1n;
+/** This node has put `addedSat` into a dual funding at this height, out of UTXOs of `lockedSat`. */
+export interface Contributed {
+  readonly addedSat: Sat;
+  readonly lockedSat: Sat;
+  readonly height: number;
+}
+/** To take its UTXOs back, a node outbids a dual funding with at most this fee (docs/operating/channels.md). */
+export function outbiddingSat({ addedSat, lockedSat, height }: Contributed, nowHeight: number): Sat {
+  const days = BigInt(Math.floor((nowHeight - height) / LOCK.unconfirmedBlocks));
+  return maxOf(addedSat / 100n, minOf(days * maxOf(lockedSat / 1_000n, 2_000n), lockedSat / 10n));
+}
 /** BOLT 2, "`cltv_expiry_delta` Selection": a node goes on chain 18 blocks before an expiry, and 12 of these may pass. */
 const LAST_BLOCKS = 18;
 const BLOCKS_TO_CONFIRM = 12;

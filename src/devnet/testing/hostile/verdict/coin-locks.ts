@@ -1,20 +1,20 @@
 /** Watches for how long peers lock a node's coins in dual fundings. */
 import { Transaction } from 'bitcoinjs-lib';
 import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
+import { totalSat } from '../../../../../machines/interactive/construction.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
-import type { Sat } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { Mesh } from '../../simulated/mesh.ts';
 import type { MeshNode } from '../../simulated/node.ts';
 import { keyOf, type Blocks } from '../blocks.ts';
-import { LOCK } from './bounds.ts';
+import { LOCK, type Contributed } from './bounds.ts';
 
 const RESERVATION = /^splice-([0-9]+)$/;
 
 export class CoinLocks {
   readonly faults = new Set<string>();
-  /** The node has signed a funding with each of these coins, to which it added this amount. */
-  readonly addedSat = new Map<string, Sat>();
+  /** The node has signed a funding with each of these UTXOs. */
+  readonly contributed = new Map<string, Contributed>();
   /** The node has to take its coins back at these heights at the latest, since no block has their fundings. */
   dueHeights: readonly number[] = [];
   readonly #self: MeshNode;
@@ -66,8 +66,10 @@ export class CoinLocks {
     const { wallet, options } = this.#self.node;
     const attempts = signedOpenings(data);
     const coins = attempts.flatMap(({ contribution }) => contribution.inputs);
-    for (const { contribution } of attempts)
-      for (const coin of contribution.inputs) this.addedSat.set(keyOf(coin), contribution.amountSat);
+    for (const { amountSat: addedSat, inputs } of attempts.map(({ contribution }) => contribution)) {
+      const contributed = { addedSat, lockedSat: totalSat(inputs), height: data.openedAtHeight };
+      for (const coin of inputs) this.contributed.set(keyOf(coin), contributed);
+    }
     const isSpent = coins.some(
       (coin) => blocks.spender(coin) ?? wallet.history.spenderOf({ ...coin, txid: displayTxid(coin.txid) }),
     );

@@ -6,7 +6,7 @@ import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
-import { LEAST_CHILD_BUDGET_SAT, OUTBIDDING_PERCENT } from './bounds.ts';
+import { LEAST_CHILD_BUDGET_SAT, outbiddingSat } from './bounds.ts';
 import type { Evidence } from './evidence.ts';
 import type { Stake } from './holdings.ts';
 
@@ -57,9 +57,9 @@ export function feeFaults(evidence: Evidence): string[] {
 
 /** A transaction that takes a coin back from a dual funding pays an estimate, or outbids the funding within a limit. */
 function reclaimingBudgetSat({ owner, weather }: Evidence, { spends, weight, height }: Mined): Sat {
-  const addedSat = spends.length === 1 ? owner.locks.addedSat.get(spends[0] ?? '') : undefined;
-  if (addedSat === undefined) return 0n;
-  return maxOf(feeOf(weight + 40, weather.highestPerKw('nextPerKw', height)), (addedSat * OUTBIDDING_PERCENT) / 100n);
+  const contributed = spends.length === 1 ? owner.locks.contributed.get(spends[0] ?? '') : undefined;
+  if (contributed === undefined) return 0n;
+  return maxOf(feeOf(weight + 40, weather.highestPerKw('nextPerKw', height)), outbiddingSat(contributed, height));
 }
 
 /** Returns the budget of each output that the node may claim, by its key. */
