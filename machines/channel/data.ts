@@ -4,6 +4,7 @@ import type { CloseTerms, ClosingVariant } from '../commitment/simple-closing-tr
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRemoval, HtlcState } from '../htlc/htlc.machine.ts';
 import type { OutputRow } from '../onchain/output.ts';
+import type { OtherOpening } from './dual-funding/other-openings.ts';
 import type { ChannelFeature } from './features.ts';
 import type { Splice, SpliceData } from './splice/splice-data.ts';
 
@@ -148,6 +149,8 @@ export interface ChannelData extends SpliceData {
   readonly dualFunding?: DualFunding | undefined;
   /** Any one of these may open such a channel. Each replaces those before it. Absent once the channel has settled on one. */
   readonly openingAttempts?: readonly Splice[] | undefined;
+  /** The channel has settled on one attempt, and a deep reorg may still confirm one of these. Absent if there is none. */
+  readonly otherOpenings?: readonly OtherOpening[] | undefined;
   /** Such a channel has lost its state from before it settled on one, so only the chain can show its funding. */
   readonly seeksFunding?: true;
   readonly fundingSatoshis: Sat;

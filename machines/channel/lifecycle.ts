@@ -67,6 +67,13 @@ export const hasCommitments = group('commitments');
 export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
 
+/**
+ * Tells whether a reorg has confirmed a funding on which this node has no valid commitment, and the peer has not closed
+ * the channel yet.
+ */
+export const dependsOnPeer = ({ otherOpenings, localSignatures, fundingSpend }: ChannelData): boolean =>
+  otherOpenings !== undefined && localSignatures === undefined && fundingSpend === undefined;
+
 /** A channel that fails with one of these codes broadcasts no commitment. */
 const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_behind', 'data_lost']);
 

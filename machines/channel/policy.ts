@@ -36,7 +36,7 @@ export interface ChannelPolicy extends Depths {
 }
 
 /** Channels live under this edition of the rules, and new journal entries are written under it. */
-const CURRENT_EDITION = 4;
+const CURRENT_EDITION = 5;
 
 /**
  * A channel of this size or more is large, and needs option_support_large_channel (BOLT 2, "The open_channel Message").

@@ -6,6 +6,7 @@ import { transitionId } from '../stepping/transition-ids.ts';
 import { isAwaitingRevocation } from './context.ts';
 import type { ChannelData } from './data.ts';
 import { mayFindFunding } from './dual-funding/found-fundings.ts';
+import { possibleOpenings } from './dual-funding/other-openings.ts';
 import { isOpeningTogether } from './splice/attempts.ts';
 
 /** XState's combinators are functions with their operands. Each kind has a `check` of its own. */
@@ -20,6 +21,7 @@ const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard 
 const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
 
 const hasSplice = ({ splices = [] }: ChannelData): boolean => splices.length > 0;
+const hasPossibleOpening = (data: ChannelData): boolean => possibleOpenings(data).length > 0;
 const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlockedSplice !== undefined;
 
 /** These events only come, and these guards only hold, with such data, whatever the event's fields are. */
@@ -34,7 +36,9 @@ const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   isOpeningTogether,
   isOpeningDecided: isOpeningTogether,
   hasNoAttemptLeft: isOpeningTogether,
-  fundingChanged: (data) => hasSplice(data) || hasUnlockedSplice(data) || isOpeningTogether(data),
+  isOtherOpening: hasPossibleOpening,
+  fundingChanged: (data) =>
+    hasSplice(data) || hasUnlockedSplice(data) || isOpeningTogether(data) || hasPossibleOpening(data),
   spendsSplice: hasSplice,
   spendsFormerFunding: ({ confirmation, formerFundings }) => confirmation === undefined && formerFundings !== undefined,
   replacesMutualClose: ({ fundingSpend }) => fundingSpend === undefined,

@@ -9,6 +9,7 @@ import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
 import { isLargeEnough, mayFindFunding } from './found-fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
+import { otherOpeningNamed } from './other-openings.ts';
 
 function acceptViolation(context: ChannelContext, message: MessageOf<'accept_channel2'>): Verdict {
   const { data } = context;
@@ -24,7 +25,7 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
   (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
 
 /**
- * With the second channel_ready this node drops its commitments on all other attempts, one of which may confirm after
+ * After the second channel_ready the channel cannot go on with another attempt, although one may confirm after
  * a reorg. The peer repeats the message on each connection (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
@@ -45,5 +46,7 @@ export const dualFundingGuards = {
   hasNoAttemptLeft: ({ context }) => context.data.openingAttempts?.length === 0,
   isLostFunding: ({ context: { data }, event }) =>
     event.type === 'fundingFound' && mayFindFunding(data) && isLargeEnough(data, event.amountSat),
+  isOtherOpening: ({ context, event }) =>
+    event.type === 'attemptConfirmed' && otherOpeningNamed(context.data, event.txid) !== undefined,
   isFundingDeep: ({ context }) => isFundingDeep(context.data),
 } satisfies Guards;

@@ -13,6 +13,7 @@ import { always, step, tell, type EventOf } from '../stepping.ts';
 import { FUNDED_UNSEEN, takeUpFoundFunding } from './found-fundings.ts';
 import { depthFor, fundedBy } from './fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
+import { FUNDING_REPLACED, settleOnFunding, takeUpOtherOpening } from './other-openings.ts';
 
 /**
  * accept_channel2 names this depth, and this node still sends channel_ready only at the depth of its policy. Core
@@ -133,9 +134,9 @@ export const dualFundingActions = {
     const { funding: _funding, ...place } = event;
     return { ...place, type: 'fundingDepth', depth: 1 };
   }),
-  settleOnFunding: always(({ data }) =>
-    data.openingAttempts === undefined ? {} : { data: { openingAttempts: undefined, abortedSplices: undefined } },
-  ),
+  settleOnFunding: always(settleOnFunding),
+  takeUpOtherOpening: step('attemptConfirmed', takeUpOtherOpening),
+  failReplaced: tell(() => ({ type: 'fail', failure: FUNDING_REPLACED })),
   tellOpeningAborted: tell(() => ({ type: 'openingAborted' })),
   abandonAborted: always(abandonAborted),
   failUnfunded: tell(({ event }) => ({ type: 'fail', failure: failureOf(event) })),

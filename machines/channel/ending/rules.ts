@@ -1,6 +1,7 @@
 /** Judges what the chain reports: a spend of the funding, a deadline, and the outputs of the channel's end. */
 import type { ChannelContext } from '../context.ts';
 import type { ChannelFailure } from '../data.ts';
+import { FUNDING_REPLACED } from '../dual-funding/other-openings.ts';
 import type { ChannelEvent } from '../events.ts';
 import { FORCED } from '../failures.ts';
 import { lacksClosingSig } from '../simple-close/rules.ts';
@@ -41,7 +42,7 @@ export const endingGuards = {
   undoesUnsignedClose: ({ context, event }) => undoesClose(context, event) && lacksClosingSig(context.data),
   replacesMutualClose: ({ context: { data }, event }) =>
     event.type === 'fail' &&
-    event.failure.code === FORCED &&
+    [FORCED, FUNDING_REPLACED.code].includes(event.failure.code) &&
     data.fundingSpend === undefined &&
     data.localSignatures !== undefined,
   isOtherTransaction: ({ context, event }) => kindOfSpend(context, event) === undefined,

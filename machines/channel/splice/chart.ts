@@ -137,7 +137,14 @@ export const funding = channelSetup.createStateConfig({
       { guard: and(['isSpliceRemoved', not(isEnding)]), actions: ['noteSpliceDepth', 'broadcastSplice'] },
       { actions: 'noteSpliceDepth' },
     ],
-    attemptConfirmed: { guard: and(['isOpeningTogether', 'isUnconfirmed']), actions: 'takeUpAttempt' },
+    attemptConfirmed: [
+      { guard: and(['isOpeningTogether', 'isUnconfirmed']), actions: 'takeUpAttempt' },
+      {
+        guard: 'isOtherOpening',
+        target: '.single',
+        actions: ['leaveAttempt', 'takeUpOtherOpening', 'tellFundingChanged', 'failReplaced'],
+      },
+    ],
     fundingFound: { guard: 'isLostFunding', target: '.single' },
     fundingDepth: [
       { guard: and(['hasAttempt', isEnding, 'isUnconfirmed']), actions: 'tellFundingChanged' },

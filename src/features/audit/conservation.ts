@@ -26,8 +26,9 @@ function expectWholeOn(data: ChannelData): void {
       `expected no balances of a channel that came back from a backup, got ${toLocalMsat} and ${toRemoteMsat}`,
     );
   const capacityMsat = toMsat(fundingSatoshis);
-  // If a reorg removes a locked splice, a side may have spent more than it has on the funding before.
-  const mayOwe = localSignatures === undefined && (data.fundingSpend ?? data.ending) !== undefined;
+  // If a reorg removes a locked splice or the first funding, a side may have spent more than it has on the other one.
+  const mayOwe =
+    localSignatures === undefined && (data.fundingSpend ?? data.ending ?? data.otherOpenings) !== undefined;
   if ((mayOwe || (toLocalMsat >= 0n && toRemoteMsat >= 0n)) && toLocalMsat + toRemoteMsat === capacityMsat) return;
   throw unbalanced(`expected balances that add up to ${capacityMsat} msat, got ${toLocalMsat} and ${toRemoteMsat}`);
 }

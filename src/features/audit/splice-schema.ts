@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { MAX_BATCH_SIZE } from '../../../machines/channel/commitments/batches.ts';
 import type { DualFunding, Funding } from '../../../machines/channel/data.ts';
+import type { OtherOpening } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { MAX_ABORTED_SPLICES, MAX_REPLACEMENTS } from '../../../machines/channel/splice/rules.ts';
 import type {
   AbortedSplice,
@@ -196,6 +197,20 @@ export const spliceFields = {
   openingAttempts: z
     .array(splice)
     .max(MAX_REPLACEMENTS + 1)
+    .optional(),
+  otherOpenings: z
+    .array(
+      object<OtherOpening>({
+        funding,
+        localContributionSat: amount,
+        remoteContributionSat: amount,
+        localFeeSat: amount,
+        localCommitmentNumber: count,
+        localSignatures: commitmentSignatures.optional(),
+      }),
+    )
+    .min(1)
+    .max(MAX_REPLACEMENTS)
     .optional(),
   abortedSplices: z.array(abortedSplice).min(1).max(MAX_ABORTED_SPLICES).optional(),
   formerFundings: z.array(formerFunding).min(1).max(MAX_FORMER_FUNDINGS).optional(),

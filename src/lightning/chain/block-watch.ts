@@ -3,6 +3,7 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import type { Funding } from '../../../machines/channel/data.ts';
 import { isLargeEnough, isLostAttempt, mayFindFunding } from '../../../machines/channel/dual-funding/found-fundings.ts';
 import { fundingScriptOf, signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
+import { possibleOpenings } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { peerKeyIn, possibleFundings } from '../../../machines/channel/ending/found-splices.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -41,8 +42,9 @@ export class BlockWatch {
     for (const channel of channels) {
       const { outputs } = channel.data;
       if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
+      const openings = [...signedOpenings(channel.data), ...possibleOpenings(channel.data)];
       // The funding in such a row may change within the block, so the channel gets each output as one that was found.
-      for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...signedOpenings(channel.data)])
+      for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...openings])
         if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);

@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
+import { otherOpeningNamed } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
@@ -165,8 +166,9 @@ export class ChainFeed {
       watch.noteSpends(transaction, ending);
       for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
-        if (isOpeningTogether(channel.data))
-          tell(channel, { type: 'attemptConfirmed', txid: transaction.getHash() }, turn);
+        const txid = transaction.getHash();
+        if (isOpeningTogether(channel.data) || otherOpeningNamed(channel.data, txid) !== undefined)
+          tell(channel, { type: 'attemptConfirmed', txid }, turn);
         tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
         confirmed.add(channel);
       }

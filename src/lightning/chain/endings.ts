@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
-import { isEndingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
+import { dependsOnPeer, isEndingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
 import type { Claim } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
@@ -90,6 +90,12 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
       'a reorg has removed the funding from the chain, and it has not come back: the channel takes no payments, and money received over it may be lost',
     advice:
       'wait: the channel goes on once its funding is in a block again; only if the coins of the funding were spent otherwise is the channel lost',
+  },
+  replaced: {
+    code: 'funding_lost',
+    message:
+      'a reorg has confirmed another attempt of the funding transaction, on which this node has no valid commitment: only the peer can close the channel',
+    advice: 'keep the node running, and ask the operator of the peer to force close: the node then sweeps our output',
   },
   stuck: {
     code: 'close_stuck',
@@ -273,7 +279,8 @@ export class Endings {
       });
   }
 
-  #troubleOf(channel: LiveChannel): 'orphaned' | 'stuck' | 'unrelayable' | undefined {
+  #troubleOf(channel: LiveChannel): 'replaced' | 'orphaned' | 'stuck' | 'unrelayable' | undefined {
+    if (channel.isConfirmed && dependsOnPeer(channel.data)) return 'replaced';
     if (this.#isOrphaned(channel)) return 'orphaned';
     if (this.#hasOnlyStuckCloses(channel)) return 'stuck';
     const mayNeedCommitment = isForceable(channel.lifecycle) || channel.awaitsCommitment;

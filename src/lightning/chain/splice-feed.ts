@@ -4,6 +4,7 @@ import { equals } from 'uint8arrays/equals';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
+import { possibleOpenings } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { isFoundSplice } from '../../../machines/channel/ending/found-splices.ts';
 import { outputsToFollow } from '../../../machines/channel/ending/spending.ts';
 import type { RivalDepth, SpliceDepth, SpliceFound } from '../../../machines/channel/events.ts';
@@ -14,11 +15,12 @@ import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 
 /**
  * Returns the outputs whose spend concerns the channel: its funding, and that of each pending attempt. The former
- * fundings count too while a reorg has removed the last splice.
+ * fundings and the other attempts to open the channel count too while a reorg has removed the present funding.
  */
 export function fundingsToWatch(data: ChannelData): Funding[] {
   const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
-  return [data, ...formers, ...splicesOf(data), ...signedOpenings(data)].flatMap(({ funding }) => funding ?? []);
+  const attempts = [...splicesOf(data), ...signedOpenings(data), ...possibleOpenings(data)];
+  return [data, ...formers, ...attempts].flatMap(({ funding }) => funding ?? []);
 }
 
 /** Tells whether a transaction that spends one of these outputs is a splice that the channel knows. */

@@ -60,7 +60,9 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))
         stakes.push({ amountMsat, threats: [threatIn(channel, partOfHtlc(data, amountMsat, conditions), conditions)] });
     }
-    if (isUndoable) stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings', conditions)] });
+    // After a reorg, this node may have paid more than it has on the funding that remains.
+    if (isUndoable && balanceMsat >= 0n)
+      stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings', conditions)] });
   }
   return stakes;
 }

@@ -1,8 +1,9 @@
 /** Says how a peer could take the money that is in one of its channels. */
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { dependsOnPeer } from '../../../machines/channel/lifecycle.ts';
 import { minimumDepthFor, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { maxOf, type Msat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { awaitsSplice } from '../channels/splicing/splice-exposure.ts';
 import { dustLimitMsat, dustSide } from './dust.ts';
@@ -32,12 +33,12 @@ export interface Conditions {
 }
 
 /**
- * Tells whether a channel has been used, and its funding is in no block. The funding of a zero-conf channel must also
- * have the depth that this node asks of any other.
+ * Tells whether a channel has been used, and its funding is unconfirmed or replaced. The funding of a zero-conf channel
+ * must also have the depth that this node asks of any other.
  */
 function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boolean {
   const { confirmation } = data;
-  if (confirmation === undefined) return data.localReady && !data.isRecovered;
+  if (confirmation === undefined || dependsOnPeer(data)) return data.localReady && !data.isRecovered;
   if (data.isZeroConf !== true || data.formerFundings !== undefined) return false;
   return height - confirmation.blockHeight + 1 < minimumDepthFor(data.fundingSatoshis, policy);
 }
@@ -70,7 +71,7 @@ export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Cond
  * includes the HTLCs that this node refuses, and a forward is in the bounds of both its channels.
  */
 export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Conditions): Msat {
-  let boundMsat = isBalanceAtRisk(data, conditions) ? data.toLocalMsat : 0n;
+  let boundMsat = isBalanceAtRisk(data, conditions) ? maxOf(data.toLocalMsat, 0n) : 0n;
   if (htlcs.size === 0) return boundMsat;
   const part = outputsPart(data, conditions);
   const isDustOnly = part === 'htlcs' || part === 'unbacked';

@@ -88,6 +88,8 @@ function failureSentence(
       return `The channel was ended on chain without an agreement, by ${closingText[kind ?? 'unknown']}`;
     case 'wrong_funding':
       return `The funding is not what was agreed on: ${reason}`;
+    case 'funding_replaced':
+      return `The channel cannot go on: ${reason}`;
     case 'opening_aborted':
     case 'opening_timed_out':
     case 'funding_timed_out':

@@ -199,7 +199,7 @@ const isBeyond = (one: Counts, other: Counts): boolean =>
 const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   data.formerFundings !== undefined ||
   data.fundingSpend !== undefined ||
-  [data, ...splicesOf(data)].some((each) => isSameOutpoint(funding, each.funding));
+  [data, ...splicesOf(data), ...(data.otherOpenings ?? [])].some((each) => isSameOutpoint(funding, each.funding));
 
 /** A channel keeps its basepoint through all splices, and a stranger cannot name it as it can a funding output. */
 const keyOf = ({ revocationBasepoint }: Pick<ChannelStanding, 'revocationBasepoint'>): string =>
