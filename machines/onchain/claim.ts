@@ -130,6 +130,8 @@ export interface CommitmentBump {
   readonly unearnedSat?: Sat;
   /** This amount is lost if the commitment confirms after the deadline. Haste may cost a part of it. */
   readonly valueAtStakeSat: Sat;
+  /** The largest single HTLC in that amount. */
+  readonly largestAtStakeSat?: Sat;
   /** So many HTLC transactions with a deadline follow the commitment, and the wallet must pay for them too. */
   readonly numHtlcTransactions: number;
   readonly deadline: number | undefined;

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { once } from '../../protocols/once.ts';
-import { minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
+import { maxOf, minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
 import { localCommitment } from '../channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
 import type { ChannelData, EndingCommitment } from '../channel/data.ts';
@@ -63,6 +63,7 @@ export function bumpOf(
   const earned = new Set(
     htlcs.flatMap(({ direction, id }, index) => (direction === 'received' && deadlines[index] !== undefined ? id : [])),
   );
+  const atStake = htlcs.filter((_, index) => deadlines[index] !== undefined);
   const isOurs = commitment.getId() === own.getId();
   return {
     commitment,
@@ -74,7 +75,8 @@ export function bumpOf(
     ...(!hasFeerate && data.failure?.code === 'peer_error' && { isPeersTurn: true }),
     ownSat: sumOf(inOwn) + (toLocal?.amountSat ?? 0n),
     unearnedSat: sumOf(inOwn.filter(({ direction, id }) => direction === 'received' && !earned.has(id))),
-    valueAtStakeSat: sumOf(htlcs.filter((_, index) => deadlines[index] !== undefined)),
+    valueAtStakeSat: sumOf(atStake),
+    largestAtStakeSat: toSatFloor(atStake.map(({ amountMsat }) => amountMsat).reduce(maxOf, 0n)),
     numHtlcTransactions: isOurs ? known.length : 0,
     deadline: known.length === 0 ? undefined : Math.min(...known),
   };

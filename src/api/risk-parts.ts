@@ -8,6 +8,12 @@ export const RISK_PART_NAMES = [
   ['htlcsSat', 'other HTLCs in flight'],
 ] as const;
 
+/** Returns the sentence about the fees that peers can cause for the HTLCs in flight, if there are any. */
+export const worstFeesNote = (feesSat: bigint | string = 0n): string[] =>
+  BigInt(feesSat) === 0n
+    ? []
+    : [`If all peers pad their commitments, enforcing the HTLCs in flight costs up to ${feesSat} sat in fees.`];
+
 export const RISK_FEES_NOTE =
   'The sum leaves out stream channels and on-chain fees. These fees can be high: no penalty recovers the fee and the dust ' +
   'of a revoked commitment, which can be 468190 sat in a channel, and more if feerates have been above 5 sat/vB.';

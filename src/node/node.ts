@@ -17,6 +17,7 @@ import { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts'
 import { Splicer } from '../lightning/channels/splicing/splicer.ts';
 import { MoneyFeed } from '../lightning/feed/money-feed.ts';
 import { LspsLink } from '../lightning/lsps/lsps-link.ts';
+import type { AcceptedHtlc } from '../lightning/payments/accepted-htlcs.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
 import { Orders } from '../lightning/payments/orders.ts';
 import { Rates } from '../lightning/rates/rates.ts';
@@ -58,13 +59,14 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   const moneyFeed = new MoneyFeed(options);
   const channels = createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
-  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots }, tasks.signal);
+  const accepted = (): AcceptedHtlc[] => payments.acceptedHtlcs();
+  const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots, accepted }, tasks.signal);
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,
     canRelay: (data) => canRelayCommitment(options, data),
     blockHeight: () => chain.feed.height,
-    accepted: () => payments.acceptedHtlcs(),
+    accepted,
     purchases: () => slots.purchases.stakes(),
     mayCarryDust: (channel, changeMsat) => slots.soldChannels.mayCarryDust(channel, changeMsat),
   });

@@ -23,7 +23,7 @@ describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
     });
 
   it('names each seed in which a node loses a forward that it took without coins', { tags: 'long' }, async () => {
-    const careless = vi.spyOn(FeeReserve.prototype, 'backing').mockReturnValue('backed');
+    const careless = vi.spyOn(FeeReserve.prototype, 'fault').mockReturnValue(undefined);
     onTestFinished(() => careless.mockRestore());
     const printed = { out: '', err: '' };
     const status = await runCommandLine(

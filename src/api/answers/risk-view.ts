@@ -5,7 +5,7 @@ import { aliasOf } from './channels/shown-channel.ts';
 
 type Risk = Required<NonNullable<Output<'balance'>['risk']>>;
 
-const sumView = ({ totalSat, partsSat, countedSat, limitSat }: LimitedSum): Omit<Risk, 'peers'> => ({
+const sumView = ({ totalSat, partsSat, countedSat, limitSat }: LimitedSum): Omit<Risk, 'peers' | 'worstFeesSat'> => ({
   totalSat,
   parts: {
     fundingsSat: partsSat.fundings,
@@ -26,5 +26,9 @@ export function riskView(node: ApiNode): Risk {
     const alias = aliasOf(node, nodeId);
     return { nodeId, ...(alias !== undefined && { alias }), ...sumView(sum) };
   });
-  return { ...sumView(report), peers: peers.sort((a, b) => Number(b.totalSat - a.totalSat)) };
+  return {
+    ...sumView(report),
+    worstFeesSat: report.worstFeesSat,
+    peers: peers.sort((a, b) => Number(b.totalSat - a.totalSat)),
+  };
 }

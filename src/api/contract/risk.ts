@@ -7,7 +7,7 @@ const details = z.object({
     fundingsSat: sat.meta({ description: 'Balances and HTLCs that depend on an unconfirmed funding' }),
     dustSat: sat.meta({ description: 'HTLCs too small for an output, which a force close gives to the miners' }),
     splicesSat: sat.meta({ description: 'HTLCs in channels with a pending splice' }),
-    unbackedSat: sat.meta({ description: "HTLCs whose claims the wallet's coins could not pay for" }),
+    unbackedSat: sat.meta({ description: 'HTLCs that the wallet could not enforce if the peer pads its commitment' }),
     purchasesSat: sat.meta({ description: 'Prices paid for channels that have not confirmed' }),
     htlcsSat: sat.meta({ description: 'Other HTLCs, which only an attack on the mempool or a fee spike can take' }),
   }),
@@ -21,6 +21,10 @@ export const risk = z
   .object({
     totalSat,
     ...details.partial().shape,
+    worstFeesSat: sat.optional().meta({
+      description:
+        "Fees for enforcing the HTLCs on chain if every peer pads its commitment, at the fee reserve's feerate",
+    }),
     peers: z
       .array(z.object({ nodeId, alias: z.string().optional(), totalSat, ...details.shape }))
       .optional()

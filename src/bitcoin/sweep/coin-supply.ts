@@ -2,6 +2,8 @@ import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
+import type { Spending } from '../wallet/reserve-rule.ts';
+import type { ChannelShare } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
@@ -171,23 +173,30 @@ export class CoinSupply {
 /**
  * Throws `WalletError` `insufficient_funds` if a job's fee would take what HTLCs may need.
  *
- * A job without a deadline leaves what the HTLCs of all other channels may need, also of those that are still open. So
- * does a commitment's child that pays more than its own deadline is worth, or pays for a peer's obstacle.
+ * Every job leaves what backs the channels that come before its own, so that a peer cannot spend the reserve of a large
+ * HTLC by means of a small one. A job without a deadline leaves what the HTLCs of all other channels may need, also of
+ * those that are still open. So does a CPFP transaction that pays more than its deadline is worth and than its channel
+ * is backed for, or pays for a peer's obstacle.
  *
- * Our commitment is of no use in a block if nothing is left for its HTLC transactions. So the HTLCs of the job's own
- * channel keep what they need, or half of the wallet.
+ * A confirmed commitment is of no use if nothing is left for its HTLC transactions. So the HTLCs of the job's own channel
+ * keep what they need, or half of the wallet.
  */
-export function checkKeptCoins({ reserve }: SweepWallet, job: Job, feeratePerKw: number, feeSat: Sat): void {
+export function checkKeptCoins({ reserve }: SweepWallet, job: Job, spending: Spending, feeSat: Sat): void {
+  const { feeratePerKw } = spending;
+  const { neededSat: allSat = 0n, shares = new Map<number, ChannelShare>() } = reserve.enforcement() ?? {};
+  const share = shares.get(job.claims[0]?.channelIndex ?? -1);
   const canWait = job.deadline === undefined;
-  const mustYield = canWait || (job.parent && (feeSat > job.hasteBudgetSat || paysForObstacle(job, feeratePerKw)));
-  const othersSat = mustYield ? reserve.htlcNeedSat(job.claims[0]?.channelIndex) : 0n;
-  const ownSat = canWait ? maxOf(reserve.htlcNeedSat() - othersSat, 0n) : followingSat(job, feeratePerKw);
+  const entitledSat = job.hasteBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
+  const mustYield = canWait || (job.parent && (feeSat > entitledSat || paysForObstacle(job, feeratePerKw)));
+  const firstSat = share === undefined ? 0n : maxOf(share.othersSat, feeSat > share.baseSat ? share.largerSat : 0n);
+  const othersSat = maxOf(firstSat, mustYield ? allSat - (share?.neededSat ?? 0n) : 0n);
+  const ownSat = canWait ? (share?.neededSat ?? 0n) : followingSat(job, feeratePerKw);
   if (othersSat + ownSat === 0n) return;
-  const availableSat = reserve.availableSat();
-  const neededSat = feeSat + othersSat + minOf(ownSat, availableSat / 2n);
-  if (neededSat <= availableSat) return;
+  const { beforeSat: availableSat, afterSat } = reserve.aroundSweep(spending);
+  const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
+  if (keptSat <= afterSat) return;
   const message = `the fee and the claims of the HTLCs in flight need ${feeSat + othersSat + ownSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
-  throw new WalletError('insufficient_funds', message, { neededSat, availableSat });
+  throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }
 
 /**

@@ -4,7 +4,16 @@ import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import { budgetSat, type FeerateLimits, feeOf, feerateOf } from './fee-policy.ts';
+import { paddingBudgetSat } from './enforcement.ts';
+import {
+  blocksLeft,
+  budgetSat,
+  estimateFor,
+  type FeeEstimates,
+  type FeerateLimits,
+  feeOf,
+  feerateOf,
+} from './fee-policy.ts';
 import { earliest, isUrgent } from './grouping.ts';
 import type { ChannelClaim } from './sweep.ts';
 import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
@@ -21,11 +30,19 @@ export interface Job {
   /** The most that the transaction may pay in fees, and the most that it may pay for urgency. */
   readonly budgetSat: Sat;
   readonly hasteBudgetSat: Sat;
+  /** This part of `budgetSat` pays the estimate for what a peer has added to a commitment, and for a pin. */
+  readonly paddingBudgetSat: Sat;
   /**
    * Whether the wallet pays the fee. It does for HTLC transactions, whose whole input goes into outputs that the peer
    * signed, and for outputs so small that less than dust would be left of them.
    */
   readonly isFunded: boolean;
+}
+
+/** The chain's height and its estimates. */
+export interface Moment {
+  readonly height: number;
+  readonly estimates: FeeEstimates;
 }
 
 /** The weight of a P2WPKH coin as an input. */
@@ -51,6 +68,7 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
     deadline: earliest(claims.map(({ claim }) => claim.deadline)),
     budgetSat: claimsBudgetSat(all),
     hasteBudgetSat: claimsBudgetSat(all, isPenalty),
+    paddingBudgetSat: 0n,
     isFunded: claims.some(({ claim }) => isFundedByWallet(claim)),
   };
   return all.every(holdsUpClose) ? withLeastBudget(job) : job;
@@ -85,17 +103,32 @@ const leastBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
   commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? LEAST_ZERO_FEE_BUDGET_SAT : 0n;
 
 /** Returns the job that pays for a commitment through its anchor. */
-export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, height: number): Job {
-  const { ownSat, unearnedSat = 0n, splice, balance } = parent;
+export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height, estimates }: Moment): Job {
+  const { ownSat, unearnedSat = 0n, splice, balance, deadline } = parent;
   const usualSat = maxOf(budgetSat(ownSat - unearnedSat, false), leastBudgetSat(parent));
-  return {
+  const job: Job = {
     claims: balance === undefined ? [anchor] : [anchor, { channelIndex: anchor.channelIndex, claim: balance }],
     parent,
-    deadline: parent.deadline,
+    deadline,
     budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : usualSat,
     hasteBudgetSat: budgetSat(parent.valueAtStakeSat, false),
+    paddingBudgetSat: 0n,
     isFunded: true,
   };
+  return splice?.hasPeerPart ? job : withPadding(job, parent, estimateFor(estimates, blocksLeft({ height, deadline })));
+}
+
+/**
+ * Lets a job pay the estimate for a peer's padding, so that the peer cannot decide which HTLCs are worth enforcing. That
+ * is of use only if one of the HTLCs is worth its own claim, and if the raised budget reaches the estimate.
+ */
+function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
+  const { commitment, valueAtStakeSat, largestAtStakeSat = 0n } = parent;
+  if (budgetSat(largestAtStakeSat, false) < feeOf(HTLC_TRANSACTION_WEIGHT, estimate)) return job;
+  const format = commitment.version === TRUC_VERSION ? 'zero_fee' : 'anchors';
+  const paddingSat = paddingBudgetSat(format, commitment.weight(), valueAtStakeSat, estimate);
+  const raisedSat = maxOf(job.budgetSat, job.hasteBudgetSat + paddingSat);
+  return costSat(job, estimate) > raisedSat ? job : { ...job, budgetSat: raisedSat, paddingBudgetSat: paddingSat };
 }
 
 /** Nodes relay no zero-fee commitment before a block holds the splice that it spends (BIP 431, rule 2). */
@@ -115,8 +148,8 @@ export const paysItself = (job: Job, feeratePerKw: number): boolean =>
 export const isDivisible = ({ claims, parent }: Job): boolean => parent === undefined && claims.length > 1;
 
 /** Returns all that depends on the transaction: the most that the owner may choose to pay for it. */
-export function worthSat({ claims, parent }: Job): Sat {
-  if (parent !== undefined) return maxOf(parent.ownSat, leastBudgetSat(parent));
+export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
+  if (parent !== undefined) return maxOf(parent.ownSat + paddingBudgetSat, leastBudgetSat(parent));
   return claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
 }
 
@@ -186,7 +219,7 @@ export function budgetFeerates(job: Job): FeerateLimits {
  * back, so our balance does not count against a rival there.
  */
 export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
-  const { most, inHaste } = budgetFeerates(job);
+  const { most, inHaste } = budgetFeerates({ ...job, hasteBudgetSat: job.hasteBudgetSat + job.paddingBudgetSat });
   return isOutbid && job.claims[0]?.claim.witness.kind === 'shared_anchor' ? Math.min(most, inHaste) : most;
 }
 

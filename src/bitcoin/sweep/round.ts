@@ -2,13 +2,11 @@ import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import type { FeeEstimates } from './fee-policy.ts';
 import { byHaste, isUrgent } from './grouping.ts';
-import { anchorJob, claimJob, type Job } from './job.ts';
+import { anchorJob, claimJob, type Job, type Moment } from './job.ts';
 import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
 
 /** The data of one round of the planner. */
-export interface Round {
-  readonly height: number;
-  readonly estimates: FeeEstimates;
+export interface Round extends Moment {
   readonly claims: ReadonlyMap<string, ChannelClaim>;
   /** The commitments that wait for a block, by the anchor that pays for them. */
   readonly parents: ReadonlyMap<string, CommitmentBump>;
@@ -37,10 +35,10 @@ function judged(each: ChannelClaim, height: number): ChannelClaim {
   return isLastChance ? { ...each, claim: { ...claim, isLastChance } } : each;
 }
 
-export function jobOf(claims: readonly ChannelClaim[], { parents, height }: Round): Job {
+export function jobOf(claims: readonly ChannelClaim[], round: Round): Job {
   const [first] = claims;
-  const parent = first === undefined ? undefined : parents.get(outpointKey(first.claim.outpoint));
-  return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent, height);
+  const parent = first === undefined ? undefined : round.parents.get(outpointKey(first.claim.outpoint));
+  return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent, round);
 }
 
 /** Tells whether a transaction may still take this output. Our balance in a waiting commitment is for its child alone. */

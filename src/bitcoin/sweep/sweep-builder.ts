@@ -14,11 +14,12 @@ import { remainderSat } from '../../../machines/onchain/claim.ts';
 import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import { maxOf, type Sat } from '../../../protocols/units.ts';
+import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
+import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
@@ -27,9 +28,8 @@ import { coinsOf, type Sweep } from './sweep.ts';
 
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
-/** Nodes relay a transaction of version 3 up to this weight, and less if its parent waits (BIP 431, rules 4 and 5). */
+/** Nodes relay a transaction of version 3 up to this weight (BIP 431, rule 4). */
 const MAX_TRUC_WEIGHT = 40_000;
-const MAX_TRUC_CHILD_WEIGHT = 4_000;
 
 /** A signed transaction and the job that it does. */
 export interface BuiltSweep {
@@ -80,8 +80,12 @@ export class SweepBuilder {
   }
 
   /** Throws as `build` does if the transaction may not take the wallet's UTXOs in it, which must still be free. */
-  check(job: Job, feeratePerKw: number, built: BuiltSweep): void {
-    if (built.transaction.ins.length > job.claims.length) checkKeptCoins(this.#wallet, job, feeratePerKw, built.feeSat);
+  check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep): void {
+    const coins = coinsOf({ transaction, claimed: job.claims });
+    if (coins.length === 0) return;
+    // What the claims bring beyond the fee is not the wallet's yet.
+    const changeSat = sumOf(coins.map((coin) => this.#wallet.coinSat(coin))) - feeSat;
+    checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat);
   }
 
   /** Builds a transaction whose claims pay its fee. */

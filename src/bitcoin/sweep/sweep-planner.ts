@@ -142,7 +142,7 @@ export class SweepPlanner {
     const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
     const anchors = free.flatMap(([key, anchor]) => {
       const parent = parents.get(key);
-      return parent === undefined ? [] : [anchorJob(anchor, parent, height)];
+      return parent === undefined ? [] : [anchorJob(anchor, parent, round)];
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
     const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];

@@ -2,6 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
 import type { Outpoint } from '../wallet/records.ts';
+import type { ReserveRule } from '../wallet/reserve-rule.ts';
 import type { FeeBump, Urgency, WaitingPackage } from '../wallet/types.ts';
 
 /** An input that does not belong to the wallet: a channel's output, which the channel's keys sign. */
@@ -78,12 +79,7 @@ export interface SweepWallet {
   addFunds(request: FundsRequest): FundedInputs;
   /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
-  readonly reserve: {
-    /** Returns what the free confirmed coins can pay in fees. */
-    availableSat(): Sat;
-    /** Returns what the HTLCs in flight may need for their claims, without those of one channel. */
-    htlcNeedSat(exceptChannelIndex?: number): Sat;
-  };
+  readonly reserve: Pick<ReserveRule, 'availableSat' | 'enforcement' | 'aroundSweep'>;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): readonly (Outpoint & { readonly confirmations: number; readonly reserved: boolean })[];
   /** Returns the unconfirmed coins that nobody else can take back. */

@@ -65,7 +65,13 @@ export interface RaisedFee {
 }
 
 /** Returns the wallet's coins in a transaction. They are the inputs after the claims. */
-export function coinsOf({ transaction, claimed }: Sweep): { txid: DisplayTxid; outputIndex: number }[] {
+export function coinsOf({
+  transaction,
+  claimed,
+}: Pick<Sweep, 'transaction'> & { readonly claimed: readonly unknown[] }): {
+  txid: DisplayTxid;
+  outputIndex: number;
+}[] {
   return transaction.ins
     .slice(claimed.length)
     .map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));

@@ -103,7 +103,7 @@ export class WayChooser {
     const trial = this.#trials.get(channelIndex);
     if (replacement?.anchor === undefined || bump.anchor === undefined || trial === undefined) return undefined;
     const own = { ...replacement, displacedSat: maxOf(replacement.displacedSat ?? 0n, trial.displacedSat) };
-    const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, height);
+    const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, { height, estimates });
     // A way with a child stays. No package replaces a splice with two descendants, and the owner may have chosen it.
     // A light node's ways take turns, so there that holds for one block only.
     const isLight = this.#options.isLight();
@@ -114,7 +114,7 @@ export class WayChooser {
     const isAsked = asked?.txid === own.ownTxid;
     if (!isAsked && (trial.offeredHeight ?? height) !== height) return undefined;
 
-    const following = anchorJob({ channelIndex, claim: bump.anchor }, bump, height);
+    const following = anchorJob({ channelIndex, claim: bump.anchor }, bump, { height, estimates });
     const haste = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, haste, budgetFeerates(replacing));
     const isDearer = displacingFeerate(replacing) > feeratePerKw;

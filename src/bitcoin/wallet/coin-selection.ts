@@ -109,7 +109,7 @@ export function worthyCoins(coins: readonly Coin[], feeratePerKw: number): Coin[
   return coins.filter(({ amountSat }) => amountSat > inputFeeSat);
 }
 
-export const largestFirst = (coins: readonly Coin[]): Coin[] =>
+export const largestFirst = <T extends { readonly amountSat: Sat }>(coins: readonly T[]): T[] =>
   coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
 
 /** Returns the most coins that nodes relay in one transaction to scripts of these lengths. */

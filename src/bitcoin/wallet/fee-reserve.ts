@@ -1,5 +1,6 @@
+import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
-import { feeFor, INPUT_WEIGHT, sumOf } from './coin-selection.ts';
+import { feeFor, INPUT_WEIGHT, largestFirst, sumOf } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import type { FeeReserve } from './types.ts';
 
@@ -8,6 +9,13 @@ const MAX_RESERVE_SAT = 100_000n;
 /** The wallet wants this many coins, and a coin that it makes for the reserve has this amount if the change allows it. */
 const RESERVE_COINS = 3;
 const USUAL_COIN_SAT = 50_000n;
+/**
+ * So many UTXOs fit into one CPFP transaction. That of a zero-fee commitment has at most 1,000 vB (BIP 431, rule 5). With
+ * anchors it may need Bitcoin Core's CPFP carve-out, which allows 10,000 vB.
+ */
+export const MAX_FEE_INPUTS: Readonly<Record<ChannelFormat, number>> = { anchors: 140, zero_fee: 12 };
+
+type Amount = { readonly amountSat: Sat };
 
 /**
  * Returns how much the wallet keeps for channels with anchors, in satoshis. Their commitments pay little, and their
@@ -20,14 +28,19 @@ export function feeReserveSat(anchorChannels: number): Sat {
 }
 
 /**
- * Returns how much these coins can pay in fees. The reserve allows for the inputs of a few coins, and each further one pays
- * for its own. So the tiny coins that anybody can send add next to nothing.
+ * Returns how much the `maxInputs` largest of these UTXOs can pay in fees. The reserve allows for the inputs of a few, and
+ * each further one pays for its own. So the tiny UTXOs that anybody can send add next to nothing.
  */
-export function worthForFees(coins: readonly { readonly amountSat: Sat }[], feeratePerKw: number): Sat {
+export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, maxInputs: number): Sat {
   const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
-  const worthy = coins.filter(({ amountSat }) => amountSat > inputSat);
-  return sumOf(worthy) - inputSat * BigInt(Math.max(worthy.length - RESERVE_COINS, 0));
+  const worthy = utxos.filter(({ amountSat }) => amountSat > inputSat);
+  const usable = worthy.length > maxInputs ? largestFirst(worthy).slice(0, maxInputs) : worthy;
+  return sumOf(usable) - inputSat * BigInt(Math.max(usable.length - RESERVE_COINS, 0));
 }
+
+/** Returns how many UTXOs can pay for the commitment of any of these formats. */
+export const maxFeeInputs = (formats: readonly ChannelFormat[]): number =>
+  MAX_FEE_INPUTS[formats.includes('zero_fee') ? 'zero_fee' : 'anchors'];
 
 /**
  * Returns the amounts of the coins that a transaction should add to the wallet, out of `changeSat`. With several coins,

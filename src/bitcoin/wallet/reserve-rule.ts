@@ -1,11 +1,12 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import type { Enforcement } from '../sweep/enforcement.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
 import { without, type Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
-import { RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
+import { MAX_FEE_INPUTS, RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
 import type { Coin, Outpoint } from './records.ts';
 import type { WalletOptions } from './types.ts';
 
@@ -17,7 +18,10 @@ export interface Spending {
   readonly feeratePerKw: number;
 }
 
-type ReserveOptions = Pick<WalletOptions, 'reserveSat' | 'reserveFeeratePerKw' | 'htlcNeedSat' | 'awaitedChangeSat'>;
+type ReserveOptions = Pick<
+  WalletOptions,
+  'reserveSat' | 'reserveFeeratePerKw' | 'enforcement' | 'maxFeeInputs' | 'awaitedChangeSat'
+>;
 
 /**
  * Decides what a transaction of the wallet leaves of the fee reserve. Every payment, funding and splice is judged by
@@ -31,8 +35,8 @@ export class ReserveRule {
   readonly #coins: Coins;
   readonly #bumps: BumpStore;
   readonly #options: ReserveOptions;
-  /** Each HTLC asks what is available for fees, so the answer is kept until the next write. */
-  #available: { readonly feeratePerKw: number; readonly amountSat: Sat } | undefined;
+  /** Each HTLC asks for these, so they are kept until the next write. */
+  #utxos: readonly Coin[] | undefined;
 
   constructor(coins: Coins, bumps: BumpStore, options: ReserveOptions) {
     this.#coins = coins;
@@ -44,26 +48,49 @@ export class ReserveRule {
     return this.#options.reserveSat?.() ?? 0n;
   }
 
-  /** Returns the part of the reserve that the HTLCs in flight need, without those of one channel. */
-  htlcNeedSat(exceptChannelIndex?: number): Sat {
-    return this.#options.htlcNeedSat?.(exceptChannelIndex) ?? 0n;
+  /** Returns what the HTLCs in flight need of the wallet, or undefined if the wallet serves no channels. */
+  enforcement(): Enforcement | undefined {
+    return this.#options.enforcement?.();
   }
 
-  /** Returns what the free confirmed coins can pay in fees. */
+  /** Returns the part of the reserve that the HTLCs in flight need, without those of one channel. */
+  htlcNeedSat(exceptChannelIndex: number = -1): Sat {
+    const { neededSat = 0n, shares } = this.enforcement() ?? {};
+    return neededSat - (shares?.get(exceptChannelIndex)?.neededSat ?? 0n);
+  }
+
+  /** Returns the free confirmed UTXOs that one transaction could spend for its fee. */
+  utxos(): readonly Coin[] {
+    return (this.#utxos ??= largestFirst(this.#coins.confirmed()).slice(0, MAX_FEE_INPUTS.anchors));
+  }
+
+  /** Returns what the free confirmed UTXOs can pay in fees. */
   availableSat(): Sat {
-    const feeratePerKw = this.#feeratePerKw;
-    if (this.#available?.feeratePerKw !== feeratePerKw)
-      this.#available = { feeratePerKw, amountSat: this.worthSat(this.#coins.confirmed()) };
-    return this.#available.amountSat;
+    return this.worthSat(this.utxos());
   }
 
   /** Must be called whenever the wallet's coins may change. */
   coinsChanged(): void {
-    this.#available = undefined;
+    this.#utxos = undefined;
   }
 
-  worthSat(coins: readonly { readonly amountSat: Sat }[]): Sat {
-    return worthForFees(coins, this.#feeratePerKw);
+  worthSat(utxos: readonly { readonly amountSat: Sat }[], feeratePerKw: number = this.#feeratePerKw): Sat {
+    // Most wallets have so few UTXOs that the formats of the channels do not matter.
+    const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
+    return worthForFees(utxos, feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
+  }
+
+  /**
+   * Returns what the wallet can pay in fees before and after a transaction of the sweeper, whose change counts. A UTXO
+   * that is too small for the reserve's feerate may well pay at the transaction's.
+   */
+  aroundSweep({ coins, changeSat, feeratePerKw }: Spending): { readonly beforeSat: Sat; readonly afterSat: Sat } {
+    const confirmed = this.#coins.confirmed();
+    const feerate = Math.min(feeratePerKw, this.#feeratePerKw);
+    return {
+      beforeSat: this.worthSat(confirmed, feerate),
+      afterSat: this.worthSat([...without(confirmed, coins), { amountSat: changeSat }], feerate),
+    };
   }
 
   /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */

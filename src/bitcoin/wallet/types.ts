@@ -3,6 +3,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { ColdWallet } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
+import type { Enforcement } from '../sweep/enforcement.ts';
 import type { Payment } from './coin-selection.ts';
 import type { Movement } from './history.ts';
 import type { Outpoint, Replaceable } from './records.ts';
@@ -131,8 +132,10 @@ export interface WalletOptions {
   readonly gapLimit?: number;
   /** The amount that payments leave for the fees of channels. The default is 0. */
   readonly reserveSat?: () => Sat;
-  /** The part of the reserve that the HTLCs in flight need, without those of one channel. The default is 0. */
-  readonly htlcNeedSat?: (exceptChannelIndex?: number) => Sat;
+  /** Says what the HTLCs in flight need of the reserve. By default there are none. */
+  readonly enforcement?: () => Enforcement;
+  /** So many UTXOs can pay for a commitment of any of the node's channels: see `maxFeeInputs`. */
+  readonly maxFeeInputs?: () => number;
   /** The txids of the node's own zero-conf fundings that wait for a block. By default there are none. */
   readonly zeroConfFundings?: () => readonly DisplayTxid[];
   /** A peer can still spend these UTXOs by a transaction that this node has signed. By default there are none. */

@@ -1,5 +1,5 @@
 /** Renders the on-chain wallet for people. */
-import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../api/risk-parts.ts';
+import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from '../../api/risk-parts.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
@@ -136,6 +136,7 @@ function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): string[] 
     table(['AT RISK', 'SAT'], partRows, ''),
     table(['PEER', 'AT RISK', 'COUNTED', 'LIMIT'], [...peerRows, ['all peers', totalSat, countedSat, limitSat]], ''),
     RISK_LIMITS_NOTE,
+    ...worstFeesNote(risk.worstFeesSat),
     RISK_FEES_NOTE,
   ];
 }

@@ -106,7 +106,7 @@ export class Inbound {
     if (room.soonMsat < wantedMsat) return lacking(room, remedy);
     if (room.nowMsat < wantedMsat) return hindered(this.#parts, room, this.#trust.leftMsat());
     if ((amountMsat ?? MAX_MSAT) < room.leastMsat) return tooSmall(room);
-    return this.#parts.reserve.receivableMsat(wantedMsat) < wantedMsat ? withoutCoins(this.#parts) : undefined;
+    return this.#parts.reserve.receivableMsat(wantedMsat) < wantedMsat ? unbacked(this.#parts, wantedMsat) : undefined;
   }
 
   get #mayBuy(): boolean {
@@ -237,10 +237,10 @@ function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat):
   return { kind: 'possible', reason: reasons[refusal] };
 }
 
-const withoutCoins = ({ reserve }: BuyerParts): Obstacle => ({
+const unbacked = ({ reserve }: BuyerParts, amountMsat: Msat): Obstacle => ({
   kind: 'lasting',
-  reason: `yet, since without confirmed coins for the fees of a claim the node takes at most ${reserve.maxUnbackedSat} sat at a time`,
-  advice: 'send coins to an address of `runnel newaddress`, or raise channel.max_unbacked_sat',
+  reason: `yet, since the node takes at most ${reserve.maxUnbackedSat} sat at a time until the wallet has ${reserve.neededForSat(amountMsat)} sat in confirmed UTXOs to enforce it`,
+  advice: 'send funds to an address of `runnel newaddress`, or raise channel.max_unbacked_sat',
 });
 
 const tooSmall = ({ leastMsat }: Room): Obstacle => ({

@@ -1,21 +1,34 @@
-import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
-import { formatOf, formatRulesOf, type ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
-import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
-import type { StateSums } from '../../../machines/htlc/htlc-tally.ts';
+import { formatOf, formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import { FORMATS } from '../../../machines/commitment/formats.ts';
+import type { OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
-import type { OutputRow } from '../../../machines/onchain/output.ts';
-import { maxOf, minOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
+import {
+  enforcement,
+  forceCloseWeight,
+  type ChannelOutputs,
+  type Enforcement,
+  type HtlcAtStake,
+} from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
-import { feeReserveSat, feeReserveWarning, RESERVE_PER_CHANNEL_SAT } from '../../bitcoin/wallet/fee-reserve.ts';
+import {
+  feeReserveSat,
+  feeReserveWarning,
+  maxFeeInputs,
+  RESERVE_PER_CHANNEL_SAT,
+  worthForFees,
+} from '../../bitcoin/wallet/fee-reserve.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { unconfirmedPart } from '../channels/opening/awaited-change.ts';
+import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
 
-/** A node whose coins could not claim them still takes payments of this much in flight, unless its owner says otherwise. */
+/** By default a node accepts HTLCs of this sum that its wallet could not enforce against a dishonest peer. */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
 /** The reserve is made for a multiple of the estimate for this many blocks, and for 10 sat per virtual byte at least. */
@@ -23,52 +36,29 @@ const TARGET_BLOCKS = 6;
 const FEERATE_MULTIPLE = 2;
 const LEAST_FEERATE_PER_KW = 2_500;
 
-/** The weight of the child that spends our anchor, and of the coin and the change of an HTLC transaction. */
-const CHILD_WEIGHT = 720;
-const COIN_AND_CHANGE_WEIGHT = 396;
-
-/** Returns the weight that the wallet pays for to enforce so many HTLCs of one channel. */
-const forceCloseWeight = (format: ChannelFormat, numHtlcs: number): number =>
-  commitmentWeight(format, numHtlcs) +
-  CHILD_WEIGHT +
-  COIN_AND_CHANGE_WEIGHT +
-  numHtlcs * htlcTransactionWeight(format, 'received');
-
-/** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no coins. */
+/** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no UTXO. */
 const LEAST_OUTPUT_MSAT: Msat = 354_000n;
 
-/** These are the weights for a channel that is not known yet. No format needs more. */
-const CHANNEL_WEIGHT = forceCloseWeight('anchors', 0);
-const RECEIVED_WEIGHT = receivedWeight('anchors');
-
-/** A received HTLC counts twice, since it may be forwarded. The owner's own payments lose nothing by waiting. */
-function receivedWeight(format: ChannelFormat): number {
-  return 2 * (forceCloseWeight(format, 1) - forceCloseWeight(format, 0));
-}
+/** A channel that does not exist yet may be as expensive as this one. */
+const UNKNOWN_CHANNEL: ChannelOutputs = {
+  channelIndex: -1,
+  format: 'anchors',
+  outputs: { now: 1, max: FORMATS.anchors.maxAcceptedHtlcs },
+};
 
 export interface FeeReserveOptions {
-  readonly channels: Pick<ChannelManager, 'all'>;
-  readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat'>;
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly accepted: () => readonly AcceptedHtlc[];
+  readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat' | 'reserve' | 'ownChange'>;
   readonly chain: Pick<Chain, 'feeratePerKw'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly maxUnbackedSat: Sat;
 }
 
-/** The received HTLCs above dust, and the weight of all that it takes to enforce them and their forwards on chain. */
-interface InFlight {
-  readonly amountMsat: Msat;
-  readonly weight: number;
-}
-
-const plus = (a: InFlight, b: InFlight): InFlight => ({
-  amountMsat: a.amountMsat + b.amountMsat,
-  weight: a.weight + b.weight,
-});
-
 /**
- * Knows how many coins the wallet must keep for channels that end on chain, and which HTLCs these coins could enforce.
- * With anchors a commitment pays little and an HTLC transaction nothing (BOLT 3, "HTLC-Timeout and HTLC-Success
- * Transactions"). A node without coins therefore loses each HTLC that its peer does not settle.
+ * Knows what the wallet must keep for force closes, and which HTLCs it could enforce: see `enforcement`. With anchors a
+ * commitment pays little and an HTLC transaction nothing (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). A node
+ * without UTXOs therefore loses each HTLC that its peer does not settle.
  */
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
@@ -97,23 +87,63 @@ export class FeeReserve {
     const binding = [...this.#options.channels.all()].filter(
       ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener) && !bringsReserve(data),
     );
-    return maxOf(feeReserveSat(binding.length), this.htlcNeedSat());
+    return maxOf(feeReserveSat(binding.length), this.enforcement().neededSat);
   }
 
-  /** Returns what the claims of the HTLCs in flight may cost, without those of one channel. */
-  htlcNeedSat(exceptChannelIndex?: number): Sat {
-    return this.#costSat(this.#inFlight(exceptChannelIndex));
+  /** Tells whether any channel has an HTLC above the dust limit. This is much faster than `enforcement`. */
+  get hasHtlcOutputs(): boolean {
+    for (const channel of this.#options.channels.all()) {
+      const { offered, received } = countOutputs(channel);
+      if (offered + received > 0) return true;
+    }
+    return false;
   }
 
-  /** Returns the amount of the received HTLCs that only a transaction could enforce. */
+  /**
+   * Says what these HTLCs need of the wallet; by default those in flight. With `countsChange`, the wallet's unconfirmed
+   * change counts too. That is right for our own unconfirmed funding transaction, whose change confirms before any
+   * commitment can.
+   */
+  enforcement(accepted?: readonly AcceptedHtlc[], countsChange: boolean = false): Enforcement {
+    return this.#enforcement(this.#atStake(accepted), countsChange);
+  }
+
+  /**
+   * Tells whether the wallet backs all HTLCs in the channels, and these forwards that are about to be offered. That is an
+   * upper bound of what `enforcement` counts, and needs no look at single HTLCs.
+   */
+  backsAll(unoffered: readonly OutgoingHtlc[]): boolean {
+    return this.#enforcement(allHtlcs(this.#options.channels, unoffered)).unbackedMsat === 0n;
+  }
+
+  /**
+   * Returns why the node must not take an HTLC that leads from `before` to `after`. It pays for a forward before it is
+   * paid, so it forwards only if the wallet could at least pay for the closes of honest peers.
+   */
+  fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
+    const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
+    if (!isOverLimit && (after.coversBase || !isForward)) return undefined;
+    const availableSat = this.#options.wallet().availableForFeesSat();
+    const remedy = isOverLimit ? `, or raise channel.max_unbacked_sat to ${toSatCeil(after.unbackedMsat)}` : '';
+    return `the wallet has ${availableSat} of the ${after.neededSat} sat that it may need to enforce it: deposit more${remedy}`;
+  }
+
+  /** Returns how many UTXOs can pay for a commitment of any of the node's channels. */
+  maxFeeInputs(): number {
+    return maxFeeInputs(Array.from(this.#options.channels.all(), ({ data }) => formatOf(data)));
+  }
+
+  /** Returns the amount of the accepted HTLCs that only a transaction could enforce. */
   inFlightSat(): Sat {
-    return toSatFloor(this.#inFlight().amountMsat);
+    return toSatFloor(sumOf(this.#atStake().map(({ amountMsat }) => amountMsat)));
   }
 
   /** Returns the fees for a force close of this channel, and the HTLCs that depend on them. */
   forceClose(channel: LiveChannel): { readonly feeSat: Sat; readonly htlcs: readonly HtlcDetails[] } {
-    const htlcs = [...channel.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(channel, htlc));
-    return { feeSat: feeOf(forceCloseWeight(formatOf(channel.data), htlcs.length), this.#feeratePerKw), htlcs };
+    const all = Array.from(channel.htlcs.rows(), ({ details }) => details);
+    const htlcs = all.filter(({ amountMsat }) => hasOutput(channel, amountMsat));
+    const weight = forceCloseWeight(formatOf(channel.data), htlcs.length, htlcs.length);
+    return { feeSat: feeOf(weight, this.#feeratePerKw), htlcs };
   }
 
   /**
@@ -126,49 +156,27 @@ export class FeeReserve {
     const others = [...channels.all()].filter(
       ({ data }) => formatOf(data) === 'zero_fee' && data.fundingSpend === undefined,
     );
-    const weight = (others.length + 1) * forceCloseWeight('zero_fee', 0);
-    const feeSat = feeOf(weight, Math.max(this.#feeratePerKw, estimatePerKw * FEERATE_MULTIPLE));
-    return feeSat + this.htlcNeedSat() <= wallet().availableForFeesSat();
+    const feeratePerKw = Math.max(this.#feeratePerKw, estimatePerKw * FEERATE_MULTIPLE);
+    const feeSat = feeOf((others.length + 1) * forceCloseWeight('zero_fee', 0, 0), feeratePerKw);
+    const availableSat = worthForFees(wallet().reserve.utxos(), feeratePerKw, maxFeeInputs(['zero_fee']));
+    return feeSat + this.enforcement().neededSat <= availableSat;
   }
 
-  /** Returns the largest further payment up to `wantedMsat` that the coins could enforce, or the node takes without them. */
+  /** Returns the largest further payment up to `wantedMsat` that the wallet could enforce, or the node takes unbacked. */
   receivableMsat(wantedMsat: Msat): Msat {
-    const inFlight = this.#inFlight();
-    const toleratedMsat = toMsat(this.maxUnbackedSat) - inFlight.amountMsat;
-    if (wantedMsat <= toleratedMsat || wantedMsat < LEAST_OUTPUT_MSAT) return wantedMsat;
-    const isCovered = this.#covers(
-      plus(inFlight, { amountMsat: wantedMsat, weight: CHANNEL_WEIGHT + RECEIVED_WEIGHT }),
-    );
-    return isCovered ? wantedMsat : maxOf(toleratedMsat, 0n);
+    if (wantedMsat < LEAST_OUTPUT_MSAT) return wantedMsat;
+    const before = this.enforcement();
+    const toleratedMsat = toMsat(this.maxUnbackedSat) - before.unbackedMsat;
+    if (wantedMsat <= toleratedMsat) return wantedMsat;
+    const isTaken = this.#withPayment(wantedMsat).some((after) => this.fault(() => before, after, false) === undefined);
+    return isTaken ? wantedMsat : maxOf(toleratedMsat, 0n);
   }
 
-  /** Tells whether the coins could not pay for the claims of all HTLCs in flight. */
-  isShort(): boolean {
-    return !this.#covers(this.#inFlight());
-  }
-
-  /**
-   * Tells whether the coins could enforce a received HTLC, and if not, whether the node takes it without them. Dust is
-   * never claimed on chain, and so needs no coins.
-   */
-  backing(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): 'backed' | 'unbacked' | 'refused' {
-    if (!hasOutput(channel, htlc)) return 'backed';
-    const all = plus(this.#inFlight(), { amountMsat: 0n, weight: isForward ? CHANNEL_WEIGHT : 0 });
-    if (this.#covers(all)) return 'backed';
-    const isTolerated = ({ amountMsat }: InFlight): boolean => !isForward && amountMsat <= toMsat(this.maxUnbackedSat);
-    if (isTolerated(all)) return 'unbacked';
-    // Of many HTLCs that come together, the first ones get the coins. Those that are being failed need none.
-    const others = { amountMsat: 0n, weight: 0 };
-    for (const { details, removal } of channel.htlcs.rows()) {
-      const isFailed = removal !== undefined && removal.kind !== 'fulfilled';
-      if (details.direction === 'offered' || !hasOutput(channel, details)) continue;
-      if (!isFailed && (details.id <= htlc.id || removal !== undefined)) continue;
-      others.amountMsat -= details.amountMsat;
-      others.weight -= receivedWeight(formatOf(channel.data));
-    }
-    const first = plus(all, others);
-    if (this.#covers(first)) return 'backed';
-    return isTolerated(first) ? 'unbacked' : 'refused';
+  /** Returns what the wallet must have, so that the node takes a further payment of this amount. */
+  neededForSat(amountMsat: Msat): Sat {
+    return this.#withPayment(amountMsat)
+      .map(({ neededSat }) => neededSat)
+      .reduce(minOf);
   }
 
   /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
@@ -181,7 +189,7 @@ export class FeeReserve {
     }
     const warning = feeReserveWarning(wallet().feeReserve());
     // An ordinary payment is in flight for a moment only. One that is seen at two blocks in a row may need a claim.
-    const isShort = this.isShort();
+    const isShort = this.enforcement().neededSat > wallet().availableForFeesSat();
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
     if (warning === undefined) return alarms.clear('fee_reserve_low', 'wallet');
@@ -195,43 +203,35 @@ export class FeeReserve {
     alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
   }
 
-  #covers(inFlight: InFlight): boolean {
-    return this.#costSat(inFlight) <= this.#options.wallet().availableForFeesSat();
+  #atStake(accepted?: readonly AcceptedHtlc[]): HtlcAtStake[] {
+    const { channels, accepted: inFlight } = this.#options;
+    return accepted === undefined && !this.hasHtlcOutputs ? [] : htlcsAtStake(channels, accepted ?? inFlight());
   }
 
-  /** The budgets of the sweeper never pay more for HTLCs than they are worth. */
-  #costSat({ amountMsat, weight }: InFlight): Sat {
-    return minOf(feeOf(weight, this.#feeratePerKw), toSatFloor(amountMsat));
+  #enforcement(htlcs: readonly HtlcAtStake[], countsChange: boolean = false): Enforcement {
+    const wallet = this.#options.wallet();
+    const utxos = htlcs.length === 0 ? [] : [...wallet.reserve.utxos(), ...(countsChange ? wallet.ownChange() : [])];
+    return enforcement({
+      htlcs,
+      utxos,
+      feeratePerKw: this.#feeratePerKw,
+      maxUnbackedMsat: toMsat(this.maxUnbackedSat),
+    });
   }
 
-  #inFlight(exceptChannelIndex?: number): InFlight {
-    const all = { amountMsat: 0n, weight: 0 };
-    for (const { index, data, htlcs } of this.#options.channels.all()) {
-      if (htlcs.size === 0 || index === exceptChannelIndex) continue;
-      // The rows of HTLCs stay as they were when a block took the commitment. From then on the outputs tell what is open.
-      const sums = data.fundingSpend === undefined ? htlcSums(data, htlcs, 'local') : data.outputs.flatMap(sumsOf);
-      const format = formatOf(data);
-      let hasOutputs = false;
-      for (const { direction, count, dustCount, amountMsat, dustMsat } of sums) {
-        hasOutputs ||= count > dustCount;
-        if (direction === 'offered') continue;
-        all.amountMsat += amountMsat - dustMsat;
-        all.weight += (count - dustCount) * receivedWeight(format);
-      }
-      if (hasOutputs) all.weight += forceCloseWeight(format, 0);
-    }
-    return all;
+  /** Tries a further payment in the channels that suit it best: the one with the most at stake, and the cheapest. */
+  #withPayment(amountMsat: Msat): Enforcement[] {
+    const htlcs = this.#atStake();
+    const [busiest] = this.#enforcement(htlcs).shares.keys();
+    const open = [...this.#options.channels.all()]
+      .filter(({ lifecycle }) => lifecycle === 'normal')
+      .map((each) => channelOutputs(each));
+    const [cheapest = UNKNOWN_CHANNEL] = open.toSorted((a, b) => (a.outputs?.max ?? 0) - (b.outputs?.max ?? 0));
+    return [cheapest, ...open.filter(({ channelIndex }) => channelIndex === busiest)].map((channel) =>
+      this.#enforcement([...htlcs, { amountMsat, channels: [channel] }]),
+    );
   }
 }
 
-/** Counts an HTLC on a confirmed commitment that this node may still have to claim. */
-const sumsOf = ({ kind, state, htlc }: OutputRow): Omit<StateSums, 'state' | 'fulfilledMsat'>[] =>
-  kind === 'htlc' && htlc !== undefined && (state === 'waiting' || state === 'claimable')
-    ? [{ direction: htlc.direction, count: 1, amountMsat: htlc.amountMsat, dustCount: 0, dustMsat: 0n }]
-    : [];
-
 const bringsReserve = (data: LiveChannel['data']): boolean =>
   totalSat(unconfirmedPart(data)?.outputs ?? []) >= RESERVE_PER_CHANNEL_SAT;
-
-const hasOutput = ({ data }: LiveChannel, { amountMsat }: HtlcDetails): boolean =>
-  amountMsat >= toMsat(data.local.dustLimitSatoshis);

@@ -124,7 +124,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
       return (own && updates.ours(own, scid)) ?? new Uint8Array();
     },
-    isUnwelcome(channelIndex, htlc, isForward) {
+    isUnwelcome(channelIndex, htlc, isForward, asked) {
       // An old height makes an expired HTLC look valid. Its sender could take the money back after we have paid the
       // next node.
       if (isChainOld()) return true;
@@ -134,7 +134,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
         return true;
       if (breaksPeerReserve(negotiated(channel.data), channel.htlcs, htlc, channelPolicy)) return true;
-      return !options.risk.mayAccept(channel, htlc, isForward);
+      return !options.risk.mayAccept(channel, htlc, isForward, asked);
     },
     lossOf({ channelIndex, id }) {
       const channel = channels.get(channelIndex);

@@ -251,11 +251,13 @@ export class Circuits {
     });
   }
 
-  /** Tells whether the limits on money at risk leave room for the circuit, beside the others that have asked a channel. */
+  /** Returns the HTLCs for which the other circuits have asked a channel. */
+  asked(except?: LiveCircuit): OutgoingHtlc[] {
+    return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
+  }
+
   #mayForward(circuit: LiveCircuit, channelIndex: number): boolean {
-    return this.#options.directory.mayForward(channelIndex, circuit.actor.data, () =>
-      [...this.#asking].filter((each) => each !== circuit).map(({ actor }) => actor.data.outgoing),
-    );
+    return this.#options.directory.mayForward(channelIndex, circuit.actor.data, () => this.asked(circuit));
   }
 
   #refuse(circuit: LiveCircuit): void {

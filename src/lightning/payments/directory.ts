@@ -94,9 +94,14 @@ export interface ChannelDirectory {
    * BOLT 2: whether a received HTLC must be neither forwarded nor accepted, whatever its onion says. That is so if its
    * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for an
    * HTLC beyond the limits on money at risk, for one that takes the peer below its reserve after a splice, and for every
-   * HTLC while the chain stands still.
+   * HTLC while the chain stands still. A forward may leave out `asked`, since `mayForward` follows.
    */
-  isUnwelcome(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
+  isUnwelcome(
+    channelIndex: number,
+    htlc: HtlcDetails,
+    isForward: boolean,
+    asked?: () => readonly OutgoingHtlc[],
+  ): boolean;
   /** Tells whether the end of its channel has taken the amount of a received HTLC from this node, preimage or not. */
   lossOf(htlc: HtlcLocation): HtlcLoss | undefined;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */

@@ -141,7 +141,8 @@ export class Receiver {
     if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
-    if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward')) return this.#unwelcome(instruction);
+    if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward', () => circuits.asked()))
+      return this.#unwelcome(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#unwelcome(instruction);
     // This failure tells a wallet that probes before it pays that its payment would arrive.

@@ -1,6 +1,7 @@
 import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
+import { once } from '../../../protocols/once.ts';
 import {
   MAX_MSAT,
   maxOf,
@@ -12,6 +13,7 @@ import {
   type NodeId,
   type Sat,
 } from '../../../protocols/units.ts';
+import type { Enforcement } from '../../bitcoin/sweep/enforcement.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import {
   awaitsSplice,
@@ -21,6 +23,7 @@ import {
   exposureMsat,
 } from '../channels/splicing/splice-exposure.ts';
 import type { FeeReserve } from '../fees/fee-reserve.ts';
+import { hasOutput } from '../fees/htlcs-at-stake.ts';
 import type { LightningOptions } from '../options.ts';
 import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
 import type { Slots } from '../slots.ts';
@@ -33,7 +36,7 @@ import {
   type RiskLimit,
   type RiskLimits,
 } from './limits.ts';
-import { channelStakes, htlcStake, type Channels, type Stake, type Threat } from './stakes.ts';
+import { channelStakes, type Channels, type Stake, type Threat } from './stakes.ts';
 import {
   isChosenFunding,
   limitedBoundMsat,
@@ -46,9 +49,19 @@ import {
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
 
+/** Lists the other forwards that are on their way to a channel in this turn. */
+type Asked = () => readonly OutgoingHtlc[];
+
+interface Request {
+  readonly isForward: boolean;
+  readonly asked: Asked;
+  /** The limits count this much that is not in the channels' running sums yet. */
+  readonly unlistedMsat: Msat;
+}
+
 export interface RiskParts {
   readonly channels: Channels;
-  readonly reserve: Pick<FeeReserve, 'backing' | 'isShort' | 'maxUnbackedSat'>;
+  readonly reserve: Pick<FeeReserve, 'backsAll' | 'enforcement' | 'fault' | 'hasHtlcOutputs' | 'maxUnbackedSat'>;
   readonly canRelay?: Conditions['canRelay'];
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
@@ -64,6 +77,8 @@ export interface LimitedSum extends RiskSum {
 }
 
 export interface RiskReport extends LimitedSum {
+  /** The fees for enforcing all HTLCs at the reserve's feerate, if every peer pads its commitment. */
+  readonly worstFeesSat: Sat;
   /** A forward is in the sums of both its peers, since either could take it. The node's sum has it once. */
   readonly peers: ReadonlyMap<NodeId, LimitedSum>;
 }
@@ -97,20 +112,19 @@ export class RiskAccount {
       const countedSat = toSatCeil(countedMsat(stakes, limit, peer));
       return { ...riskSum(stakes, peer), countedSat, limitSat: limit.maxSat };
     };
-    const all = this.#stakes(this.#conditions());
-    return { ...sum(all), peers: new Map(Array.from(stakesByPeer(all), ([peer, own]) => [peer, sum(own, peer)])) };
+    const enforcement = this.#parts.reserve.enforcement();
+    const all = this.#stakes(this.#conditions(() => enforcement));
+    const peers = new Map(Array.from(stakesByPeer(all), ([peer, own]) => [peer, sum(own, peer)]));
+    return { ...sum(all), worstFeesSat: enforcement.worstSat, peers };
   }
 
   /** Tells whether a received HTLC may be accepted for an invoice or a forward. */
-  mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean): boolean {
+  mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean, asked: Asked = () => []): boolean {
     const { reserve } = this.#parts;
     const { id, amountMsat } = htlc;
     if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
     if (exceedsSpliceExposure(channel, htlc, reserve.maxUnbackedSat))
       return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
-    const backing = reserve.backing(channel, htlc, isForward);
-    if (backing === 'refused') return this.#refuse(amountMsat, 'the wallet has too few confirmed coins to claim it');
-    if (backing === 'backed' && this.#isOrdinary(channel, amountMsat)) return true;
     if (amountMsat < dustLimitMsat(channel.data)) {
       const { mayCarryDust } = this.#parts;
       // Of many HTLCs that come together, the first ones fit.
@@ -119,18 +133,15 @@ export class RiskAccount {
         mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
       if (!fits) return this.#refuse(amountMsat, OVER_BUDGET);
     }
-    return this.#admits(
-      channel,
-      { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat },
-      0n,
-    );
+    const incoming = { channelIndex: channel.index, id, amountMsat };
+    return this.#admits(channel, { incoming, valueMsat: amountMsat }, { isForward, asked, unlistedMsat: 0n });
   }
 
   /** Returns the largest HTLC above dust that the limits on the sum let the node accept over a channel now. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
     if (this.#parts.canRelay?.(data) === false) return 0n;
-    // A node without coins has a limit of its own on such HTLCs, which is lower by default.
-    if (partOfHtlc(data, MAX_MSAT, this.#conditions(false)) === 'htlcs') return MAX_MSAT;
+    // Unbacked HTLCs have a limit of their own, which is lower by default.
+    if (partOfHtlc(data, MAX_MSAT, this.#conditionsIfBacked()) === 'htlcs') return MAX_MSAT;
     const conditions = this.#conditions();
     const stakes = this.#stakes(conditions);
     const leftOf = (limit: RiskLimit, of?: NodeId): Msat =>
@@ -140,12 +151,14 @@ export class RiskAccount {
     return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
   }
 
-  /** Tells whether a forward may leave over this channel. `asked` lists the others that are on their way to a channel. */
-  mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean {
+  /** Tells whether a forward may leave over this channel. */
+  mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: Asked): boolean {
     const { amountMsat } = outgoing;
     if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
-    if (this.#isOrdinary(channel, amountMsat)) return true;
     const leaving = { ...outgoing, channelIndex: channel.index };
+    const htlc = { incoming, valueMsat: amountMsat, outgoing: leaving };
+    if (this.#isOrdinary(channel, amountMsat))
+      return this.#admits(channel, htlc, { isForward: true, asked, unlistedMsat: 0n });
     const added = [leaving, ...asked()].filter((each) => {
       const other = this.#parts.channels.get(each.channelIndex ?? -1);
       return other === undefined || !this.#isOrdinary(other, each.amountMsat);
@@ -160,8 +173,8 @@ export class RiskAccount {
       if (!this.#parts.mayCarryDust(channel, ({ index }) => addedDust.get(index) ?? 0n))
         return this.#refuse(amountMsat, OVER_BUDGET);
     }
-    const htlc = { incoming, valueMsat: amountMsat, outgoing: leaving };
-    return this.#admits(channel, htlc, sumOf(added.map((each) => each.amountMsat)));
+    const unlistedMsat = sumOf(added.map((each) => each.amountMsat));
+    return this.#admits(channel, htlc, { isForward: true, asked, unlistedMsat });
   }
 
   /** Returns why no splice of the channel may begin now. The replacement of a pending one adds no risk. */
@@ -194,31 +207,46 @@ export class RiskAccount {
     return this.#excess(threat.peer, before, [...before, { amountMsat, threats: [threat] }]);
   }
 
-  /** Tells whether no limit counts such an HTLC if the coins back it. Most are decided here. */
+  /** Tells whether no limit counts such an HTLC if the wallet backs it. */
   #isOrdinary({ data }: LiveChannel, amountMsat: Msat): boolean {
-    return partOfHtlc(data, amountMsat, this.#conditions(false)) === 'htlcs';
+    return partOfHtlc(data, amountMsat, this.#conditionsIfBacked()) === 'htlcs';
   }
 
   /**
-   * Checks an HTLC against the limits of a channel's peer and of the node. The channels' running sums give a bound, and
-   * single HTLCs are looked at only if that exceeds a limit. `unlistedMsat` is not in these sums yet.
+   * Checks an HTLC against the wallet, and against the limits of a channel's peer and of the node. The channels' running
+   * sums give a bound for each, and single HTLCs are looked at only if that bound is too high.
    */
-  #admits({ nodeId: peer }: LiveChannel, htlc: AcceptedHtlc, unlistedMsat: Msat): boolean {
-    const { channels, accepted } = this.#parts;
-    const conditions = this.#conditions();
-    if (this.#isFarFromLimits(peer, unlistedMsat, conditions)) return true;
-    const { channelIndex, id } = htlc.incoming;
-    const others = accepted().filter(({ incoming }) => incoming.id !== id || incoming.channelIndex !== channelIndex);
-    const before = this.#stakes(conditions, others);
-    const excess = this.#excess(peer, before, [...before, htlcStake(channels, htlc, conditions)]);
-    return excess === undefined || this.#refuse(htlc.incoming.amountMsat, excess);
+  #admits(channel: LiveChannel, htlc: AcceptedHtlc, { isForward, asked, unlistedMsat }: Request): boolean {
+    const { accepted, reserve } = this.#parts;
+    const { incoming, outgoing } = htlc;
+    const { amountMsat } = outgoing ?? incoming;
+    const others = once(() =>
+      accepted().filter(
+        (each) => each.incoming.id !== incoming.id || each.incoming.channelIndex !== incoming.channelIndex,
+      ),
+    );
+    const countsChange = outgoing !== undefined && channel.data.isOpener && !channel.isConfirmed;
+    const before = once(() => reserve.enforcement(others(), countsChange));
+    const after = once(() => reserve.enforcement([...others(), htlc], countsChange));
+    const isCovered = !hasOutput(channel, amountMsat) || reserve.backsAll(asked().concat(outgoing ?? []));
+    const fault = isCovered ? undefined : reserve.fault(before, after(), isForward);
+    if (fault !== undefined) return this.#refuse(amountMsat, fault);
+    if (this.#isOrdinary(channel, amountMsat) && (isCovered || after().unbackedMsat === 0n)) return true;
+    if (this.#isFarFromLimits(channel.nodeId, unlistedMsat)) return true;
+    const excess = this.#excess(
+      channel.nodeId,
+      this.#stakes(this.#conditions(before), others()),
+      this.#stakes(this.#conditions(after), [...others(), htlc]),
+    );
+    return excess === undefined || this.#refuse(incoming.amountMsat, excess);
   }
 
-  #isFarFromLimits(peer: NodeId, unlistedMsat: Msat, conditions: Conditions): boolean {
-    const { channels, purchases } = this.#parts;
+  #isFarFromLimits(peer: NodeId, unlistedMsat: Msat): boolean {
+    const { channels, purchases, reserve } = this.#parts;
     const limits = this.#limits;
+    const conditions = this.#conditionsIfBacked();
     let peerMsat = unlistedMsat + sumOf(purchases().map(({ amountMsat }) => amountMsat));
-    if (conditions.isReserveShort) peerMsat += toMsat(limits.peer.maxUnbackedSat);
+    if (reserve.hasHtlcOutputs) peerMsat += toMsat(limits.peer.maxUnbackedSat);
     let nodeMsat = peerMsat;
     const exempt = new Map<NodeId, Msat>();
     for (const channel of channels.all()) {
@@ -250,9 +278,16 @@ export class RiskAccount {
     return [...channelStakes(this.#parts.channels, accepted, conditions), ...this.#parts.purchases()];
   }
 
-  #conditions(isReserveShort: boolean = this.#parts.reserve.isShort()): Conditions {
+  #conditions(enforcement: () => Enforcement = once(() => this.#parts.reserve.enforcement())): Conditions {
+    return {
+      ...this.#conditionsIfBacked(),
+      isUnbacked: (index) => enforcement().shares.get(index)?.isBacked === false,
+    };
+  }
+
+  #conditionsIfBacked(): Conditions {
     const { blockHeight, canRelay } = this.#parts;
-    return { height: blockHeight(), policy: this.#options.channelPolicy, isReserveShort, canRelay };
+    return { height: blockHeight(), policy: this.#options.channelPolicy, isUnbacked: () => false, canRelay };
   }
 
   #refuse(amountMsat: Msat, reason: string, what: string = 'an HTLC'): false {

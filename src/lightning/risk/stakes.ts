@@ -30,7 +30,7 @@ const threatIn = ({ nodeId, index, data }: LiveChannel, part: RiskPart, conditio
   chosenIndex: isChosenFunding(data, conditions) ? index : undefined,
 });
 
-export function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions: Conditions): Stake {
+function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions: Conditions): Stake {
   const { incoming, outgoing, valueMsat } = accepted;
   const threats: Threat[] = [];
   for (const htlc of outgoing === undefined ? [incoming] : [incoming, outgoing]) {

@@ -13,7 +13,7 @@ import { dustLimitMsat, dustSide } from './dust.ts';
  * - `fundings` depends on a funding that may never confirm, or too late.
  * - `dust` is in HTLCs without an output, which a force close gives to the miners.
  * - `splices` is in HTLCs of a channel whose commitment a pinned splice can keep out of the blocks.
- * - `unbacked` is in HTLCs whose claims the wallet's coins could not pay for, or whose commitment the backend cannot relay.
+ * - `unbacked` is in HTLCs that the wallet could not enforce against a dishonest peer, or whose commitment the backend cannot relay.
  * - `purchases` was paid for channels that have not confirmed.
  * - `htlcs` is in all other HTLCs. Only pinning, replacement cycling or a fee spike takes these, and no limit counts them.
  */
@@ -24,8 +24,8 @@ export type RiskPart = (typeof RISK_PARTS)[number];
 export interface Conditions {
   readonly height: number;
   readonly policy: ChannelPolicy;
-  /** The coins could not pay for the claims of all HTLCs. */
-  readonly isReserveShort: boolean;
+  /** Tells whether the wallet could not enforce a channel's HTLCs after the peer's worst move: see `enforcement`. */
+  readonly isUnbacked: (channelIndex: number) => boolean;
   /** See `canRelayCommitment` (default: it can). */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
   /** The channel with this index counts as being spliced, or as not, whatever its row says. */
@@ -58,7 +58,7 @@ function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   const isSplicing = assumed?.channelIndex === data.channelIndex ? assumed.isSplicing : awaitsSplice(data);
   if (isSplicing && data.fundingSpend === undefined) return 'splices';
   const isStranded = data.fundingSpend === undefined && conditions.canRelay?.(data) === false;
-  return conditions.isReserveShort || isStranded ? 'unbacked' : 'htlcs';
+  return isStranded || conditions.isUnbacked(data.channelIndex) ? 'unbacked' : 'htlcs';
 }
 
 export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Conditions): RiskPart {

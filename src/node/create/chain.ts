@@ -21,17 +21,18 @@ import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
 import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
 import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
-import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve, type FeeReserveOptions } from '../../lightning/fees/fee-reserve.ts';
 import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
 
 /** Makes the parts that work with the chain. When `stopping` is aborted, no call waits for the chain any longer. */
 export function createChain(
   options: NodeOptions,
-  earlier: Pick<CoreParts, 'channels' | 'streams' | 'dispatcher' | 'moneyFeed' | 'slots'>,
+  earlier: Pick<CoreParts, 'channels' | 'streams' | 'dispatcher' | 'moneyFeed' | 'slots'> &
+    Pick<FeeReserveOptions, 'accepted'>,
   stopping: AbortSignal,
 ): ChainParts {
   const { database, signer, chain, chainName, clock, logger, events, schedule, cold } = options;
-  const { channels, streams, dispatcher, moneyFeed, slots } = earlier;
+  const { channels, streams, dispatcher, moneyFeed, slots, accepted } = earlier;
   const startChain = persistentChain(chain, { clock, signal: stopping });
   const alarms = new Alarms({
     logger,
@@ -42,14 +43,15 @@ export function createChain(
     },
   });
   const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT } = options;
-  const reserve = new FeeReserve({ channels, wallet: () => wallet, chain, alarms, maxUnbackedSat });
+  const reserve = new FeeReserve({ channels, accepted, wallet: () => wallet, chain, alarms, maxUnbackedSat });
   const wallet: Wallet = new Wallet({
     database,
     signer: signer.onchain,
     network: chainName,
     gapLimit: options.addressGap ?? 100,
     reserveSat: () => reserve.neededSat(),
-    htlcNeedSat: (exceptChannelIndex) => reserve.htlcNeedSat(exceptChannelIndex),
+    enforcement: () => reserve.enforcement(),
+    maxFeeInputs: () => reserve.maxFeeInputs(),
     zeroConfFundings: () => zeroConfFundings(channels),
     contestedUtxos: () => contestedUtxos(channels),
     awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,

@@ -44,6 +44,7 @@ function nodeOf(bench: Bench): ApiNode {
     wallet: bench.wallet,
     reserve: new FeeReserve({
       channels: bench.channels,
+      accepted: () => [],
       wallet: () => bench.wallet,
       chain: { feeratePerKw: async () => 1_000 },
       alarms: new Alarms({ logger: silentLog }),

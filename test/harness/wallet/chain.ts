@@ -2,9 +2,12 @@ import { Transaction } from 'bitcoinjs-lib';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { BlockRef } from '../../../src/bitcoin/chain/chain.ts';
 import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
+import { enforcement } from '../../../src/bitcoin/sweep/enforcement.ts';
 import { type PaidTransaction, Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { Key, output, spend, TestChain, type Spendable } from '../chain/fixtures.ts';
+
+const NO_HTLCS = enforcement({ htlcs: [], utxos: [], feeratePerKw: 0, maxUnbackedMsat: 0n });
 
 const stranger = new Key(77);
 
@@ -49,7 +52,7 @@ export class WalletChain {
       network: 'regtest',
       gapLimit,
       ...(reserveSat && { reserveSat }),
-      ...(htlcNeedSat && { htlcNeedSat }),
+      ...(htlcNeedSat && { enforcement: () => ({ ...NO_HTLCS, neededSat: htlcNeedSat() }) }),
       ...(waitingCloses && { waitingCloses }),
     });
   }

@@ -7,6 +7,7 @@ import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import type { NodeOptions } from '../../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
+import { FeeReserve, type FeeReserveOptions } from '../../../../src/lightning/fees/fee-reserve.ts';
 import type { AcceptedHtlc } from '../../../../src/lightning/payments/accepted-htlcs.ts';
 import { RiskAccount } from '../../../../src/lightning/risk/risk-account.ts';
 
@@ -23,16 +24,25 @@ class Hub {
 
   constructor() {
     const logger = { info: () => {} } as unknown as NodeOptions['logger'];
+    const channels = {
+      all: () => this.#channels.map(({ channel }) => channel).values(),
+      get: (index: number) => this.#channels[index]?.channel,
+    };
+    const accepted = () => (this.listings++, this.#accepted);
+    const utxos = () => (this.isReserveShort ? [] : [{ amountSat: 1_000_000_000n }]);
+    const wallet = () => ({ reserve: { utxos } });
     this.risk = new RiskAccount(
       { channelPolicy: defaultPolicy, logger },
       {
-        channels: {
-          all: () => this.#channels.map(({ channel }) => channel).values(),
-          get: (index) => this.#channels[index]?.channel,
-        },
-        reserve: { backing: () => 'backed', isShort: () => this.isReserveShort, maxUnbackedSat: 250_000n },
+        channels,
+        reserve: new FeeReserve({
+          channels,
+          accepted,
+          wallet,
+          maxUnbackedSat: 250_000n,
+        } as unknown as FeeReserveOptions),
         blockHeight: () => 100,
-        accepted: () => (this.listings++, this.#accepted),
+        accepted,
         purchases: () => [],
         mayCarryDust: () => true,
       },
@@ -41,7 +51,12 @@ class Hub {
 
   open(nodeId: string, funding: object = CONFIRMED): LiveChannel {
     const [index, rows] = [this.#channels.length, [] as HtlcRow[]];
-    const side = { dustLimitSatoshis: 1_000n };
+    const side = {
+      dustLimitSatoshis: 1_000n,
+      maxAcceptedHtlcs: 483,
+      maxHtlcValueInFlightMsat: 2n ** 60n,
+      htlcMinimumMsat: 1n,
+    };
     const data = { channelIndex: index, local: side, remote: side, localReady: true, toLocalMsat: 0n, ...funding };
     const htlcs = {
       rows: () => rows,

@@ -177,7 +177,7 @@ describe('the limits on the money at risk', { timeout: 120_000 }, () => {
   it('let dust pass when the fee reserve falls short under a large forward', async () => {
     const { mesh, alice, bob, carol } = await line();
     await hold(mesh, alice, carol, 900_000n);
-    bob.node.wallet.availableForFeesSat = () => 0n;
+    bob.node.wallet.reserve.utxos = () => [];
     expect(partsOf(bob)).toEqual({ unbacked: 900_000n });
     expect(await pays(mesh, alice, carol, 100_000n)).toBe('succeeded');
   });

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES } from '../../../../api/risk-parts.ts';
+import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from '../../../../api/risk-parts.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
@@ -230,7 +230,7 @@ function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['risk']>
         </Table>
       </div>
       <p class="muted">{RISK_LIMITS_NOTE}</p>
-      <p class="muted">{RISK_FEES_NOTE}</p>
+      <p class="muted">{[...worstFeesNote(risk.worstFeesSat), RISK_FEES_NOTE].join(' ')}</p>
     </details>
   );
 }

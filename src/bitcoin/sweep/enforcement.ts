@@ -1,0 +1,186 @@
+/**
+ * Answers one question for the whole node: can the wallet enforce our HTLCs on chain, after the worst thing that each peer
+ * may still legally do? Accepting and forwarding an HTLC, the fee reserve, the sum at risk and the sweeper all ask here.
+ *
+ * The worst move is to pad a commitment. A peer adds as many HTLC outputs as the channel allows, and signs. Once we have
+ * revoked, the padded commitment is our only one, while the peer keeps a small one. It can also pin a zero-fee commitment
+ * with a large CPFP transaction. The answer includes both from the moment that we accept an HTLC. So nothing that the peer
+ * sends later can raise it, and `revoke_and_ack` never has to wait. docs/internals/decisions.md explains why it must not.
+ */
+import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
+import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
+import { maxOf, minOf, sumOf, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { maxFeeInputs, worthForFees } from '../wallet/fee-reserve.ts';
+import { feeOf } from './fee-policy.ts';
+
+/** The weight of a CPFP transaction, and of the UTXO and the change that an HTLC transaction gets for its fee. */
+const CPFP_WEIGHT = 720;
+const UTXO_AND_CHANGE_WEIGHT = 396;
+/** A transaction of version 3 with an unconfirmed parent weighs at most this (BIP 431, rule 5). */
+export const MAX_TRUC_CHILD_WEIGHT = 4_000;
+/**
+ * The node pays up to this much for a peer's padding, even if the HTLCs are worth less. Otherwise any peer could take
+ * such HTLCs for free. It is enough for a full commitment with anchors at 12 sat/vB.
+ */
+const MIN_PADDING_BUDGET_SAT = 250_000n;
+
+export interface ChannelOutputs {
+  readonly channelIndex: number;
+  readonly format: ChannelFormat;
+  /** The HTLC outputs of our commitment, and the most that the peer can give it. Absent once a commitment is confirmed. */
+  readonly outputs?: { readonly now: number; readonly max: number };
+}
+
+/** The node loses this amount unless it can enforce the HTLC in each of these channels. A forward has two. */
+export interface HtlcAtStake {
+  readonly amountMsat: Msat;
+  readonly channels: readonly ChannelOutputs[];
+  /** The amount is the sum of so many HTLCs. The default is 1. */
+  readonly count?: number;
+}
+
+export interface EnforcementTerms {
+  readonly htlcs: readonly HtlcAtStake[];
+  /** The wallet's confirmed UTXOs that no other transaction spends. */
+  readonly utxos: readonly { readonly amountSat: Sat }[];
+  readonly feeratePerKw: number;
+  /** The owner accepts that this much is in channels that the wallet does not back. */
+  readonly maxUnbackedMsat: Msat;
+}
+
+/** What one channel with HTLCs at stake may cost, and what it gets of the wallet. */
+export interface ChannelShare {
+  readonly stakeMsat: Msat;
+  /** The fees for an unpadded commitment and for the HTLC transactions. */
+  readonly baseSat: Sat;
+  /** The further fees for the commitment as it is, and after the peer's worst move. */
+  readonly presentPaddingSat: Sat;
+  readonly worstPaddingSat: Sat;
+  /** The wallet can pay the worst case, beside what it keeps for other channels. */
+  readonly isBacked: boolean;
+  /** The channel's transactions must leave this much to backed channels that come first. */
+  readonly othersSat: Sat;
+  /**
+   * Beyond its base fees, it must also leave this much to the channels with more at stake. They may have lost their
+   * backing only because our unconfirmed transactions hold UTXOs.
+   */
+  readonly largerSat: Sat;
+  /** The wallet must keep this much for the channel, or the unbacked HTLCs would exceed their limit. */
+  readonly neededSat: Sat;
+}
+
+export interface Enforcement {
+  readonly shares: ReadonlyMap<number, ChannelShare>;
+  /** The wallet could pay for all channels if no peer padded its commitment. */
+  readonly coversBase: boolean;
+  /** The sum of the HTLCs that depend on a channel which is not backed. */
+  readonly unbackedMsat: Msat;
+  /** The sum of the shares' `neededSat`. */
+  readonly neededSat: Sat;
+  /** The fees if every peer does its worst. */
+  readonly worstSat: Sat;
+}
+
+/**
+ * Divides the wallet among the channels. Each first gets its base fees, so that one peer's padding cannot keep an honest
+ * close of another channel from being paid. The rest backs the channels with the most at stake.
+ */
+export function enforcement({ htlcs, utxos, feeratePerKw, maxUnbackedMsat }: EnforcementTerms): Enforcement {
+  const costs = channelCosts(htlcs, feeratePerKw);
+  const maxInputs = maxFeeInputs(costs.flatMap(({ format, outputs }) => (outputs ? format : [])));
+  let leftSat = worthForFees(utxos, feeratePerKw, maxInputs) - sumOf(costs.map(({ baseSat }) => baseSat));
+  const coversBase = leftSat >= 0n;
+  /** The backed channels, each with the sum that is kept for those before it. */
+  const backed = new Map<number, Sat>();
+  let keptSat = 0n;
+  for (const { channelIndex, baseSat, worstPaddingSat } of costs) {
+    if (worstPaddingSat > leftSat) continue;
+    backed.set(channelIndex, keptSat);
+    leftSat -= worstPaddingSat;
+    keptSat += baseSat + worstPaddingSat;
+  }
+  const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
+  const shares = new Map<number, ChannelShare>();
+  let largerSat = 0n;
+  for (const [rank, cost] of costs.entries()) {
+    const { channelIndex, baseSat, presentPaddingSat, worstPaddingSat } = cost;
+    const neededSat = baseSat + (rank < numRequired ? worstPaddingSat : presentPaddingSat);
+    const othersSat = backed.get(channelIndex) ?? keptSat;
+    shares.set(channelIndex, { isBacked: backed.has(channelIndex), othersSat, largerSat, neededSat, ...cost });
+    if (rank < numRequired) largerSat += neededSat;
+  }
+  const unbacked = htlcs.filter(({ channels }) => channels.some(({ channelIndex }) => !backed.has(channelIndex)));
+  return {
+    shares,
+    coversBase,
+    unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
+    neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
+    worstSat: sumOf(costs.map(({ baseSat, worstPaddingSat }) => baseSat + worstPaddingSat)),
+  };
+}
+
+/** Returns the weight of a commitment with so many HTLC outputs, its CPFP transaction, and so many HTLC transactions. */
+export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numClaims: number): number =>
+  commitmentWeight(format, numOutputs) + CPFP_WEIGHT + claimsWeight(format, numClaims);
+
+/**
+ * Returns the most that the node pays for the part of a package that its peer controls: the HTLC outputs after the first
+ * in a commitment of this weight, and the largest CPFP transaction that can pin a zero-fee commitment.
+ */
+export function paddingBudgetSat(format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat {
+  const pinWeight = format === 'zero_fee' ? MAX_TRUC_CHILD_WEIGHT : 0;
+  return paddingSat(format, weight + pinWeight, stakeSat, feeratePerKw);
+}
+
+const paddingSat = (format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat =>
+  minOf(
+    feeOf(Math.max(weight - commitmentWeight(format, 1), 0), feeratePerKw),
+    maxOf(stakeSat, MIN_PADDING_BUDGET_SAT),
+  );
+
+const claimsWeight = (format: ChannelFormat, numClaims: number): number =>
+  UTXO_AND_CHANGE_WEIGHT + numClaims * htlcTransactionWeight(format, 'received');
+
+type ChannelCost = ChannelOutputs &
+  Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'presentPaddingSat' | 'worstPaddingSat'>;
+
+/** Returns the costs of the channels, the one with the most at stake first. */
+function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): ChannelCost[] {
+  const sums = new Map<number, { channel: ChannelOutputs; stakeMsat: Msat; numClaims: number }>();
+  for (const { amountMsat, channels, count = 1 } of htlcs)
+    for (const channel of channels) {
+      const sum = sums.get(channel.channelIndex) ?? { channel, stakeMsat: 0n, numClaims: 0 };
+      sum.stakeMsat += amountMsat;
+      sum.numClaims += count;
+      sums.set(channel.channelIndex, sum);
+    }
+  const costs = Array.from(sums.values(), ({ channel, stakeMsat, numClaims }): ChannelCost => {
+    const { format, outputs } = channel;
+    const stakeSat = toSatFloor(stakeMsat);
+    const baseWeight = outputs ? forceCloseWeight(format, 1, numClaims) : claimsWeight(format, numClaims);
+    const cost = (of: typeof paddingSat, numOutputs: number | undefined): Sat =>
+      numOutputs === undefined ? 0n : of(format, commitmentWeight(format, numOutputs), stakeSat, feeratePerKw);
+    return {
+      stakeMsat,
+      // A commitment and the HTLC transactions each have a budget of half of the HTLCs.
+      baseSat: minOf(feeOf(baseWeight, feeratePerKw), stakeSat),
+      presentPaddingSat: cost(paddingSat, outputs?.now),
+      worstPaddingSat: cost(paddingBudgetSat, outputs?.max),
+      ...channel,
+    };
+  });
+  return costs.sort((a, b) => Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex);
+}
+
+/** Returns how many of the first channels must be backed, so that the HTLCs of the others are within the limit. */
+function countRequired(costs: readonly ChannelCost[], htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): number {
+  const ranks = new Map(costs.map(({ channelIndex }, rank) => [channelIndex, rank]));
+  // A forward is backed only when the later of its two channels is.
+  const dependingMsat = costs.map(() => 0n);
+  for (const { amountMsat, channels } of htlcs) {
+    const rank = Math.max(...channels.map(({ channelIndex }) => ranks.get(channelIndex) ?? 0));
+    dependingMsat[rank] = (dependingMsat[rank] ?? 0n) + amountMsat;
+  }
+  let unbackedMsat = 0n;
+  return dependingMsat.findLastIndex((amountMsat) => (unbackedMsat += amountMsat) > maxUnbackedMsat) + 1;
+}

@@ -1,0 +1,108 @@
+/** Describes the node's channels and HTLCs as `enforcement` takes them. */
+import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
+import { takesUpdates } from '../../../machines/channel/lifecycle.ts';
+import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
+import type { OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import { htlcKey } from '../../../machines/htlc/htlc-table.ts';
+import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
+import type { ChannelOutputs, HtlcAtStake } from '../../bitcoin/sweep/enforcement.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+
+type Direction = 'offered' | 'received';
+
+/** Only our own commitment needs the wallet for its HTLC transactions, so our dust limit decides. */
+export const hasOutput = ({ data }: LiveChannel, amountMsat: Msat): boolean =>
+  amountMsat >= toMsat(data.local.dustLimitSatoshis);
+
+/** Counts and adds up the HTLCs that have an output in any valid commitment, or may get one. */
+export function countOutputs({ data, htlcs }: LiveChannel): Record<Direction, number> & { amountMsat: Msat } {
+  const all = { offered: 0, received: 0, amountMsat: 0n };
+  if (htlcs.size === 0) return all;
+  for (const { direction, count, dustCount, amountMsat, dustMsat } of htlcSums(data, htlcs, 'local')) {
+    all[direction] += count - dustCount;
+    all.amountMsat += amountMsat - dustMsat;
+  }
+  return all;
+}
+
+/** Returns the HTLC outputs that a channel has, and the most that the peer can give it. `numAdded` are about to be offered. */
+export function channelOutputs(channel: LiveChannel, numAdded: number = 0): ChannelOutputs {
+  const { data, index: channelIndex, lifecycle } = channel;
+  const format = formatOf(data);
+  if (data.fundingSpend !== undefined) return { channelIndex, format };
+  const { offered, received } = countOutputs(channel);
+  // These limits never change, unlike the peer's balance (BOLT 2, "Adding an HTLC: update_add_htlc").
+  const { maxAcceptedHtlcs, maxHtlcValueInFlightMsat, htlcMinimumMsat, dustLimitSatoshis } = data.local;
+  const byValue = maxHtlcValueInFlightMsat / maxOf(htlcMinimumMsat, toMsat(dustLimitSatoshis));
+  const slots = takesUpdates(lifecycle) ? Number(minOf(BigInt(maxAcceptedHtlcs), byValue)) : 0;
+  const own = offered + numAdded;
+  return { channelIndex, format, outputs: { now: own + received, max: own + Math.max(slots, received) } };
+}
+
+/** Lists the accepted HTLCs that the wallet may have to enforce. Our own payments lose nothing by waiting. */
+export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: readonly AcceptedHtlc[]): HtlcAtStake[] {
+  const unoffered = unofferedByChannel(
+    channels,
+    accepted.flatMap(({ outgoing }) => outgoing ?? []),
+  );
+  const known = new Map<LiveChannel, { outputs: ChannelOutputs; unclaimed: ReadonlySet<string> | undefined }>();
+  function sideOf(direction: Direction, htlc: AcceptedHtlc['incoming' | 'outgoing']): ChannelOutputs[] {
+    const channel = channels.get(htlc?.channelIndex ?? -1);
+    if (htlc === undefined || channel === undefined || !hasOutput(channel, htlc.amountMsat)) return [];
+    const side = known.get(channel) ?? {
+      outputs: channelOutputs(channel, unoffered.get(channel)?.count),
+      unclaimed: unclaimedHtlcs(channel),
+    };
+    known.set(channel, side);
+    return side.unclaimed?.has(htlcKey(direction, htlc.id ?? -1n)) === false ? [] : [side.outputs];
+  }
+  return accepted
+    .map(({ incoming, outgoing, valueMsat }) => ({
+      amountMsat: valueMsat,
+      channels: [...sideOf('received', incoming), ...sideOf('offered', outgoing)],
+    }))
+    .filter((htlc) => htlc.channels.length > 0);
+}
+
+/** Takes all HTLC outputs of each channel as one amount at stake, together with the forwards that it is about to offer. */
+export function allHtlcs(channels: Pick<ChannelManager, 'all' | 'get'>, asked: readonly OutgoingHtlc[]): HtlcAtStake[] {
+  const unoffered = unofferedByChannel(channels, asked);
+  const all: HtlcAtStake[] = [];
+  for (const channel of channels.all()) {
+    const added = unoffered.get(channel);
+    const { offered, received, amountMsat } = countOutputs(channel);
+    const count = offered + received + (added?.count ?? 0);
+    if (count === 0) continue;
+    all.push({
+      amountMsat: amountMsat + (added?.amountMsat ?? 0n),
+      count,
+      channels: [channelOutputs(channel, added?.count)],
+    });
+  }
+  return all;
+}
+
+function unofferedByChannel(
+  channels: Pick<ChannelManager, 'get'>,
+  htlcs: readonly OutgoingHtlc[],
+): Map<LiveChannel, { count: number; amountMsat: Msat }> {
+  const sums = new Map<LiveChannel, { count: number; amountMsat: Msat }>();
+  for (const { id, channelIndex = -1, amountMsat } of htlcs) {
+    const channel = id === undefined ? channels.get(channelIndex) : undefined;
+    if (channel === undefined || !hasOutput(channel, amountMsat)) continue;
+    const sum = sums.get(channel) ?? { count: 0, amountMsat: 0n };
+    sums.set(channel, { count: sum.count + 1, amountMsat: sum.amountMsat + amountMsat });
+  }
+  return sums;
+}
+
+/** Returns the keys of the HTLCs on a confirmed commitment that are still to be claimed. */
+const unclaimedHtlcs = ({ data }: LiveChannel): Set<string> | undefined =>
+  data.fundingSpend &&
+  new Set(
+    data.outputs.flatMap(({ kind, state, htlc }) =>
+      kind === 'htlc' && htlc && (state === 'waiting' || state === 'claimable') ? htlcKey(htlc.direction, htlc.id) : [],
+    ),
+  );

@@ -1,0 +1,234 @@
+/** The rows of security.md about a peer that pads our commitment, pins its own, or fills our wallet with small UTXOs. */
+import { describe, expect, it } from 'vitest';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import { expiryOf, hold, Holder } from '../harness/crashes/flows.ts';
+import { channelOf, openBetween, settled } from '../harness/endings/endings.ts';
+import { copyOf, pinOwnCommitment } from '../harness/endings/zero-fee.ts';
+import { addJunk, meshOf, pairOf, withCoins } from '../harness/losses/attacks.ts';
+import {
+  askedPerKw,
+  FREE_SLOTS,
+  padAfterPreimage,
+  raceToExpiry,
+  type Format,
+  type Padding,
+} from '../harness/losses/padding.ts';
+import { mineAbove } from '../harness/mesh/adversity.ts';
+import { pays } from '../harness/opening/trio.ts';
+
+const LONG = { timeout: 600_000, tags: 'long' };
+const RICH = [12_000_000n];
+/** security.md: what a large HTLC needs in each of its channels at the reserve's lowest feerate, 10 sat/vB. */
+const NEEDED_SAT = { anchors: 215_060n, 'zero-fee': 65_500n };
+/** The outgoing channel of a forward has that HTLC's output beside those of its peer. */
+const forwardSat = (format: Format): bigint => 2n * NEEDED_SAT[format] + 430n;
+/** The sweep of the HTLC transaction's output comes on top, and is no part of the reserve. */
+const SWEEP_SAT = 1_500n;
+
+const worst = (setting: Omit<Padding, 'junk'>): Padding => ({ ...setting, junk: FREE_SLOTS[setting.format] });
+
+describe('an HTLC of 15,000,000 sat', () => {
+  const large = { sat: 15_000_000n, satPerVb: 5 };
+
+  it.each([
+    { format: 'zero-fee', way: 'payment', utxosSat: [20_000n] },
+    { format: 'zero-fee', way: 'forward', utxosSat: [20_000n] },
+    { format: 'anchors', way: 'forward', utxosSat: [100_000n] },
+  ] as const)('is refused as a $format $way by a node that has only the fixed reserve', async (setting) => {
+    expect(await padAfterPreimage({ ...large, ...setting, junk: 0 })).toBeUndefined();
+  });
+
+  describe.each([
+    { format: 'zero-fee', way: 'payment' },
+    { format: 'zero-fee', way: 'forward' },
+    { format: 'anchors', way: 'payment' },
+    { format: 'anchors', way: 'forward' },
+  ] as const)('as a $format $way', ({ format, way }) => {
+    const neededSat = way === 'forward' ? forwardSat(format) : NEEDED_SAT[format];
+    const options = format === 'zero-fee' && way === 'payment' ? { timeout: 120_000 } : LONG;
+
+    it('is refused if the wallet lacks one sat of the stated amount', options, async () => {
+      expect(await padAfterPreimage({ ...large, format, way, utxosSat: [neededSat - 1n], junk: 0 })).toBeUndefined();
+    });
+
+    it('is kept with that amount against the largest commitment, even at twice the estimate', options, async () => {
+      const setting = worst({ ...large, format, way, utxosSat: [neededSat], earlierSatPerVb: 5, satPerVb: 10 });
+      const { isInTime, lostSat, shown, padded, numHtlcs } = (await padAfterPreimage(setting))!;
+      expect([isInTime, numHtlcs, shown.countedSat]).toEqual([true, setting.junk + 1, 0n]);
+      expect(padded, 'the padding changes nothing that the node shows').toEqual(shown);
+      expect(lostSat).toBeLessThanOrEqual(shown.worstFeesSat + SWEEP_SAT);
+    });
+  });
+
+  it.each([[[80_000n]], [[45_000n, 45_000n]]])(
+    'keeps its reserve of %s sat while peers pad other channels, whose small HTLCs expire first',
+    LONG,
+    async (utxosSat) => {
+      const names = utxosSat.length === 1 ? ['decoy'] : ['decoy', 'second decoy'];
+      const mesh = await meshOf('decoy', ['payer', 'node', ...names], { zeroFee: true, coinSat: 17_000_000n });
+      const [payer, node, decoys] = [mesh.named('payer'), mesh.named('node'), names.map((name) => mesh.named(name))];
+      for (const peer of [...decoys, payer]) await openBetween(mesh, peer, node, 16_000_000n, 0n);
+      await withCoins(mesh, node, utxosSat);
+      const holder = new Holder(node);
+      const attack = async (peer: typeof payer, amountMsat: bigint, junk: number) => {
+        const hash = await mesh.outcome(mesh.pay(peer, node, amountMsat));
+        await mesh.until('the HTLC is committed', () => holder.holds(hash));
+        await settled(mesh, peer, node);
+        const [expiry, lean] = [expiryOf(node, peer), copyOf(peer, node)];
+        peer.loses = (each) => each === 'revoke_and_ack';
+        await addJunk(mesh, peer, node, junk);
+        peer.crash();
+        await holder.answer(mesh, hash);
+        return { expiry, lean, satPerVb: 10 };
+      };
+      for (const [place, decoy] of decoys.entries())
+        await attack(decoy, 120_000_000n - BigInt(place), place === decoys.length - 1 ? 80 : 0);
+      await mesh.mine(2);
+      const big = await attack(payer, 15_000_000_000n, 113);
+      expect(node.node.risk.report().partsSat.htlcs).toBeGreaterThanOrEqual(15_000_000n);
+      expect(await raceToExpiry({ mesh, node, peer: payer }, big)).toBe(true);
+    },
+  );
+
+  it('is taken back from a next hop that pads our commitment and holds it', LONG, async () => {
+    const mesh = await meshOf('next hop', ['payer', 'node', 'payee'], { zeroFee: true, coinSat: 17_000_000n });
+    const [payer, node, payee] = [mesh.named('payer'), mesh.named('node'), mesh.named('payee')];
+    await openBetween(mesh, payer, node, 16_000_000n, 0n);
+    await openBetween(mesh, node, payee, 16_000_000n, 500_000_000n);
+    await withCoins(mesh, node, [forwardSat('zero-fee')]);
+    const holder = new Holder(payee);
+    const hash = await mesh.outcome(mesh.pay(payer, payee, 15_000_000_000n));
+    await mesh.until('the HTLC is committed', () => holder.holds(hash));
+    await settled(mesh, node, payee);
+    const upstreamExpiry = expiryOf(payer, node);
+    payee.loses = (each) => each === 'revoke_and_ack';
+    await addJunk(mesh, payee, node, 114);
+    payee.crash();
+    await mesh.chain.setFees({ estimate: 2_500 });
+    const isTakenBack = () =>
+      channelOf(node, payee).data.outputs.some(
+        ({ htlc, spend }) => htlc?.direction === 'offered' && spend?.by === 'us',
+      );
+    while (mesh.chain.height < upstreamExpiry && !isTakenBack()) await mineAbove(mesh, askedPerKw(10));
+    expect(upstreamExpiry - mesh.chain.height).toBeGreaterThanOrEqual(18);
+  });
+});
+
+describe('a node with a large wallet', () => {
+  it.each([
+    { format: 'zero-fee', sat: 100_000n },
+    { format: 'zero-fee', sat: 5_600n },
+    { format: 'anchors', sat: 200_000n },
+    { format: 'anchors', sat: 9_600n },
+  ] as const)('keeps $sat sat at 10 sat/vB in a $format channel, however the peer pads', LONG, async (setting) => {
+    for (const junk of [0, FREE_SLOTS[setting.format]]) {
+      const played = (await padAfterPreimage({ ...setting, way: 'payment', utxosSat: RICH, satPerVb: 10, junk }))!;
+      expect(played.isInTime).toBe(true);
+      expect(played.lostSat).toBeLessThanOrEqual(junk === 0 ? 9_000n : NEEDED_SAT[setting.format] + SWEEP_SAT);
+      expect(played.lostSat).toBeLessThanOrEqual(played.shown.worstFeesSat + SWEEP_SAT);
+    }
+  });
+
+  it('pays nothing for the padding if the HTLC is not worth its own claim', async () => {
+    const setting = worst({ format: 'zero-fee', way: 'payment', sat: 5_400n, utxosSat: RICH, satPerVb: 10 });
+    const { isInTime, lostSat } = (await padAfterPreimage(setting))!;
+    expect([isInTime, lostSat]).toEqual([false, 5_400n]);
+  });
+
+  it('gives up an HTLC of 100,000 sat rather than pay more than 250,000 sat for padding', LONG, async () => {
+    const setting = worst({ format: 'anchors', way: 'payment', sat: 100_000n, utxosSat: RICH, satPerVb: 30 });
+    const { isInTime, lostSat } = (await padAfterPreimage(setting))!;
+    expect([isInTime, lostSat]).toEqual([false, 100_000n]);
+  });
+
+  it.each([
+    { sat: 6_000n, pinSat: 11_700n },
+    { sat: 20_000n, pinSat: 11_000n },
+    { sat: 30_000n, pinSat: 11_000n },
+  ])('keeps $sat sat although the peer pins its zero-fee commitment for $pinSat sat', async ({ sat, pinSat }) => {
+    const pair = await pairOf('pin', true, 400_000_000n);
+    const { mesh, opener: peer, accepter: node, accepterHolds } = pair;
+    const hash = await hold(pair, peer, accepterHolds, sat * 1_000n);
+    const race = { expiry: expiryOf(peer, node), lean: copyOf(peer, node), satPerVb: 10 };
+    await pinOwnCommitment(pair, pinSat);
+    await accepterHolds.answer(mesh, hash);
+    expect(await raceToExpiry({ mesh, node, peer }, race)).toBe(true);
+  });
+});
+
+describe('a node that cannot pay for the largest commitment', () => {
+  const poor = { format: 'zero-fee', utxosSat: [20_000n], satPerVb: 5 } as const;
+
+  it.each(['payment', 'forward'] as const)('refuses a %s above channel.max_unbacked_sat', async (way) => {
+    expect(await padAfterPreimage({ ...poor, way, sat: 250_001n, junk: 0 })).toBeUndefined();
+  });
+
+  it.each(['payment', 'forward'] as const)('keeps a smaller %s of a peer that only goes offline', async (way) => {
+    expect(await padAfterPreimage({ ...poor, way, sat: 249_000n, junk: 0 })).toMatchObject({ isInTime: true });
+  });
+
+  it('has counted what a padding peer takes, and raises an alarm in time for a deposit', async () => {
+    const { lostSat, shown, earlyAlarms } = (await padAfterPreimage(
+      worst({ ...poor, way: 'forward', sat: 249_000n }),
+    ))!;
+    expect([shown.countedSat, shown.partsSat.unbacked, lostSat]).toEqual([249_000n, 249_000n, 249_000n]);
+    expect(earlyAlarms).toContain('fee_reserve_low');
+  });
+
+  it('needs less for a channel with fewer slots', async () => {
+    const mesh = await meshOf('slots', ['payer', 'node'], { policyOf: () => ({ maxAcceptedHtlcs: 30 }) });
+    const [payer, node] = [mesh.named('payer'), mesh.named('node')];
+    await openBetween(mesh, payer, node, 1_000_000n, 0n);
+    await withCoins(mesh, node, [20_270n]);
+    expect(node.node.reserve.neededForSat(900_000_000n)).toBe(20_270n);
+    expect(await pays(mesh, payer, node, 900_000_000n)).toBe('succeeded');
+  });
+});
+
+describe('a wallet of 200 UTXOs of 1,000 sat', () => {
+  const small = {
+    way: 'payment',
+    utxosSat: Array<bigint>(200).fill(1_000n),
+    earlierSatPerVb: 4,
+    satPerVb: 10,
+  } as const;
+
+  it.each(['zero-fee', 'anchors'] as const)('does not back 900,000 sat in a %s channel', async (format) => {
+    expect(await padAfterPreimage({ ...small, format, sat: 900_000n, junk: 5 })).toBeUndefined();
+  });
+
+  it('pays for a commitment with anchors, although each UTXO is worth nothing at twice the estimate', async () => {
+    const played = await padAfterPreimage({ ...small, format: 'anchors', sat: 240_000n, junk: 5 });
+    expect(played).toMatchObject({ isInTime: true });
+  });
+
+  it('backs a zero-fee channel only with the twelve UTXOs that fit into a CPFP transaction', LONG, async () => {
+    const play = (eachSat: bigint) =>
+      padAfterPreimage(
+        worst({ ...small, format: 'zero-fee', sat: 900_000n, utxosSat: Array<bigint>(200).fill(eachSat) }),
+      );
+    expect(await play(5_900n)).toBeUndefined();
+    expect(await play(6_000n)).toMatchObject({ isInTime: true });
+  });
+});
+
+it('the simulation finds no fault when a peer stalls at its revocation and goes on adding', LONG, async () => {
+  const deeds = [
+    { kind: 'stall', peer: 'carol', at: 'revoke_and_ack', passed: 1 },
+    { kind: 'receive', from: 'carol', sat: 900_000, count: 1, expiry: 30 },
+    { kind: 'receive', from: 'carol', sat: 400, count: 113, expiry: 30 },
+  ] as const;
+  const life = {
+    seed: 1,
+    layout: 3,
+    isUnpushed: true,
+    zeroFee: ['alice', 'carol', 'dave'],
+    dishonest: ['carol'],
+    coinsSat: [30_000],
+    isChangeUnconfirmed: false,
+    climate: { usualPerKw: 2_000, floorPercent: 0 },
+    isPlayedOut: false,
+    moves: deeds.map((deed) => ({ block: 0, pauseMs: 500, ...deed })),
+  } satisfies Parameters<typeof playLife>[0];
+  expect((await playLife(life, {})).faults).toEqual([]);
+});

@@ -1,0 +1,94 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { enforcement, type ChannelOutputs, type EnforcementTerms } from '../../../../src/bitcoin/sweep/enforcement.ts';
+
+const anchors = (channelIndex: number, now = 1): ChannelOutputs => ({
+  channelIndex,
+  format: 'anchors',
+  outputs: { now, max: 483 },
+});
+const zeroFee = (channelIndex: number): ChannelOutputs => ({
+  channelIndex,
+  format: 'zero_fee',
+  outputs: { now: 1, max: 114 },
+});
+const htlc = (sat: bigint, ...channels: ChannelOutputs[]) => ({ amountMsat: sat * 1_000n, channels });
+const judge = (htlcs: EnforcementTerms['htlcs'], walletSat: bigint, feeratePerKw = 2_500) =>
+  enforcement({ htlcs, utxos: [{ amountSat: walletSat }], feeratePerKw, maxUnbackedMsat: 250_000_000n });
+
+describe('enforcing HTLCs', () => {
+  it('backs the channel with the most at stake first, and then any other that still fits', () => {
+    const { shares, unbackedMsat } = judge(
+      [htlc(200_000n, anchors(1)), htlc(900_000n, anchors(2)), htlc(50_000n, zeroFee(3))],
+      300_000n,
+    );
+    expect(Array.from(shares, ([index, { isBacked, othersSat }]) => [index, isBacked, othersSat])).toEqual([
+      [2, true, 0n],
+      [1, false, 215_060n + 65_500n],
+      [3, true, 215_060n],
+    ]);
+    expect(unbackedMsat).toBe(200_000_000n);
+  });
+
+  it('backs no channel with the base fees of another', () => {
+    const htlcs = [htlc(900_000n, anchors(1)), htlc(50_000n, anchors(2))];
+    expect([222_859n, 222_860n].map((sat) => judge(htlcs, sat).unbackedMsat)).toEqual([950_000_000n, 50_000_000n]);
+  });
+
+  it('counts a forward once, and as unbacked if either of its channels is', () => {
+    const forward = [htlc(200_000n, anchors(1), anchors(2))];
+    expect([0n, 300_000n, 430_120n].map((sat) => judge(forward, sat).unbackedMsat)).toEqual([
+      200_000_000n,
+      200_000_000n,
+      0n,
+    ]);
+  });
+
+  it('needs the worst case only for HTLCs beyond the limit, and otherwise the commitment as it is', () => {
+    const needs = (sat: bigint, now: number) => judge([htlc(sat, anchors(1, now))], 0n).neededSat;
+    expect([needs(250_000n, 1), needs(250_000n, 11), needs(250_001n, 1)]).toEqual([7_800n, 12_100n, 215_060n]);
+  });
+
+  it('needs only the fees of the claims once the commitment is confirmed', () => {
+    expect(judge([htlc(900_000n, { channelIndex: 1, format: 'anchors' })], 0n).worstSat).toBe(2_760n);
+  });
+
+  const terms = fc.record({
+    htlcs: fc.array(fc.tuple(fc.bigInt(354n, 400_000n), fc.uniqueArray(fc.nat(4), { minLength: 1, maxLength: 2 })), {
+      minLength: 1,
+      maxLength: 8,
+    }),
+    feeratePerKw: fc.integer({ min: 2_500, max: 25_000 }),
+    walletSat: fc.bigInt(0n, 2_000_000n),
+    padding: fc.integer({ min: 2, max: 114 }),
+  });
+  const withOutputs = (htlcs: [bigint, number[]][], now: number) =>
+    htlcs.map(([sat, indexes]) =>
+      htlc(
+        sat,
+        ...indexes
+          .map((index) => ({ ...(index % 2 ? anchors(index) : zeroFee(index)) }))
+          .map((each) => ({ ...each, outputs: { now, max: each.outputs!.max } })),
+      ),
+    );
+
+  it('has the same worst case and backs the same HTLCs, however the peers pad afterwards', () => {
+    fc.assert(
+      fc.property(terms, ({ htlcs, feeratePerKw, walletSat, padding }) => {
+        const [before, after] = [1, padding].map((now) => judge(withOutputs(htlcs, now), walletSat, feeratePerKw));
+        expect([after!.worstSat, after!.unbackedMsat]).toEqual([before!.worstSat, before!.unbackedMsat]);
+        expect(after!.neededSat).toBeLessThanOrEqual(before!.worstSat);
+      }),
+    );
+  });
+
+  it('keeps the unbacked HTLCs within their limit if the wallet has what it is told to keep', () => {
+    fc.assert(
+      fc.property(terms, ({ htlcs, feeratePerKw, padding }) => {
+        const all = withOutputs(htlcs, padding);
+        const { neededSat } = judge(all, 0n, feeratePerKw);
+        expect(judge(all, neededSat, feeratePerKw).unbackedMsat).toBeLessThanOrEqual(250_000_000n);
+      }),
+    );
+  });
+});
