@@ -124,6 +124,8 @@ export interface CommitmentBump {
   readonly balance?: Claim | undefined;
   /** The peer has failed the channel, so it is about to pay for a commitment itself. Ours would have no fee without us. */
   readonly isPeersTurn?: boolean;
+  /** The owner has asked for this force close. */
+  readonly isOwnersClose?: boolean;
   /** All our money in the commitment, HTLCs included. Its confirmation may cost a part of this. */
   readonly ownSat: Sat;
   /** This part of `ownSat` is in HTLCs that we have received and not fulfilled. The node pays nothing for it by itself. */

@@ -6,6 +6,7 @@ import { localCommitment } from '../channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
 import type { ChannelData, EndingCommitment } from '../channel/data.ts';
 import { hasHeldPreimage } from '../channel/ending/deadlines.ts';
+import { FORCED } from '../channel/failures.ts';
 import { formatOf, formatRulesOf } from '../channel/opening/channel-type.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
 import { TRUC_VERSION } from '../commitment/formats.ts';
@@ -48,11 +49,10 @@ export function bumpOf(
 ): CommitmentBump {
   const built = ownCommitment(context);
   const { data } = context;
-  const { version, hasFeerate, outputDelay } = formatRulesOf(data);
+  const { version, hasFeerate } = formatRulesOf(data);
   // A mutual close may pay to the script of the shared anchor as well, but has another version.
   const commitment = inMempool?.version === version && anchorIn(inMempool, data) !== undefined ? inMempool : own;
-  const toRemote = toRemoteItem(formatOf(data), data.local.paymentBasepoint);
-  const balance = outputDelay === 0 ? claimIn(commitment, toRemote, { kind: 'to_remote' }) : undefined;
+  const balance = balanceIn(commitment, data);
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
   // The peer's commitment may hold an HTLC that ours does not have yet, or has no longer.
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
@@ -73,6 +73,7 @@ export function bumpOf(
     anchor: anchorIn(commitment, data),
     ...(balance && { balance }),
     ...(!hasFeerate && data.failure?.code === 'peer_error' && { isPeersTurn: true }),
+    ...(!hasFeerate && data.failure?.code === FORCED && { isOwnersClose: true }),
     ownSat: sumOf(inOwn) + (toLocal?.amountSat ?? 0n),
     unearnedSat: sumOf(inOwn.filter(({ direction, id }) => direction === 'received' && !earned.has(id))),
     valueAtStakeSat: sumOf(atStake),
@@ -108,6 +109,13 @@ export function unsecuredSat(context: ChannelHtlcs): Sat {
 function hasOutput({ data }: ChannelHtlcs, { amountMsat }: HtlcDetails): boolean {
   const { local, remote } = negotiated(data);
   return toSatFloor(amountMsat) >= minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
+}
+
+/** Returns our output in a commitment of the peer, if it has no delay and can therefore pay for that commitment. */
+export function balanceIn(commitment: Transaction, data: ChannelData): Claim | undefined {
+  const { outputDelay, version } = formatRulesOf(data);
+  if (outputDelay !== 0 || commitment.version !== version) return undefined;
+  return claimIn(commitment, toRemoteItem(formatOf(data), data.local.paymentBasepoint), { kind: 'to_remote' });
 }
 
 function anchorIn(commitment: Transaction, data: ChannelData): Claim | undefined {

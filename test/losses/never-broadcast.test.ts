@@ -1,5 +1,5 @@
-// @module-tag long
 /** A transaction that no mempool has holds no UTXO, and its fee does not grow. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { nodeApi } from '../../src/features/all/node.ts';
 import { expiryOf, hold } from '../harness/crashes/flows.ts';

@@ -32,6 +32,8 @@ export interface Job {
   readonly hasteBudgetSat: Sat;
   /** This part of `budgetSat` pays the estimate for what a peer has added to a commitment, and for a pin. */
   readonly paddingBudgetSat: Sat;
+  /** This part of `budgetSat` is not backed by money of ours in the channel. `EmptyCloses` limits its use. */
+  readonly maxSubsidySat?: Sat | undefined;
   /**
    * Whether the wallet pays the fee. It does for HTLC transactions, whose whole input goes into outputs that the peer
    * signed, and for outputs so small that less than dust would be left of them.
@@ -55,7 +57,7 @@ const LEAST_BUDGET_PER_KW = 300;
 const PEERS_TURN_BLOCKS = 3;
 /**
  * The node pays up to this much for its own zero-fee commitment, however little that pays it. A peer that has lost its
- * state has no other way to its money.
+ * state has no other way to its money. `EmptyCloses` limits the sum over all channels.
  */
 const LEAST_ZERO_FEE_BUDGET_SAT = 2_500n;
 
@@ -105,17 +107,23 @@ const leastBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
 /** Returns the job that pays for a commitment through its anchor. */
 export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height, estimates }: Moment): Job {
   const { ownSat, unearnedSat = 0n, splice, balance, deadline } = parent;
-  const usualSat = maxOf(budgetSat(ownSat - unearnedSat, false), leastBudgetSat(parent));
   const job: Job = {
     claims: balance === undefined ? [anchor] : [anchor, { channelIndex: anchor.channelIndex, claim: balance }],
     parent,
     deadline,
-    budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : usualSat,
+    budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : budgetSat(ownSat - unearnedSat, false),
     hasteBudgetSat: budgetSat(parent.valueAtStakeSat, false),
     paddingBudgetSat: 0n,
     isFunded: true,
   };
-  return splice?.hasPeerPart ? job : withPadding(job, parent, estimateFor(estimates, blocksLeft({ height, deadline })));
+  if (splice?.hasPeerPart) return job;
+  return withSubsidy(withPadding(job, parent, estimateFor(estimates, blocksLeft({ height, deadline }))), parent);
+}
+
+function withSubsidy(job: Job, parent: CommitmentBump): Job {
+  const missingSat = leastBudgetSat(parent) - job.budgetSat;
+  if (missingSat <= 0n) return job;
+  return { ...job, budgetSat: leastBudgetSat(parent), maxSubsidySat: parent.isOwnersClose ? undefined : missingSat };
 }
 
 /**

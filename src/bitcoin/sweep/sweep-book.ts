@@ -4,7 +4,7 @@ import { WalletError } from '../wallet/errors.ts';
 import { BudgetExceededError } from './errors.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { SweepStore } from './sweep-store.ts';
-import type { SweepWallet } from './sweep-wallet.ts';
+import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
 
 /**
@@ -106,7 +106,7 @@ export class SweepBook {
    * them, it drops the transaction and returns false.
    */
   resume(sweep: Sweep, check: () => void): boolean {
-    const free = this.#wallet?.listUnspent().filter(({ confirmations, reserved }) => confirmations > 0 && !reserved);
+    const free = this.#wallet && confirmedUtxos(this.#wallet);
     try {
       if (without(coinsOf(sweep), free ?? []).length === 0) {
         this.#database.transaction(() => {

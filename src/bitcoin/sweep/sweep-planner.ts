@@ -5,6 +5,7 @@ import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Rejection } from './broadcaster.ts';
 import type { CoinSupply, Shortage } from './coin-supply.ts';
+import type { EmptyCloses } from './empty-closes.ts';
 import { BudgetExceededError, FeeTooLowError } from './errors.ts';
 import {
   blocksLeft,
@@ -44,6 +45,7 @@ export interface SweepPlannerOptions {
   readonly builder: SweepBuilder;
   /** A tower has no wallet, and so no supply of coins. */
   readonly supply: CoinSupply | undefined;
+  readonly emptyCloses: EmptyCloses | undefined;
   /**
    * Returns the chain's refusal by the name under which a transaction is offered: a commitment's txid, or the key of
    * the first claim.
@@ -128,6 +130,7 @@ export class SweepPlanner {
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
     this.#divideBroken(claims);
+    this.#options.emptyCloses?.advanceTo(height);
     book.settle((key, sweep) => isWanted(key, sweep, round), height);
     this.#since.begin(round);
     for (const { claimed, firstHeight } of book.active())
@@ -185,7 +188,7 @@ export class SweepPlanner {
     const job = jobOf(claims, round);
     const paid = replaced?.feeratePerKw ?? (job.parent && needsNoChild(job, 0) ? parentFeerate(job.parent) : 0);
     if (feeratePerKw <= paid) throw new FeeTooLowError(txid, paid + INCREMENTAL_FEERATE_PER_KW);
-    return { job: { ...job, budgetSat: worthSat(job) }, replaced };
+    return { job: { ...job, budgetSat: worthSat(job), maxSubsidySat: undefined }, replaced };
   }
 
   /**
@@ -204,12 +207,11 @@ export class SweepPlanner {
 
   /** Replaces a transaction if its fee or its group is no longer right, or drops it if the chain refuses it. */
   #improve(sweep: Sweep, round: Round): void {
-    const { book, builder, supply } = this.#options;
+    const { book, supply } = this.#options;
     const job = jobOfSweep(sweep, round);
     const refusal = refusalOf(job, this.#options.rejectionOf);
     if (refusal !== undefined) this.#since.refused(job, refusal, round.height);
-    if (book.isSuspended(sweep) && !book.resume(sweep, () => builder.check(job, sweep.feeratePerKw, sweep)))
-      return this.#start(job, round);
+    if (book.isSuspended(sweep) && !this.#resume(sweep, job, round)) return this.#start(job, round);
     const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
     if (rejection?.isCoinTaken === true && supply?.reclaimCoin(sweep, job, round) === true) return;
     if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
@@ -238,6 +240,14 @@ export class SweepPlanner {
     } else if (isWorthReplacing(sweep.feeratePerKw, wanted, blocksLeft({ ...round, deadline: job.deadline }))) {
       this.#make(job, wanted, round, sweep);
     }
+  }
+
+  #resume(sweep: Sweep, job: Job, { height }: Round): boolean {
+    const { book, builder, emptyCloses } = this.#options;
+    return book.resume(sweep, () => {
+      builder.check(job, sweep.feeratePerKw, sweep);
+      emptyCloses?.charge(job, sweep, height);
+    });
   }
 
   /**
@@ -332,7 +342,7 @@ export class SweepPlanner {
    * `SweepBuilder.build` throws.
    */
   #build(job: Job, feeratePerKw: number, { height }: Round, replaced: Sweep | undefined): Sweep {
-    const { book, builder, logger } = this.#options;
+    const { book, builder, emptyCloses, logger } = this.#options;
     const details = {
       claimed: job.claims.map(({ channelIndex, claim }) => ({ key: outpointKey(claim.outpoint), channelIndex })),
       firstHeight: this.#since.of(job, height),
@@ -340,6 +350,7 @@ export class SweepPlanner {
     };
     const sweep = book.make(details, replaced, () => {
       const built = builder.build(job, feeratePerKw, replaced);
+      emptyCloses?.charge(job, built, height);
       return { ...built, feeratePerKw: effectiveFeerate(job, built.feeSat, built.transaction.weight()) };
     });
     for (const { key } of details.claimed) this.#since.note(key, height);

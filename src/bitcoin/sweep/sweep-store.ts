@@ -29,6 +29,13 @@ export const sweepMigrations: readonly Migration[] = [
       ) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    name: 'subsidies',
+    sql: `
+      -- What the wallet has paid lately for the commitments of empty zero-fee channels: see empty-closes.ts.
+      CREATE TABLE subsidies (anchor TEXT PRIMARY KEY, amount_sat INTEGER NOT NULL, height INTEGER NOT NULL) STRICT;
+    `,
+  },
 ];
 
 interface SweepRow {

@@ -3,7 +3,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import type { ReserveRule } from '../wallet/reserve-rule.ts';
-import type { FeeBump, Urgency, WaitingPackage } from '../wallet/types.ts';
+import type { FeeBump, UnspentCoin, Urgency, WaitingPackage } from '../wallet/types.ts';
 
 /** An input that does not belong to the wallet: a channel's output, which the channel's keys sign. */
 export interface ForeignInput {
@@ -79,9 +79,9 @@ export interface SweepWallet {
   addFunds(request: FundsRequest): FundedInputs;
   /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
-  readonly reserve: Pick<ReserveRule, 'availableSat' | 'enforcement' | 'aroundSweep'>;
+  readonly reserve: Pick<ReserveRule, 'availableSat' | 'enforcement' | 'aroundSweep' | 'neededSat' | 'worthSat'>;
   balance(): { readonly confirmedSat: Sat };
-  listUnspent(): readonly (Outpoint & { readonly confirmations: number; readonly reserved: boolean })[];
+  listUnspent(): UnspentCoin[];
   /** Returns the unconfirmed coins that nobody else can take back. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
@@ -115,3 +115,7 @@ export interface SweepWallet {
   /** Abandons a transaction that the wallet counts on, unless another one builds on it. */
   abandonUnlessSpent(txid: DisplayTxid): void;
 }
+
+/** Returns the confirmed UTXOs that no transaction spends or has reserved. */
+export const confirmedUtxos = (wallet: SweepWallet): UnspentCoin[] =>
+  wallet.listUnspent().filter(({ confirmations, reserved }) => confirmations > 0 && !reserved);

@@ -10,6 +10,7 @@ import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
 import { CoinSupply } from './coin-supply.ts';
+import { EmptyCloses } from './empty-closes.ts';
 import { type FeeEstimates, feerateOf, leastFeerate } from './fee-policy.ts';
 import { FeeSource } from './fee-source.ts';
 import { FundingPayer } from './funding-payer.ts';
@@ -99,6 +100,7 @@ export class Sweeper {
       book: this.#book,
       builder: new SweepBuilder({ wallet, sign }),
       supply: wallet && new CoinSupply({ book: this.#book, wallet, logger }),
+      emptyCloses: wallet && new EmptyCloses(database, this.#book, wallet),
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
       alarms: this.#alarms,
       logger,

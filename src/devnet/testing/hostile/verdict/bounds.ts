@@ -13,8 +13,10 @@ export const TRUSTED_SAT = 250_000n;
  * no block has it.
  */
 export const LOCK = { unsignedMinutes: 30, missingBlocks: 6, unconfirmedBlocks: 144 } as const;
-/** The child of a zero-fee commitment may pay this much, however little the node has in the channel. */
+/** The CPFP transaction of the node's own zero-fee commitment may pay this much, however little the node has in it. */
 export const LEAST_CHILD_BUDGET_SAT = 2_500n;
+/** Beyond half of the node's money, those transactions pay this much a day, unless the owner has asked for the close. */
+export const DAILY_SUBSIDY = { sat: 5_000n, blocks: 144 } as const;
 /** This node has put `addedSat` into a dual funding at this height, out of UTXOs of `lockedSat`. */
 export interface Contributed {
   readonly addedSat: Sat;

@@ -1,12 +1,13 @@
 /** Checks each transaction that a node has made by itself: it keeps to its budget, and pays for nothing of a peer's. */
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { FORCED } from '../../../../../machines/channel/failures.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
-import { LEAST_CHILD_BUDGET_SAT, outbiddingSat } from './bounds.ts';
+import { DAILY_SUBSIDY, LEAST_CHILD_BUDGET_SAT, outbiddingSat } from './bounds.ts';
 import type { Evidence } from './evidence.ts';
 import type { Stake } from './holdings.ts';
 
@@ -48,6 +49,7 @@ export function feeFaults(evidence: Evidence): string[] {
   );
   return [
     ...ofOwn,
+    ...subsidyFaults(evidence, made),
     ...overpaid.map(
       ({ mined, feeSat }) =>
         `${owner.name} paid for its peer's part of a funding: ${feeSat} sat in ${mined.txid.slice(0, 8)}`,
@@ -78,7 +80,8 @@ function claimBudgets({ holdings, statement }: Evidence): Map<string, Sat> {
     for (const outputIndex of spend === undefined || role === 'payee' ? [] : [0, 1])
       budgets.set(keyOf({ txid: spend?.txid ?? terms.outpoint.txid, outputIndex }), (spend?.returnedSat ?? 0n) / 2n);
   }
-  for (const [key, stake] of holdings.stakes) budgets.set(key, budgetOf(stake));
+  for (const [key, stake] of holdings.stakes)
+    budgets.set(key, maxOf(budgetOf(stake), isSubsidised(stake) ? LEAST_CHILD_BUDGET_SAT : 0n));
   return budgets;
 }
 
@@ -87,7 +90,29 @@ function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake
   if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
   const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
   const ownSat = sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat)));
-  return maxOf(ANCHOR_SAT + ownSat / 2n, commitment.isZeroFee ? LEAST_CHILD_BUDGET_SAT : 0n);
+  return ANCHOR_SAT + ownSat / 2n;
+}
+
+const isSubsidised = ({ kind, closing: { commitment } }: Stake): boolean =>
+  kind.endsWith('anchor') && commitment.isZeroFee && commitment.isVictims;
+
+/** Adds up, for each day, what the node has paid for its zero-fee commitments beyond half of its money in them. */
+function subsidyFaults({ holdings, owner, statement }: Evidence, made: readonly Mined[]): string[] {
+  const ordered = statement.channels.flatMap(({ data }) =>
+    data.failure?.code === FORCED ? (holdings.closingOf(data)?.txid ?? []) : [],
+  );
+  const subsidies = made.flatMap((mined) => {
+    const stake = holdings.stakes.get(mined.spends[0] ?? '');
+    if (stake === undefined || !isSubsidised(stake) || ordered.includes(stake.closing.mined.txid)) return [];
+    return { height: mined.height, amountSat: maxOf(holdings.feeSat(mined) - budgetOf(stake), 0n) };
+  });
+  return subsidies.flatMap(({ height: last }) => {
+    const ofDay = subsidies.filter(({ height }) => height <= last && height > last - DAILY_SUBSIDY.blocks);
+    const paidSat = sumOf(ofDay.map(({ amountSat }) => amountSat));
+    return paidSat > DAILY_SUBSIDY.sat
+      ? `${owner.name} paid ${paidSat} sat for empty channels in the day up to block ${last}`
+      : [];
+  });
 }
 
 /**
