@@ -5,6 +5,7 @@ import type { Migration } from '../common/storage/database.ts';
 import { lastCommitMigrations } from '../common/storage/last-commit.ts';
 import { copyMigrations } from '../lightning/backup/copy-store.ts';
 import { chainMigrations } from '../lightning/chain/chain-feed.ts';
+import { seenCommitmentMigrations } from '../lightning/chain/seen-commitments.ts';
 import { doubtMigrations } from '../lightning/channels/doubt-store.ts';
 import { contributionMigrations } from '../lightning/channels/opening/contribution-store.ts';
 import { channelMigrations } from '../lightning/channels/schema.ts';
@@ -38,6 +39,7 @@ export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   wallet: walletMigrations,
   chain: chainMigrations,
   sweep: sweepMigrations,
+  'seen commitments': seenCommitmentMigrations,
   peers: peerMigrations,
   gossip: gossipMigrations,
   channel_updates: updateMigrations,

@@ -17,16 +17,23 @@ export function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): F
   return stake && { channelIndex: channel.index, txid: displayTxid(funding.txid), ...stake };
 }
 
+interface Evicted {
+  /** The peer's commitment on the locked funding that the mempool showed last. */
+  readonly evicted: Transaction | undefined;
+  /** Tells whether the wallet cannot pay for our own commitment. The peer's is then the one that may replace a splice. */
+  readonly needsBalance: (bump: CommitmentBump) => boolean;
+}
+
 /**
  * Returns the ways to get a commitment into a block, given what the mempool showed. One follows the mempool: it is the
  * peer's commitment, or a commitment on the splice there. Our commitment on the locked funding could replace that, and
- * the sweeper chooses between the two. If the mempool has neither, the peer's commitment that it has `dropped` takes
+ * the sweeper chooses between the two. If the mempool has neither, the peer's commitment that it has evicted takes
  * their place. A light node passes its height as `turn`.
  */
 export function commitmentBump(
   channel: LiveChannel,
   mempool: MempoolView,
-  dropped: Transaction | undefined,
+  { evicted, needsBalance }: Evicted,
   expiryOf: UpstreamExpiryOf,
   turn: number | undefined,
 ): ChannelBump | undefined {
@@ -43,12 +50,14 @@ export function commitmentBump(
     if (bump.commitment.getId() === own.ownTxid) return { channelIndex: channel.index, bump };
     const displacedSat = (bump.splice?.feeSat ?? 0n) + (isShown ? bump.feeSat : 0n);
     const isInMempool = isShown && turn === undefined;
-    return { channelIndex: channel.index, bump: { ...bump, isInMempool }, replacement: { ...own, displacedSat } };
+    const peers = bump.splice && evicted && bumpOn(undefined, evicted);
+    const replacement = { ...(peers && needsBalance(peers) ? peers : own), isInMempool: false, displacedSat };
+    return { channelIndex: channel.index, bump: { ...bump, isInMempool }, replacement };
   };
   const splice = mempool.waitingSplice(channel);
   if (turn === undefined) {
     const [shown] = mempool.endings(channel, splice?.splice);
-    if ((splice ?? shown) === undefined) return withReplacement(bumpOn(undefined, dropped), false);
+    if ((splice ?? shown) === undefined) return withReplacement(bumpOn(undefined, evicted), false);
     const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
   }

@@ -4,7 +4,7 @@ import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { dependsOnPeer, isEndingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
-import type { Claim } from '../../../machines/onchain/claim.ts';
+import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
 import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -21,6 +21,7 @@ import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
+import { zeroFeeFundings, type SeenCommitments } from './seen-commitments.ts';
 
 /** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
 const PATIENCE_BLOCKS = 6;
@@ -39,6 +40,7 @@ export interface EndingsOptions {
   readonly clock: Clock;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
   readonly channels: ChannelManager;
+  readonly seen: SeenCommitments;
   /** Returns what stream channels may claim. */
   readonly streamClaims: () => readonly ChannelClaim[];
   /** Returns the script to which a channel's penalties pay. */
@@ -133,11 +135,6 @@ export class Endings {
   /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
   #looks = 0;
   #lastAnswered = 0;
-  /**
-   * Each view has a commitment of the peer that our balance can pay for. A node without coins has no other way to the
-   * chain, and cannot sign that commitment again if a full mempool drops it.
-   */
-  readonly #lastShown = new WeakMap<LiveChannel, MempoolView>();
 
   constructor(options: EndingsOptions) {
     this.#options = options;
@@ -172,9 +169,14 @@ export class Endings {
   }
 
   async #look(): Promise<void> {
-    const { chain, logger, sweeper, submit, isCurrent } = this.#options;
+    const { chain, channels, seen, logger, sweeper, submit, isCurrent } = this.#options;
     const look = ++this.#looks;
-    const watched = this.#ending().flatMap(watchedInMempool);
+    // The peer of a channel that is still open may have broadcast its commitment without telling us.
+    const open = [...channels.all()].filter(({ lifecycle, isConfirmed }) => isConfirmed && !isEndingOnChain(lifecycle));
+    const watched = [
+      ...this.#ending().flatMap(watchedInMempool),
+      ...(chain.light ? [] : open.flatMap(zeroFeeFundings)),
+    ];
     let mempool = new MempoolView();
     try {
       const likely = chain.light === undefined ? [] : this.#ending().flatMap(likelyInMempool);
@@ -193,6 +195,12 @@ export class Endings {
     }
     if (look < this.#lastAnswered || !isCurrent()) return;
     this.#lastAnswered = look;
+    try {
+      // A light node's Bitcoin peers may have made up what they show.
+      if (chain.light === undefined) seen.update([...channels.all()], mempool);
+    } catch (error) {
+      logger.warn({ err: error }, "the peers' commitments in the mempool could not be stored");
+    }
     const request = this.#request(mempool);
     void sweeper.update(request);
     this.#tasks.cancel('look');
@@ -210,7 +218,7 @@ export class Endings {
     const claims: ChannelClaim[] = [];
     const bumps: ChannelBump[] = [];
     const fundings: FundingBump[] = [];
-    const { chain, channels, blockHeight, streamClaims } = this.#options;
+    const { chain, channels, blockHeight, streamClaims, seen } = this.#options;
     const height = blockHeight();
     for (const channel of channels.all()) {
       const { index: channelIndex } = channel;
@@ -225,9 +233,15 @@ export class Endings {
           .claimsBeside(upstreamExpiryOf)
           .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
         claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
-        const [dropped] = this.#lastShown.get(channel)?.endings(channel) ?? [];
-        const bump = commitmentBump(channel, mempool, dropped, upstreamExpiryOf, chain.light && height);
-        if (bump?.bump.balance !== undefined && bump.bump.isInMempool) this.#lastShown.set(channel, mempool);
+        const evicted = channel.awaitsCommitment ? seen.of(channel) : undefined;
+        const needsBalance = (each: CommitmentBump): boolean => this.#needsBalance(each);
+        const bump = commitmentBump(
+          channel,
+          mempool,
+          { evicted, needsBalance },
+          upstreamExpiryOf,
+          chain.light && height,
+        );
         const allowed = bump && withoutWithheld(bump, this.#isWithheld);
         if (allowed !== undefined) bumps.push(this.#keepingCold(channel, allowed));
       } catch (error) {
@@ -238,17 +252,19 @@ export class Endings {
     return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
   }
 
-  /**
-   * A child pays to the wallet, so it leaves alone a balance that is to go to cold storage, if coins pay in its place.
-   * A child that exists keeps its way of paying, since it has changed the wallet's coins itself.
-   */
+  /** A CPFP transaction pays to the wallet, so it leaves alone a balance that is to go to cold storage, if it can. */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
-    const { sweepScript, sweeper, hasFeeReserve } = this.#options;
-    const { anchor, balance, ownTxid } = each.bump;
-    if (anchor === undefined || balance === undefined) return each;
-    const hasChild = sweeper.status(anchor.outpoint) !== undefined;
-    const isCold = (hasChild ? !sweeper.takesBalance(ownTxid) : hasFeeReserve()) && sweepScript(channel) !== undefined;
-    return isCold ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
+    if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
+    return this.#options.sweepScript(channel) ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
+  }
+
+  /**
+   * Tells whether our balance in the peer's commitment must pay for it, since the wallet cannot. A CPFP transaction that
+   * exists keeps its way of paying, since it has changed the wallet's UTXOs itself.
+   */
+  #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
+    const { sweeper, hasFeeReserve } = this.#options;
+    return anchor && sweeper.status(anchor.outpoint) ? sweeper.takesBalance(ownTxid) : !hasFeeReserve();
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {

@@ -1,5 +1,4 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import type { Funding } from '../../../machines/channel/data.ts';
 import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
@@ -57,11 +56,11 @@ export class MempoolView {
 
   /** Returns the transactions that would end the channel on its funding, or on a pending splice. */
   endings({ data }: LiveChannel, splice?: Splice): Transaction[] {
-    return this.#spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
+    return this.spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
   }
 
   waitingSplice({ data }: LiveChannel): WaitingSplice | undefined {
-    const shown = this.#spendsOf(data.funding).flatMap((transaction) => {
+    const shown = this.spendsOf(data.funding).flatMap((transaction) => {
       const splice = spliceNamed(data, transaction.getHash());
       return splice === undefined ? [] : { splice, weight: transaction.weight() };
     });
@@ -69,7 +68,7 @@ export class MempoolView {
     return shown.toSorted((a, b) => b.splice.feeratePerKw - a.splice.feeratePerKw || a.weight - b.weight)[0];
   }
 
-  #spendsOf(funding: Funding | undefined): Transaction[] {
+  spendsOf(funding: Outpoint | undefined): Transaction[] {
     return (funding && this.#spends.get(outpointKey(funding)))?.map(({ transaction }) => transaction) ?? [];
   }
 

@@ -15,6 +15,7 @@ import { contestedUtxos } from '../../lightning/chain/dual-fundings.ts';
 import { Endings } from '../../lightning/chain/endings.ts';
 import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
+import { SeenCommitments } from '../../lightning/chain/seen-commitments.ts';
 import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
 import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
@@ -89,6 +90,7 @@ export function createChain(
       clock,
       submit,
       channels,
+      seen: new SeenCommitments(database),
       streamClaims: () => streams.claims(),
       penaltyScript: (channel) => penaltyScript(wallet, channel),
       sweepScript: (channel) => coldPayout({ wallet, channels }, channel),
