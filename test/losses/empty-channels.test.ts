@@ -57,7 +57,7 @@ describe('twelve empty channels that an attacker fails', () => {
   });
 
   it('cost nothing if they have anchors', async () => {
-    const { mesh, node, payer, mine, lostSat } = await attacked({ zeroFee: false });
+    const { mesh, node, payer, mine, lostSat } = await attacked({ zeroFee: false, utxosSat: [200_000n, 200_000n] });
     expect(await pays(mesh, payer, node, 300_000_000n)).toBe('succeeded');
     await mine(20);
     expect(lostSat()).toBe(0n);
