@@ -191,7 +191,7 @@ function witnessFor(
     case 'second_stage':
       return perCommitmentPoint && { kind: 'delayed', perCommitmentPoint };
     case 'htlc':
-      return ending.owner === 'local' ? htlcTransactionWitness(context, row, own()) : htlcWitness(ending, row);
+      return ending.owner === 'local' ? htlcTransactionWitness(context, ending, row, own()) : htlcWitness(ending, row);
     case 'revoked_to_local':
     case 'revoked_second_stage':
       return perCommitmentSecret && { kind: 'revoked_delayed', perCommitmentSecret };
@@ -229,6 +229,7 @@ function htlcWitness(
  */
 function htlcTransactionWitness(
   { data }: ChannelContext,
+  ending: EndingCommitment,
   row: OutputRow,
   built: BuiltCommitment,
 ): ClaimWitness | undefined {
@@ -237,7 +238,8 @@ function htlcTransactionWitness(
   if (remoteSignature === undefined) return undefined;
   return {
     kind: 'htlc_transaction',
-    commitmentNumber: built.commitmentNumber,
+    // `built` is always our latest commitment, so only the confirmed one can show the signer a revoked number.
+    commitmentNumber: ending.commitmentNumber,
     lowestUnrevoked: data.localCommitmentNumber,
     remoteSignature,
     paymentPreimage: row.htlc?.direction === 'received' ? row.paymentPreimage : undefined,

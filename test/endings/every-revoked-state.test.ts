@@ -43,7 +43,11 @@ const keysOfAlice = {
 function commitmentOf({ context: { data, htlcs, environment } }: Remote): Revoked {
   const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
   const { signature, htlcSignatures } = data.localSignatures!;
-  return { request, transaction: signedCommitment(request, signature, keysOfAlice), htlcSignatures };
+  return {
+    request,
+    transaction: signedCommitment(request, signature, keysOfAlice, request.commitmentNumber),
+    htlcSignatures,
+  };
 }
 
 /** The cheater's HTLC transactions, as if it knew every preimage and every HTLC had expired. */

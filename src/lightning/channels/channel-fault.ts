@@ -1,16 +1,23 @@
 import { RunnelError } from '../../../protocols/errors.ts';
+import { ActorFaultError } from '../../common/runtime/turn.ts';
 
-/** A channel's machine threw, which is a fault in this program. The channel is frozen and comes back from disk. */
-export class ChannelFaultError extends RunnelError {
+export const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+
+/**
+ * A channel's machine threw or broke an invariant, which is a fault in this program. The channel is frozen and comes
+ * back from disk.
+ */
+export class ChannelFaultError extends ActorFaultError {
   readonly channelIndex: number;
 
   constructor(channelIndex: number, cause: unknown) {
-    super(
-      'channel_fault',
-      `channel ${channelIndex} is frozen: ${cause instanceof Error ? cause.message : String(cause)}`,
-      { channelIndex },
-      { cause },
-    );
+    super('channel_fault', `channel ${channelIndex} is frozen: ${reasonOf(cause)}`, { channelIndex }, { cause });
     this.channelIndex = channelIndex;
+  }
+}
+
+export class InvariantError extends RunnelError {
+  constructor(violation: string) {
+    super('invariant_violated', `an invariant is violated: ${violation}`);
   }
 }

@@ -114,7 +114,12 @@ export class ChannelOutbox {
         return;
       }
       case 'broadcastCommitment': {
-        const transaction = signedCommitment(effect.commitment, effect.remoteSignature, keys);
+        const transaction = signedCommitment(
+          effect.commitment,
+          effect.remoteSignature,
+          keys,
+          channel.data.localCommitmentNumber,
+        );
         turn.afterCommit(() => world.broadcastEnding(transaction));
         return;
       }

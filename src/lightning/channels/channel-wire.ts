@@ -156,14 +156,18 @@ export function signedMutualClose(data: ChannelData, keys: ChannelKeys): Transac
   return close && signedSimpleClose(data, close, keys);
 }
 
-/** Returns our latest commitment with both signatures, for a forced close. The signer refuses a revoked one. */
+/**
+ * Returns our commitment with both signatures, for a forced close. The signer refuses one below `lowestUnrevoked`, which
+ * must come from the channel's present data and not from the request.
+ */
 export function signedCommitment(
   request: CommitmentRequest,
   remoteSignature: Uint8Array,
   keys: ChannelKeys,
+  lowestUnrevoked: number,
 ): Transaction {
   const { commitmentNumber } = request;
   const built = buildCommitment(request.parameters, commitmentNumber, request.keys, request.spec);
-  const signature = keys.channel.signLocalCommitment(commitmentSighash(built), commitmentNumber, commitmentNumber);
+  const signature = keys.channel.signLocalCommitment(commitmentSighash(built), commitmentNumber, lowestUnrevoked);
   return completeCommitment(built, signature, remoteSignature);
 }

@@ -237,7 +237,7 @@ export class LiveChannel {
     const data = splice === undefined ? this.data : onSplice(this.data, splice);
     if (!this.awaitsCommitment || data.localSignatures === undefined) return undefined;
     const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-    const own = signedCommitment(request, data.localSignatures.signature, this.keys);
+    const own = signedCommitment(request, data.localSignatures.signature, this.keys, this.data.localCommitmentNumber);
     return bumpOf({ data, htlcs, environment }, own, inMempool, upstreamExpiryOf);
   }
 

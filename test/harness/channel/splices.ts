@@ -119,7 +119,9 @@ export function commitmentsOf(party: Party): Transaction[] {
   expectLatestSigned(data, htlcs, environment.localPoint);
   return onEachFunding(negotiated(data)).flatMap((channel) => {
     const request = localCommitment(channel, htlcs, environment.localPoint, 'latest');
-    return channel.localSignatures ? [signedCommitment(request, channel.localSignatures.signature, party.keys)] : [];
+    return channel.localSignatures
+      ? [signedCommitment(request, channel.localSignatures.signature, party.keys, request.commitmentNumber)]
+      : [];
   });
 }
 

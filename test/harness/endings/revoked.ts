@@ -40,5 +40,5 @@ export function copyCommitment(
     const preimage = htlc.direction === 'received' ? preimageOf(htlc.paymentHash) : undefined;
     return completeHtlcTransaction(built, index, ours, htlcSignatures[index]!, preimage);
   });
-  return { commitment: signedCommitment(request, signature, keys), htlcTransactions };
+  return { commitment: signedCommitment(request, signature, keys, request.commitmentNumber), htlcTransactions };
 }

@@ -42,6 +42,6 @@ export function commitmentsOn(node: MeshNode, peer: MeshNode): Transaction[] {
   const { data, htlcs, keys } = channelOf(node, peer);
   return onEachFunding(negotiated(data)).map((channel) => {
     const request = localCommitment(channel, htlcs, (number) => keys.channel.perCommitmentPoint(number), 'latest');
-    return signedCommitment(request, channel.localSignatures!.signature, keys);
+    return signedCommitment(request, channel.localSignatures!.signature, keys, request.commitmentNumber);
   });
 }

@@ -32,6 +32,6 @@ export function signLatestCommitment(database: Database, signer: Signer, channel
   const { data, htlcs } = LiveChannel.restore(snapshot, keys, defaultPolicy, mustHaveJournal(store, channelIndex));
   const pointOf = (number: number): Uint8Array => keys.channel.perCommitmentPoint(number);
   const request = localCommitment(negotiated(data), htlcs, pointOf, 'latest');
-  const transaction = signedCommitment(request, localSignatures.signature, keys);
+  const transaction = signedCommitment(request, localSignatures.signature, keys, request.commitmentNumber);
   return { funding, number: request.commitmentNumber, transaction };
 }

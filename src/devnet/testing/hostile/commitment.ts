@@ -49,7 +49,7 @@ export class Commitment {
 
   signed(keys: ChannelKeys): Transaction {
     if (this.#signatures === undefined) throw new Error('only the victim can complete its commitment');
-    return signedCommitment(this.request, this.#signatures.signature, keys);
+    return signedCommitment(this.request, this.#signatures.signature, keys, this.request.commitmentNumber);
   }
 
   outpoint({ index }: Pick<CommitmentOutput, 'index'>): Outpoint {

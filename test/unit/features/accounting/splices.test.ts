@@ -34,7 +34,7 @@ function commitmentOf({ data, htlcs, keys }: LiveChannel) {
     (number) => keys.channel.perCommitmentPoint(number),
     'latest',
   );
-  return signedCommitment(request, data.localSignatures!.signature, keys);
+  return signedCommitment(request, data.localSignatures!.signature, keys, request.commitmentNumber);
 }
 
 function totalMsat(node: MeshNode): bigint {

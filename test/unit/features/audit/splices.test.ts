@@ -423,7 +423,7 @@ describe('the file of a channel', () => {
       const { mesh, alice, bob } = channel;
       const { data, htlcs, keys } = channelOf(alice, bob);
       const request = localCommitment(negotiated(data), htlcs, (at) => keys.channel.perCommitmentPoint(at), 'latest');
-      const revoked = signedCommitment(request, data.localSignatures!.signature, keys);
+      const revoked = signedCommitment(request, data.localSignatures!.signature, keys, request.commitmentNumber);
       await channel.splice(alice, IN);
       await channel.lock();
       // Alice pays more than she had on the first funding.

@@ -142,7 +142,12 @@ class Hostile {
     const { data, htlcs, environment } = this.alice.context;
     const { node, channel, onchain } = signerOf('alice');
     const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-    const made = signedCommitment(request, data.localSignatures!.signature, { node, channel: channel(0), onchain });
+    const made = signedCommitment(
+      request,
+      data.localSignatures!.signature,
+      { node, channel: channel(0), onchain },
+      request.commitmentNumber,
+    );
     if (this.candidates.every((each) => each.getId() !== made.getId())) this.candidates.push(made);
   }
 

@@ -25,7 +25,12 @@ afterEach(() => {
 function commitmentOf({ context: { data, htlcs, environment } }: Remote): Transaction {
   const { node, channel, onchain } = signerOf('alice');
   const request = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
-  return signedCommitment(request, data.localSignatures!.signature, { node, channel: channel(0), onchain });
+  return signedCommitment(
+    request,
+    data.localSignatures!.signature,
+    { node, channel: channel(0), onchain },
+    request.commitmentNumber,
+  );
 }
 
 const claimedSat = (bench: Bench): bigint =>

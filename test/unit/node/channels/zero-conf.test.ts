@@ -108,7 +108,7 @@ describe('a zero-conf channel', () => {
       (number) => keys.channel.perCommitmentPoint(number),
       'latest',
     );
-    const old = signedCommitment(request, data.localSignatures!.signature, keys);
+    const old = signedCommitment(request, data.localSignatures!.signature, keys, request.commitmentNumber);
     const funding = Transaction.fromBuffer(data.fundingTransaction!);
     expect(await pays(mesh, alice, bob)).toBe('succeeded');
     await mesh.runFor(5_000);

@@ -99,7 +99,7 @@ export class Tricks {
         (each) => keys.channel.perCommitmentPoint(each),
         'latest',
       );
-      const transaction = signedCommitment(request, localSignatures.signature, keys);
+      const transaction = signedCommitment(request, localSignatures.signature, keys, request.commitmentNumber);
       this.#kept.push({ channelIndex, number, balanceMsat, transaction });
     }
   }
