@@ -1,6 +1,7 @@
 /** Reads from a channel's state where it stands in its life. Stored channels and moments of a journal need that too. */
 import type { ChannelSnapshot, ChannelStateValue } from './channel.ts';
 import type { ChannelData } from './data.ts';
+import { formatRulesOf } from './opening/channel-type.ts';
 import { isImmature } from './opening/maturity.ts';
 
 type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void
@@ -73,6 +74,30 @@ export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot
  */
 export const dependsOnPeer = ({ otherOpenings, localSignatures, fundingSpend }: ChannelData): boolean =>
   otherOpenings !== undefined && localSignatures === undefined && fundingSpend === undefined;
+
+type ClosingState = UnionToIntersection<Exclude<ChannelStateValue['lifecycle'], string>>['closing'];
+
+/** Returns the state inside `closing`, which says what kind of transaction closes the channel. */
+export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =>
+  typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
+
+/**
+ * Tells whether our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may
+ * not come back before the deadlines of its HTLCs. A revoked one without a fee does not come back by itself at all.
+ *
+ * This is false until the funding transaction is confirmed. That may not exist, so a commitment that spends it is worth
+ * no fee.
+ */
+export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean {
+  const ending = closingStateOf(value);
+  const mayBeOurs =
+    value.lifecycle === 'failed' ||
+    ending === 'local' ||
+    (typeof ending === 'object' && 'remote' in ending) ||
+    (ending === 'revoked' && !formatRulesOf(data).hasFeerate);
+  const isUnspent = data.fundingSpend === undefined && data.foundSplices === undefined;
+  return mayBeOurs && data.confirmation !== undefined && isUnspent && data.localSignatures !== undefined;
+}
 
 /** A channel that fails with one of these codes broadcasts no commitment. */
 const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_behind', 'data_lost']);

@@ -58,6 +58,7 @@ export class HtlcTable implements HtlcRows {
   /** Each side's dust limit has a tally, from the first time that it is asked for. */
   readonly #tallies: HtlcTally[] = [];
   #slotsMade = 0;
+  #settledMsat: Msat = 0n;
 
   readonly #stored: readonly HtlcRow[];
 
@@ -86,6 +87,11 @@ export class HtlcTable implements HtlcRows {
 
   get size(): number {
     return this.#slots.size;
+  }
+
+  /** The fulfilled HTLCs that have left this table brought this node so much. `brokenInvariant` holds the balance to it. */
+  get settledMsat(): Msat {
+    return this.#settledMsat;
   }
 
   get(direction: HtlcDetails['direction'], id: bigint): HtlcRow | undefined {
@@ -158,7 +164,9 @@ export class HtlcTable implements HtlcRows {
   /** Frees the slots of the HTLCs whose removal is irrevocable. Returns these HTLCs as they ended, sorted by id. */
   releaseSettled(): HtlcRow[] {
     const ended = SETTLED.flatMap((state) => this.inState(state));
-    for (const { details } of ended) {
+    for (const { details, removal } of ended) {
+      if (removal?.kind === 'fulfilled')
+        this.#settledMsat += details.direction === 'received' ? details.amountMsat : -details.amountMsat;
       const slot = this.#slots.get(keyOf(details));
       if (slot !== undefined) this.#send(slot, { type: 'release' });
     }

@@ -5,6 +5,7 @@
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
 import { isOpeningTogether } from '../../machines/channel/splice/attempts.ts';
+import { forwardViolation } from '../../machines/forwarding/invariants.ts';
 import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeId } from '../../protocols/units.ts';
@@ -83,6 +84,11 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     releaseFunding: (channelIndex) => funding.release(channelIndex),
     announce: (channel, shortChannelId, theirs) => announcements.publish(channel, shortChannelId, theirs),
     delaysSignature: (channel) => parts.signingDelay.holds(channel),
+    failureViolation(htlc) {
+      const forward = parts.payments.desk.forwardOf(htlc);
+      const outgoing = parts.channels.get(forward?.outgoing.channelIndex ?? -1);
+      return forward && forwardViolation(forward, outgoing, parts.feed.height);
+    },
     revoking: (channel) => parts.towers.revoked.revoking(channel),
     abandoning({ data }) {
       if (losesBalance(data)) parts.moneyFeed.add(() => lostChannelEntry(data));

@@ -90,7 +90,8 @@ export const alarmAdvice = {
   breach_found:
     'keep the tower running and connected to its chain backend, and start the cheated node: only it can take the rest; `runnel tower guests` shows the penalty',
   /** A fault in this node has frozen a channel until the next start. */
-  channel_frozen: 'restart the node, and report what the log says about the fault',
+  channel_frozen:
+    'restart the node, and report what the log says about the fault; if the fault returns, keep the node running and close the channel with `runnel close <channel> --force`',
   /** Forwards from one peer stay in a channel and take that peer's share of it. */
   channel_jammed:
     'you can wait: other peers still get through, and the HTLCs end by their expiry; `runnel forwards --status inFlight` shows them, and if they are honest, raise jamming.slots_percent or jamming.liquidity_percent',

@@ -1,6 +1,22 @@
+/**
+ * Invariants of a turn. The structure of this file and of the `Gate` keeps them, so none needs a check at run time.
+ *
+ * 1. All changes of a turn are written in one database transaction, or none is.
+ * 2. No message, broadcast or answer of a turn leaves before that transaction is durable.
+ * 3. After a discarded turn, every participant is back in its stored state.
+ * 4. A peer's messages are handled in the order of their arrival, also when their turn is repeated.
+ * 5. The dispatcher repeats an event at most once, so a fault cannot make it loop.
+ */
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Database } from '../storage/database.ts';
-import type { ChannelTurnEvent, PaymentsEvent, Turn, TurnEvent, TurnParticipant } from './turn.ts';
+import {
+  ActorFaultError,
+  type ChannelTurnEvent,
+  type PaymentsEvent,
+  type Turn,
+  type TurnEvent,
+  type TurnParticipant,
+} from './turn.ts';
 
 export interface DispatcherOptions {
   readonly database: Pick<Database, 'reading' | 'transaction'>;
@@ -59,8 +75,8 @@ const MAX_REQUESTS_PER_TURN = 16;
  * promised to a peer.
  *
  * If an actor throws or the write fails, the whole turn is discarded, and its actors come back from disk. A channel
- * whose actor threw is frozen. The other events of that turn, such as a peer's message or the end of its connection,
- * are handled once more, each in a turn of its own.
+ * whose actor threw or broke an invariant is frozen. The other events of that turn, such as a peer's message or the end
+ * of its connection, are handled once more, each in a turn of its own.
  */
 export class Dispatcher {
   readonly #options: DispatcherOptions;
@@ -97,7 +113,8 @@ export class Dispatcher {
    * `RunnelError` that `work` threw. In the second case the turn continues, so `work` must throw before it changes
    * anything.
    *
-   * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first.
+   * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first. They run once
+   * more if an `ActorFaultError` discards their turn, so they must change nothing that `reset` does not undo.
    *
    * Work that `isUrgent`, such as a block, goes first if the next turn is full without it. It passes the messages of
    * peers, as it would if the network were slower, but no event of `submit` and no other urgent work.
@@ -206,11 +223,13 @@ export class Dispatcher {
         for (const participant of participants) participant.persist();
       });
     } catch (error) {
-      for (const participant of participants) participant.reset();
-      for (const work of works) work.discarded?.(error);
+      const isRepeated = error instanceof ActorFaultError && works[0]?.isRetry !== true;
+      for (const participant of participants) participant.reset(isRepeated);
+      const runsAgain = ({ discarded, isRetry, mayWait }: Work): boolean =>
+        isRetry !== true && (discarded === undefined || (isRepeated && mayWait === true));
+      for (const work of works) if (!runsAgain(work)) work.discarded?.(error);
       // These events go before all later ones, since their order matters.
-      const lost = works.filter(({ discarded, isRetry }) => discarded === undefined && isRetry !== true);
-      this.#queue.unshift(...lost.map((work) => ({ ...work, isRetry: true })));
+      this.#queue.unshift(...works.filter(runsAgain).map((work) => ({ ...work, isRetry: true })));
       handlers.onDiscarded(error);
       return false;
     }

@@ -1,5 +1,9 @@
 import type { HtlcNotice } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+
+/** One actor is at fault and has been stopped, so the rest of its turn will succeed when it is repeated. */
+export class ActorFaultError extends RunnelError {}
 
 /** An event for an actor of this node. Every event goes through the dispatcher's queue. */
 export type TurnEvent =
@@ -43,6 +47,9 @@ export interface TurnParticipant<E> {
   persist(): void;
   /** Called when the turn is written, before anything leaves. It must not throw. */
   committed?(): void;
-  /** Called when the turn was discarded: drops the state in memory and loads it from disk. */
-  reset(): void;
+  /**
+   * Called when the turn was discarded: drops the state in memory and loads it from disk. If `isRepeated`, one actor was
+   * at fault, and all messages of the turn are handled again.
+   */
+  reset(isRepeated?: boolean): void;
 }

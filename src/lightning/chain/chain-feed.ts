@@ -48,7 +48,7 @@ export class ChainFeed {
   #tip: BlockRef | undefined;
   #savedTip: BlockRef | undefined;
   #rewound: BlockRef | undefined;
-  /** The last block that a frozen channel has seen. A frozen channel sees no blocks. */
+  /** The last block before a channel was frozen. Such a channel may have dropped events of later blocks. */
   #frozenAt: BlockRef | undefined;
   #savedFrozenAt: BlockRef | undefined;
 
@@ -92,8 +92,8 @@ export class ChainFeed {
    * Returns the block after which the node follows the chain. At a first start this is `tip`, which is kept, so that
    * the next start continues from it.
    *
-   * A channel that was frozen must still see the blocks that it missed, which may hold a revoked commitment. So all
-   * channels go back to its last block and see some blocks twice, which changes nothing. Must be called within a turn.
+   * A channel that was frozen may have dropped an event of a block, such as a revoked commitment. So all
+   * channels go back to its last sound block and see some blocks twice, which changes nothing. Must be called within a turn.
    */
   startAt(tip: BlockRef): BlockRef {
     if (this.#frozenAt !== undefined) this.rewindTo(this.#frozenAt);

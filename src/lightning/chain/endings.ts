@@ -1,3 +1,14 @@
+/**
+ * Invariants of on-chain resolution. Only the last one is checked at run time. The simulations check the outcome.
+ *
+ * 1. The node's position in the chain is written in the same transaction as all that the block has changed.
+ * 2. What may be claimed is derived anew from the stored channels after each block, so a restart loses no claim.
+ * 3. A sweep is stored before it is broadcast.
+ * 4. A preimage counts as soon as a block or the mempool shows it. A timeout counts only after `reasonableDepth`
+ *    confirmations, and a channel is closed only when all its outputs are irrevocably resolved.
+ * 5. A fault in one channel keeps no other channel from its claims.
+ * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
+ */
 import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
@@ -115,11 +126,10 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
   },
 };
 
-const frozen: (typeof alarming)[string] = {
-  code: 'channel_frozen',
-  message:
-    'a fault in this node has frozen the channel: it ignores blocks and messages until the node is restarted; report the fault',
-};
+const FROZEN =
+  'a fault in this node has frozen the channel until the next start: it takes no payments, but still claims its HTLCs on chain and punishes a breach';
+const HALTED =
+  'a fault in this node has frozen the channel, and it cannot be stored: it ignores blocks until the next start';
 
 /**
  * Gives the sweeper what ending channels may claim, and the commitments and fundings that wait for a block.
@@ -283,10 +293,15 @@ export class Endings {
     const state = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
     const ending = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
     const place = this.#troubleOf(channel) ?? ending;
-    const isFrozen = this.#options.channels.isFrozen(index);
-    const due = isFrozen ? frozen : typeof place === 'string' && !isEnded ? alarming[place] : undefined;
+    const due = typeof place === 'string' && !isEnded ? alarming[place] : undefined;
     const key = `channel-${index}`;
-    for (const { code } of [frozen, ...Object.values(alarming)]) if (code !== due?.code) alarms.clear(code, key);
+    const fault = isEnded ? undefined : this.#options.channels.faultOf(index);
+    if (fault === undefined) alarms.clear('channel_frozen', key);
+    else {
+      const message = `channel ${nameOf(channel)}: ${fault.isHalted ? HALTED : FROZEN}; the fault: ${fault.reason}`;
+      alarms.raise('channel_frozen', key, { message, channelIndex: index });
+    }
+    for (const { code } of Object.values(alarming)) if (code !== due?.code) alarms.clear(code, key);
     if (due !== undefined)
       alarms.raise(due.code, key, {
         message: `channel ${nameOf(channel)}: ${due.message}`,

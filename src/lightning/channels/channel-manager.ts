@@ -1,7 +1,18 @@
+/**
+ * Invariants of running and stored channels.
+ *
+ * 1. [checked in each turn] No step that breaks an invariant of the chart or of a forward is written: see `checkedSend`.
+ * 2. A channel's row, its HTLCs and its journal are written together, and a replay of the journal gives that row.
+ * 3. [checked at each start] No channel is missing, damaged, or older than the last commit: see `checkChannels`.
+ * 4. An index whose keys have signed anything is never given to another channel.
+ * 5. A frozen channel takes no update and revokes nothing. It still enforces its last stored state on chain.
+ * 6. Our commitment of a channel with unverified state is broadcast only as `machines/doubt` allows.
+ */
 import { equals } from 'uint8arrays';
 import { newChannelData, type ChannelStateValue, type NewChannel } from '../../../machines/channel/channel.ts';
 import { recoveredChannelData, type StaticChannel } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isForgotten } from '../../../machines/channel/failures.ts';
 import type { Lifecycle } from '../../../machines/channel/lifecycle.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
@@ -14,10 +25,11 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import { StorageError } from '../../common/storage/database.ts';
-import { ChannelFaultError } from './channel-fault.ts';
+import { ChannelFaultError, reasonOf } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelWorld } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
+import { checkedSend, eventWhileFrozen } from './checked-send.ts';
 import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
 import { LiveChannel } from './live-channel.ts';
 
@@ -25,6 +37,7 @@ import { LiveChannel } from './live-channel.ts';
 interface Touched {
   readonly value: ChannelStateValue;
   readonly lifecycle: Lifecycle;
+  readonly isFromDisk: boolean;
   htlcs: readonly HtlcChange[];
 }
 
@@ -36,6 +49,8 @@ export interface ChannelManagerOptions {
   /** New channels with these peers have this delay in place of the policy's. */
   readonly toSelfDelays?: ReadonlyMap<NodeId, number> | undefined;
   readonly journalLimits?: JournalLimits;
+  /** Called when a frozen channel drops an event or an effect, since its fault has struck again. */
+  readonly onDropped?: (channelIndex: number, what: string, error: unknown) => void;
 }
 
 /** Holds every channel that has not ended. It finds channels by their ids and takes them through turns. */
@@ -45,7 +60,10 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   #startedWith: ChannelOutbox | undefined;
   readonly #channels = new Map<number, LiveChannel>();
   readonly #touched = new Map<LiveChannel, Touched>();
-  readonly #frozen = new Set<number>();
+  /** These channels have had a fault, which is named here. Until the next start they act only on chain. */
+  readonly #frozen = new Map<number, string>();
+  /** These frozen channels have discarded another turn, since they cannot be written. They take no event at all. */
+  readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
 
   constructor(options: ChannelManagerOptions) {
@@ -102,6 +120,12 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
 
   isFrozen(channelIndex: number): boolean {
     return this.#frozen.has(channelIndex);
+  }
+
+  /** Returns the fault of a frozen channel, and whether the channel still acts on chain. */
+  faultOf(channelIndex: number): { readonly reason: string; readonly isHalted: boolean } | undefined {
+    const reason = this.#frozen.get(channelIndex);
+    return reason === undefined ? undefined : { reason, isHalted: this.#halted.has(channelIndex) };
   }
 
   /** Returns the first index that no channel has used. */
@@ -162,22 +186,10 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
 
   handle({ channelIndex, event, bytes }: ChannelTurnEvent, turn: Turn): void {
     const channel = this.#channels.get(channelIndex);
-    if (channel === undefined || this.#frozen.has(channelIndex)) return;
-    if (channel.isFromDisk !== (event.type === 'restored')) {
-      // A channel from disk gets `restored` exactly once, before any event that already waited in the queue.
-      if (event.type === 'restored') return;
-      this.handle({ to: 'channel', channelIndex, event: { type: 'restored' } }, turn);
-      if (this.#frozen.has(channelIndex)) return;
-    }
-    const isFirst = this.#touch(channel);
-    try {
-      if (event.type === 'message' && event.message.type === 'revoke_and_ack') this.#outbox.world.revoking(channel);
-      const { isInert, effects } = channel.send(event, bytes, this.#options.clock.now());
-      if (isInert && isFirst) this.#touched.delete(channel);
-      for (const { effect, bytes: message } of effects) this.#outbox.put(channel, effect, message, turn);
-    } catch (error) {
-      throw this.#freeze(channelIndex, error);
-    }
+    if (channel === undefined || this.#halted.has(channelIndex)) return;
+    // A channel from disk gets `restored` exactly once, before any event that already waited in the queue.
+    if (channel.isFromDisk) this.#step(channel, { type: 'restored' }, undefined, turn);
+    if (event.type !== 'restored') this.#step(channel, event, bytes, turn);
   }
 
   endTurn(turn: Turn): void {
@@ -205,6 +217,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
 
   committed(): void {
     this.#indexes.committed();
+    this.#outbox.clear();
     const touched = [...this.#touched];
     this.#touched.clear();
     for (const [channel, before] of touched) {
@@ -227,35 +240,89 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return reloaded;
   }
 
-  reset(): void {
+  reset(isRepeated = false): void {
+    const { store } = this.#options;
     const outbox = this.#outbox;
     const { world } = outbox;
-    const touched = [...this.#touched.keys()];
+    const touched = [...this.#touched];
     this.#touched.clear();
-    outbox.clear();
-    for (const { index, nodeId } of touched) {
-      if (this.#options.store.load(index) === undefined) {
+    for (const [channel, before] of touched) {
+      const { index, nodeId } = channel;
+      const stored = store.load(index);
+      const staysConnected = isRepeated && !before.isFromDisk && !outbox.wasDisconnectedInTurn(nodeId);
+      if (stored === undefined) {
         // This was an attempt to open a channel. Nothing of it is on disk, and its funding never left.
         this.#channels.delete(index);
         this.#frozen.delete(index);
         world.releaseFunding(index);
+      } else if (staysConnected && !this.#frozen.has(index)) {
+        // The fault was another channel's. No message of this one is lost, so its peer notices nothing.
+        channel.rollBack({ ...stored, value: before.value }, mustHaveJournal(store, index));
+        continue;
       } else {
         this.#channels.set(index, this.#load(index));
         this.#reloaded.add(index);
       }
       world.disconnect(nodeId, 'the turn could not be completed: the channel goes on from what is on disk');
     }
+    outbox.clear();
   }
 
-  #freeze(channelIndex: number, error: unknown): ChannelFaultError {
-    this.#frozen.add(channelIndex);
-    return error instanceof ChannelFaultError ? error : new ChannelFaultError(channelIndex, error);
+  #step(channel: LiveChannel, event: ExternalChannelEvent, bytes: Uint8Array | undefined, turn: Turn): void {
+    const { world } = this.#outbox;
+    try {
+      if (this.#frozen.has(channel.index)) return this.#stepFrozen(channel, event, turn);
+      const isFirst = this.#touch(channel);
+      if (event.type === 'message' && event.message.type === 'revoke_and_ack') world.revoking(channel);
+      const { isInert, effects } = checkedSend(channel, event, bytes, this.#options.clock.now(), world);
+      if (isInert && isFirst) this.#touched.delete(channel);
+      for (const { effect, bytes: message } of effects) this.#outbox.put(channel, effect, message, turn);
+    } catch (error) {
+      throw this.#freeze(channel, error);
+    }
+  }
+
+  /**
+   * The fault may strike again with any event. So each one is tried on a copy first, and only an event or an effect that
+   * fails is dropped. That discards no further turn, and the channel still sees the next block.
+   */
+  #stepFrozen(channel: LiveChannel, given: ExternalChannelEvent, turn: Turn): void {
+    const { clock, onDropped } = this.#options;
+    const { world } = this.#outbox;
+    const succeeds = (what: string, work: () => unknown): boolean => {
+      try {
+        work();
+        return true;
+      } catch (error) {
+        onDropped?.(channel.index, what, error);
+        return false;
+      }
+    };
+    const event = eventWhileFrozen(channel, given);
+    if (event === undefined) return;
+    if (!succeeds(event.type, () => checkedSend(channel.copy(), event, undefined, clock.now(), world))) return;
+    const isFirst = this.#touch(channel);
+    const { isInert, effects } = checkedSend(channel, event, undefined, clock.now(), world);
+    if (isInert && isFirst) this.#touched.delete(channel);
+    for (const { effect, bytes } of effects)
+      succeeds(effect.type, () => this.#outbox.put(channel, effect, bytes, turn));
+  }
+
+  #freeze({ index }: LiveChannel, error: unknown): ChannelFaultError {
+    if (this.#frozen.has(index)) this.#halted.add(index);
+    this.#frozen.set(index, reasonOf(error));
+    return new ChannelFaultError(index, error);
   }
 
   /** Returns whether this is the channel's first event in this turn. */
   #touch(channel: LiveChannel): boolean {
     if (this.#touched.has(channel)) return false;
-    this.#touched.set(channel, { value: channel.value, lifecycle: channel.lifecycle, htlcs: [] });
+    this.#touched.set(channel, {
+      value: channel.value,
+      lifecycle: channel.lifecycle,
+      isFromDisk: channel.isFromDisk,
+      htlcs: [],
+    });
     return true;
   }
 
@@ -275,7 +342,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     } catch (error) {
       // A failure of the store is not the channel's fault. Any other error is, and would come again with each turn.
       if (error instanceof StorageError && error.endsTransaction) throw error;
-      throw this.#freeze(channel.index, error);
+      throw this.#freeze(channel, error);
     }
   }
 }

@@ -4,6 +4,7 @@ import type { AnnouncementSignatures } from '../../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../../machines/channel/effects.ts';
 import { isUndecided } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
@@ -33,6 +34,8 @@ export interface ChannelWorld {
   revoking(channel: LiveChannel): void;
   /** This is asked at the end of a turn, for a channel that is ready to sign. See `SigningDelay`. */
   delaysSignature?(channel: LiveChannel): boolean;
+  /** This is asked within the turn, before a received HTLC is failed. See `forwardViolation`. */
+  failureViolation?(htlc: HtlcLocation): string | undefined;
   /** This is called within the turn too, when the node gives a channel up. */
   abandoning(channel: LiveChannel): void;
   /**
@@ -63,6 +66,8 @@ export class ChannelOutbox {
   #sends = new Map<NodeId, Uint8Array[]>();
   /** The link to each of these peers has ended, and their channels have not heard of it yet. */
   readonly #linkEnds = new Map<NodeId, symbol>();
+  /** The channels of these peers have heard in the present turn that their connection has ended. */
+  readonly #disconnected = new Set<NodeId>();
 
   constructor(world: ChannelWorld) {
     this.world = world;
@@ -159,8 +164,13 @@ export class ChannelOutbox {
     const end = Symbol();
     this.#linkEnds.set(nodeId, end);
     return () => {
+      this.#disconnected.add(nodeId);
       if (this.#linkEnds.get(nodeId) === end) this.#linkEnds.delete(nodeId);
     };
+  }
+
+  wasDisconnectedInTurn(nodeId: NodeId): boolean {
+    return this.#disconnected.has(nodeId);
   }
 
   /** Has the queued messages leave after the commit. */
@@ -171,9 +181,10 @@ export class ChannelOutbox {
     for (const [nodeId, messages] of sends) turn.afterCommit(() => world.send(nodeId, messages));
   }
 
-  /** Drops the messages of a turn that was discarded. */
+  /** Forgets a turn that is over. The messages of a discarded one are dropped. */
   clear(): void {
-    this.#sends = new Map();
+    this.#sends.clear();
+    this.#disconnected.clear();
   }
 
   #queue(nodeId: NodeId, message: Uint8Array): void {

@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import {
+  channelAt,
   createChannel,
   quiescenceOf,
   restoreChannel,
@@ -14,8 +15,14 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import { remoteCommitmentTxids } from '../../../machines/channel/ending/spending.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
-import { hasEnded, isFunded, lifecycleOf, type Lifecycle } from '../../../machines/channel/lifecycle.ts';
-import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import {
+  awaitsCommitment,
+  closingStateOf,
+  hasEnded,
+  isFunded,
+  lifecycleOf,
+  type Lifecycle,
+} from '../../../machines/channel/lifecycle.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
 import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
@@ -29,7 +36,6 @@ import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid, NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { PaidTransaction } from '../../bitcoin/wallet/types.ts';
-import { ChannelFaultError } from './channel-fault.ts';
 import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from './channel-wire.ts';
 import { pointsOf, repeatedSignature } from './checkpoint.ts';
 import { eventWith, journalWire, snapshotWith } from './journal-digests.ts';
@@ -77,7 +83,7 @@ export class LiveChannel {
   /** The channel has been online since this process has loaded it. */
   hasBeenOnline = false;
   readonly #policy: ChannelPolicy;
-  readonly #actor: ChannelActor;
+  #actor: ChannelActor;
   #fault: unknown;
   #effects: ChannelEffect[] = [];
   #points: Record<string, Uint8Array> = {};
@@ -98,12 +104,7 @@ export class LiveChannel {
     this.#policy = policy;
     this.#isFromDisk = head !== undefined;
     this.#head = head ?? { length: 0, hash: GENESIS, checkpoint: undefined };
-    this.#actor = start({
-      policy,
-      localPoint: (number) => this.#point(number),
-      emit: (effect) => void this.#effects.push(effect),
-    });
-    this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
+    this.#actor = this.#start(start);
   }
 
   static create(data: ChannelData, keys: ChannelKeys, policy: ChannelPolicy, time: number): LiveChannel {
@@ -114,6 +115,21 @@ export class LiveChannel {
 
   static restore(snapshot: ChannelSnapshot, keys: ChannelKeys, policy: ChannelPolicy, head: JournalHead): LiveChannel {
     return new LiveChannel(snapshot.data, keys, policy, head, (environment) => restoreChannel(snapshot, environment));
+  }
+
+  /** Returns a channel in the same state, on which an event can be tried. It must never be written. */
+  copy(): LiveChannel {
+    const snapshot = snapshotOf(this.#actor);
+    return new LiveChannel(this.data, this.keys, this.#policy, this.#head, (environment) =>
+      channelAt(snapshot, environment),
+    );
+  }
+
+  /** Goes back to the state before a discarded turn. Unlike `restore`, this keeps the connection. */
+  rollBack(snapshot: ChannelSnapshot, head: JournalHead): void {
+    this.#actor = this.#start((environment) => channelAt(snapshot, environment));
+    this.#head = head;
+    this.#entries = [];
   }
 
   /** The channel came back from disk, and its next event must be `restored`. */
@@ -195,23 +211,8 @@ export class LiveChannel {
     return claimsOf(this.#actor.getSnapshot().context, upstreamExpiryOf);
   }
 
-  /**
-   * Our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may not come
-   * back before the deadlines of its HTLCs. A revoked one without a fee does not come back by itself at all.
-   *
-   * This is false until a block holds the funding. That may not exist, so a commitment that spends it is worth no fee.
-   */
   get awaitsCommitment(): boolean {
-    const { lifecycle } = this.value;
-    const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
-    const mayBeOurs =
-      lifecycle === 'failed' ||
-      ending === 'local' ||
-      (typeof ending === 'object' && 'remote' in ending) ||
-      (ending === 'revoked' && !formatRulesOf(this.data).hasFeerate);
-    const { fundingSpend, foundSplices, localSignatures } = this.data;
-    const isUnspent = fundingSpend === undefined && foundSplices === undefined;
-    return mayBeOurs && this.isConfirmed && isUnspent && localSignatures !== undefined;
+    return awaitsCommitment(this);
   }
 
   /** Returns the txids of the peer's commitments that compete with ours while it waits for a block. */
@@ -246,11 +247,8 @@ export class LiveChannel {
    * first: until then, a peer may have named any output as the funding.
    */
   get waitingClose(): PaidTransaction | undefined {
-    const {
-      data,
-      value: { lifecycle },
-    } = this;
-    const ending = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
+    const { data } = this;
+    const ending = closingStateOf(this.value);
     const isMutual = ending === 'mutual' || (typeof ending === 'object' && 'simple' in ending);
     if (!isMutual || !this.isConfirmed || data.fundingSpend !== undefined) return undefined;
     const transaction = signedMutualClose(data, this.keys);
@@ -278,14 +276,14 @@ export class LiveChannel {
     return violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
   }
 
-  /** Gives the event to the chart and adds an entry to the journal. Throws `ChannelFaultError` if the machine threw. */
+  /** Gives the event to the chart and adds an entry to the journal. Throws what the machine threw. */
   send(event: ExternalChannelEvent, wire: Uint8Array | undefined, time: number): Outcome {
     const before = this.#actor.getSnapshot();
     this.#effects = [];
     this.#points = {};
     this.#isFromDisk = false;
     this.#actor.send(event);
-    if (this.#fault !== undefined) throw new ChannelFaultError(this.index, this.#fault);
+    if (this.#fault !== undefined) throw this.#fault;
     const effects = this.#effects.map((effect) => {
       const message = wireMessage(effect, this.data, this.keys);
       return { effect, bytes: message && encodeMessage(message) };
@@ -330,11 +328,8 @@ export class LiveChannel {
 
   /** Returns a checkpoint that follows the turn's entries. The entries before it may then be dropped. */
   takeCheckpoint(stateHash: Uint8Array, time: number): NewEntry {
-    const {
-      data,
-      htlcs,
-      keys: { channel },
-    } = this;
+    const { data, htlcs } = this;
+    const { channel } = this.keys;
     const latest = data.localCommitmentNumber;
     const signature = repeatedSignature(data, htlcs);
     const message = signature && wireMessage(signature, data, this.keys);
@@ -353,6 +348,16 @@ export class LiveChannel {
   /** The channel is over, and the manager drops it from memory. */
   get isEnded(): boolean {
     return hasEnded(this.lifecycle);
+  }
+
+  #start(start: (environment: ChannelEnvironment) => ChannelActor): ChannelActor {
+    const actor = start({
+      policy: this.#policy,
+      localPoint: (number) => this.#point(number),
+      emit: (effect) => void this.#effects.push(effect),
+    });
+    actor.subscribe({ error: (error) => void (this.#fault = error) });
+    return actor;
   }
 
   /** Asks the signer for a point, and notes the answer for the journal: a replay has no signer to ask. */

@@ -1,3 +1,4 @@
+import type { CircuitData, HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { TurnEvent } from '../../common/runtime/turn.ts';
 import type { HeldForwards } from './held-forwards.ts';
@@ -17,13 +18,15 @@ export interface PaymentsListener {
 export interface PaymentsDesk {
   /** Runs `work` in a turn. Resolves and rejects as `Dispatcher.inTurn` does. */
   command<T>(work: () => T): Promise<T>;
-  /** Runs `work` like a command. In a burst of these, all else goes first. */
+  /** Runs `work` like a command. In a burst of these, all else goes first. It may run twice: see `mayWait`. */
   begin<T>(work: () => T): Promise<T>;
   listen(listener: PaymentsListener): void;
   // The members below work only within a turn.
   afterCommit(action: () => void): void;
   dispatch(event: TurnEvent): void;
   readonly held: HeldForwards;
+  /** Returns the unfinished forward of a received HTLC, if it has one. */
+  forwardOf(incoming: HtlcLocation): CircuitData | undefined;
   plan(request: PayRequest): PaymentPlan;
   readonly invoices: Pick<Invoices, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
   readonly payments: Pick<Payments, 'pay' | 'stateOf' | 'budgets'>;

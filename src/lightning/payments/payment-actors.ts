@@ -9,6 +9,7 @@ import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
 import type { ForwardQueueOptions } from './forward-queue.ts';
 import { HtlcKeeper } from './htlc-keeper.ts';
+import { htlcKey } from './htlc-key.ts';
 import type { Purchases } from './http-records/purchases.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
 import { Invoices, type InvoicesOptions } from './invoices.ts';
@@ -202,6 +203,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       afterCommit: (action) => this.#presentTurn.afterCommit(action),
       dispatch: (event) => this.#presentTurn.dispatch(event),
       held: this.#circuits.held,
+      forwardOf: (incoming) => this.#circuits.live.get(htlcKey(incoming))?.actor.data,
       plan,
       invoices: this.invoices,
       payments: this.payments,

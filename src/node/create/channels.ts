@@ -16,6 +16,8 @@ export function createChannels(options: NodeOptions): ChannelParts {
     clock,
     policy,
     toSelfDelays,
+    onDropped: (channelIndex, what, err) =>
+      options.logger.error({ channelIndex, err }, `a frozen channel has dropped ${what}`),
     ...(journalLimits && { journalLimits }),
   });
   return {

@@ -120,7 +120,8 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   },
   channel_frozen: {
     topic: 'Channels',
-    meaning: 'A fault in this node has stopped a channel until the next start.',
+    meaning:
+      'A fault in this node has stopped a channel until the next start. The channel takes no payments, but still claims its HTLCs on chain and punishes a breach.',
   },
   sale_refused: {
     topic: 'Channels',

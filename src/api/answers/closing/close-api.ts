@@ -33,7 +33,8 @@ type CloseOptions = Omit<Parameters<NodeApi['close']>[0], 'channel'>;
 
 /** Closes a channel together with its peer, or by force with our commitment. */
 export function closeChannel(node: ApiNode, channel: LiveChannel, options: CloseOptions): Promise<Output<'close'>> {
-  if (node.channels.isFrozen(channel.index)) {
+  const fault = node.channels.faultOf(channel.index);
+  if (fault !== undefined && (fault.isHalted || options.force !== true)) {
     throw new ApiError('unavailable', 'channel_frozen', 'the channel is frozen after a fault in this node', {
       hint: 'restart the node, and report it',
     });

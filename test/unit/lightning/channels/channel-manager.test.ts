@@ -275,13 +275,17 @@ describe('a channel at fault', () => {
     }
     bench.turn();
     expect(bench.discarded).toMatchObject([{ code: 'channel_fault', channelIndex: index }]);
-    // Both links end, since what was said in that turn was not taken.
-    expect(bench.left.slice(left)).toEqual([`disconnect ${idOf('carol')}`, `disconnect ${idOf('alice')}`]);
-    expect([bench.channels.isFrozen(index), bench.channelOf('carol').isUsable]).toEqual([true, false]);
-    // All that the others do about it is to note that they came back.
-    expect(bench.count('htlcs')).toBe(0);
-    carol.reconnect();
-    carol.settle();
+    // Only the connection of the frozen channel ends. The other channel takes its peer's messages again, and answers once.
+    const after = bench.left
+      .slice(left)
+      .map((each) => (typeof each === 'string' ? each : `${each.to} ${each.message.type}`));
+    expect(after).toEqual([
+      `disconnect ${idOf('alice')}`,
+      `${idOf('carol')} revoke_and_ack`,
+      `${idOf('carol')} commitment_signed`,
+    ]);
+    expect([bench.channels.isFrozen(index), bench.channelOf('carol').isUsable]).toEqual([true, true]);
+    carol.settle(left);
     expect(bench.count('htlcs')).toBe(1);
     expect(bench.discarded).toHaveLength(1);
 
@@ -289,8 +293,10 @@ describe('a channel at fault', () => {
     const journal = frozen();
     alice.reconnect();
     bench.receive('alice', error(alice));
-    bench.block();
     expect(frozen()).toEqual(journal);
+    // It ignores its peer, and still follows the chain.
+    bench.block();
+    expect(frozen().slice(journal.length)).toMatchObject([{ entry: { event: { type: 'fundingDepth' } } }]);
     expect(bench.channelOf('alice').lifecycle).toBe('normal');
     expect(before).not.toBe(onDisk(bench));
 

@@ -1,6 +1,7 @@
 /** Compares what the two ends of a channel say about it. */
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { unownedMsat } from '../../../../../machines/channel/invariants.ts';
 import type { Side } from '../../../../../machines/htlc/htlc-states.ts';
 import type { OutputHtlc } from '../../../../../machines/onchain/output.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
@@ -72,10 +73,7 @@ function commitmentFaults({ opener: { snapshot: a }, accepter: { snapshot: b } }
       a.data.toLocalMsat === b.data.toRemoteMsat && a.data.toRemoteMsat === b.data.toLocalMsat,
       `the ends see different balances: ${a.data.toLocalMsat}/${a.data.toRemoteMsat} and ${b.data.toRemoteMsat}/${b.data.toLocalMsat}`,
     ),
-    ...expect(
-      a.data.toLocalMsat + a.data.toRemoteMsat === a.data.fundingSatoshis * 1_000n,
-      'the balances are not the capacity',
-    ),
+    ...expect(unownedMsat(a.data) === 0n, 'the balances are not the capacity'),
     ...expect(a.data.toLocalMsat >= 0n && a.data.toRemoteMsat >= 0n, 'a balance is negative'),
     ...expect(
       a.data.localCommitmentNumber === b.data.remoteCommitmentNumber &&
