@@ -1,3 +1,16 @@
+/**
+ * Invariants of a channel. A running node checks those marked [checked] after each event: see `invariants.ts`.
+ *
+ * 1. [checked] Value is conserved: the two balances add up to the capacity. On one funding output, our balance changes
+ *    only by the fulfilled HTLCs whose removal has become irrevocable.
+ * 2. [checked] Both commitment numbers and the number of the peer's revocations only rise.
+ * 3. [checked] Our commitment is revoked only when the peer's signatures for the next one replace it, and never after a
+ *    force close. So `localCommitmentNumber` is our lowest unrevoked commitment.
+ * 4. [checked] An HTLC that we offered is reported as failed or withdrawn only when it has left the channel.
+ * 5. A received HTLC is reported only when it is irrevocably committed.
+ * 6. The peer has at most two unrevoked commitment numbers, since we sign no further one before its `revoke_and_ack`.
+ * 7. A channel that knows of its data loss broadcasts no commitment.
+ */
 import { and, not, or, stateIn } from 'xstate';
 import { announcement } from './announcement/chart.ts';
 import { online } from './chart-parts.ts';

@@ -1,3 +1,15 @@
+/**
+ * Invariants of forwards, payments and invoices. A running node checks the first in each turn: see `invariants.ts`.
+ *
+ * 1. [checked] An incoming HTLC fails only after its outgoing one is gone without a preimage: irrevocably failed,
+ *    withdrawn unsigned, or resolved deep enough on chain. The one exception is an outgoing channel that is closing,
+ *    within `GIVE_UP_BLOCKS` of the incoming expiry.
+ * 2. An outgoing HTLC is offered only for an irrevocably committed incoming one that covers its amount, the fee and
+ *    the `cltv_expiry_delta`.
+ * 3. A preimage reaches the incoming channel in the turn that learns it, and both are written together.
+ * 4. A payment counts as failed only when none of its HTLCs is in flight, and as succeeded only with the preimage.
+ * 5. An invoice's parts are fulfilled only when they add up to its amount, and then all of them are.
+ */
 import { not, setup, type StateValueFrom } from 'xstate';
 import { failureFromMalformed } from '../../protocols/onion/failures.ts';
 import { stepsOf, type ActorContext } from '../payment/stepping.ts';

@@ -1,3 +1,12 @@
+/**
+ * Invariants of reading what others send. The decoders check the first four on all input.
+ *
+ * 1. No read passes the end of its message or TLV record. Malformed bytes throw `WireError`.
+ * 2. A TLV stream of a message has rising types and minimal encodings, and no unknown even type (BOLT 1).
+ * 3. An onion's payload is read only after its HMAC has matched (BOLT 4).
+ * 4. A BOLT 11 invoice is decoded only with a signature of the payee that the result names.
+ * 5. Decoding does no I/O, and the bytes in a decoded message are copies that do not change with the input buffer.
+ */
 import { blipMessages } from './blips.ts';
 import { bolt1Messages } from './bolt1.ts';
 import { bolt2Messages } from './bolt2.ts';

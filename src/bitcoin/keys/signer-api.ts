@@ -1,3 +1,14 @@
+/**
+ * Invariants of the keys and the wallet. Those marked [checked] are checked with each call.
+ *
+ * 1. [checked] The signer signs neither a revoked commitment of ours nor an HTLC transaction on one.
+ * 2. [checked] It reveals the secret of our commitment only if a later one has replaced that commitment.
+ * 3. No secret leaves the signer except those that `NodeSigner.libp2pPrivateKey` lists, and per-commitment secrets.
+ * 4. Every key derives from the seed, and the ECDSA signatures of a channel are deterministic. So a restart repeats the
+ *    same messages.
+ * 5. The wallet reserves the UTXOs of a funding transaction or a withdrawal when it signs it, and records the transaction
+ *    before the broadcast. No other payment selects these UTXOs meanwhile.
+ */
 import type { Basepoints } from '../../../machines/commitment/keys.ts';
 
 /**

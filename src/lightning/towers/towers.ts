@@ -1,3 +1,14 @@
+/**
+ * Invariants of watchtowers and stream channels. Those marked [checked] are checked at run time.
+ *
+ * 1. No channel update waits for a tower.
+ * 2. What another person's tower needs of a revoked commitment is stored in the turn that revokes it. If that fails, the
+ *    channel is noted as not covered.
+ * 3. Only a tower of the owner gets revocation keys. Any other gets encrypted justice data.
+ * 4. [checked] A channel of which the owner's tower knows a later state stops broadcasting its commitment.
+ * 5. [checked] The payee of a stream channel takes only a higher total, and only with the payer's signature.
+ * 6. A stream channel's total is stored before the node sends or acknowledges it.
+ */
 import { equals } from 'uint8arrays';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { toHostPort } from '../../../protocols/gossip/node-address.ts';
