@@ -65,7 +65,11 @@ describe('an HTLC of 15,000,000 sat', () => {
     LONG,
     async (utxosSat) => {
       const names = utxosSat.length === 1 ? ['decoy'] : ['decoy', 'second decoy'];
-      const mesh = await meshOf('decoy', ['payer', 'node', ...names], { zeroFee: true, coinSat: 17_000_000n });
+      const mesh = await meshOf('decoy', ['payer', 'node', ...names], {
+        zeroFee: true,
+        policyOf: () => ({ toSelfDelay: 144 }),
+        coinSat: 17_000_000n,
+      });
       const [payer, node, decoys] = [mesh.named('payer'), mesh.named('node'), names.map((name) => mesh.named(name))];
       for (const peer of [...decoys, payer]) await openBetween(mesh, peer, node, 16_000_000n, 0n);
       await withCoins(mesh, node, utxosSat);
@@ -83,9 +87,10 @@ describe('an HTLC of 15,000,000 sat', () => {
       };
       for (const [place, decoy] of decoys.entries())
         await attack(decoy, 120_000_000n - BigInt(place), place === decoys.length - 1 ? 80 : 0);
-      await mesh.mine(2);
+      await mesh.mine(1);
       const big = await attack(payer, 15_000_000_000n, 113);
-      expect(node.node.risk.report().partsSat.htlcs).toBeGreaterThanOrEqual(15_000_000n);
+      expect(node.node.risk.report().partsSat.htlcs).toBe(15_000_000n);
+      expect(decoys.map((decoy) => channelOf(node, decoy).lifecycle)).not.toContain('failed');
       expect(await raceToExpiry({ mesh, node, peer: payer }, big)).toBe(true);
     },
   );
