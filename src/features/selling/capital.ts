@@ -55,10 +55,13 @@ export class Capital {
     );
   }
 
-  /** Returns why this capacity cannot be sold now. `riskSat` is given if the channel is opened before it is paid. */
-  shortage(capacitySat: Sat, riskSat?: Sat): Shortage | undefined {
+  /**
+   * Returns why this capacity cannot be sold now. `riskSat` is given if the channel is opened before it is paid, and
+   * `reserveSat` is what its first payment adds to the fee reserve.
+   */
+  shortage(capacitySat: Sat, riskSat?: Sat, reserveSat: Sat = 0n): Shortage | undefined {
     if (capacitySat > this.#onOfferSat()) return 'capital';
-    if (capacitySat > this.#spendableSat()) return 'coins';
+    if (capacitySat + maxOf(reserveSat - RESERVE_PER_CHANNEL_SAT, 0n) > this.#spendableSat()) return 'coins';
     if (riskSat === undefined) return undefined;
     if (!this.mayRisk(riskSat)) return 'budget';
     return capacitySat > this.#unpaidRoomSat() ? 'unpaid' : undefined;

@@ -86,7 +86,8 @@ function open(selling: Selling, openings: SaleOpenings, payment: JitPayment): vo
   const nowMs = options.clock.now();
   const costSat = chainCostSat(feerates.fundingFeeratePerKw);
   const riskSat = costSat + forceCloseExtraSat(feerates.fundingFeeratePerKw, parts.length, options.channelPolicy);
-  const shortage = capital.shortage(capacitySat, riskSat);
+  const reserveSat = selling.reserve.newChannelSat(parts.map(({ incoming }) => incoming));
+  const shortage = capital.shortage(capacitySat, riskSat, reserveSat);
   if (shortage !== undefined) {
     const pending = sales.inState('opening', 'unpaid', 'forwarding');
     if (pending.some(({ createdAtMs }) => nowMs < createdAtMs + PAYS_WITHIN_MS)) return;

@@ -1,6 +1,6 @@
 import { formatOf, formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { FORMATS } from '../../../machines/commitment/formats.ts';
-import type { OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import type { HtlcLocation, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
 import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
@@ -26,6 +26,7 @@ import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { unconfirmedPart } from '../channels/opening/awaited-change.ts';
 import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+import { htlcKey } from '../payments/htlc-key.ts';
 import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
 
 /** By default a node accepts HTLCs of this sum that its wallet could not enforce against a dishonest peer. */
@@ -177,6 +178,19 @@ export class FeeReserve {
     return this.#withPayment(amountMsat)
       .map(({ neededSat }) => neededSat)
       .reduce(minOf);
+  }
+
+  /** Returns how much more the wallet must keep, so that the node forwards these accepted HTLCs over a new channel. */
+  newChannelSat(incoming: readonly HtlcLocation[]): Sat {
+    const keys = new Set(incoming.map(htlcKey));
+    const accepted = this.#options.accepted();
+    const isOwn = (htlc: AcceptedHtlc): boolean => keys.has(htlcKey(htlc.incoming));
+    const own = this.#atStake(accepted.filter(isOwn)).map((htlc) => ({
+      ...htlc,
+      channels: [...htlc.channels, UNKNOWN_CHANNEL],
+    }));
+    const { neededSat } = this.#enforcement([...this.#atStake(accepted.filter((htlc) => !isOwn(htlc))), ...own]);
+    return maxOf(neededSat - this.neededSat(), 0n);
   }
 
   /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */

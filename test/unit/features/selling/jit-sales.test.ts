@@ -119,6 +119,18 @@ describe('a just-in-time sale', () => {
   });
 
   it.each([
+    [1_300_000n, 'failed', 0],
+    [1_450_000n, 'succeeded', 1],
+  ])(
+    'with %d sat funds a channel only if the rest can enforce a large payment in both channels',
+    async (sat, status, count) => {
+      const market = await Market.open({ coinsSat: [sat] });
+      expect(await market.pay(await (await market.client()).jitInvoice(500_000_000n))).toEqual([status]);
+      expect(market.fundings).toHaveLength(count);
+    },
+  );
+
+  it.each([
     ['is incomplete', [AMOUNT, AMOUNT + 1n, 0], 'temporary_channel_failure'],
     ['does not cover the fee', [FEE, null, 0], 'unknown_next_peer'],
     ['leaves too few blocks', [AMOUNT, AMOUNT, 1], 'temporary_channel_failure'],
