@@ -4,7 +4,7 @@ import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 
 /** HTLCs that are too small for an output may add up to this in one commitment. */
 export const DUST_EXPOSURE_SAT = 50_000n;
-/** A node whose coins cannot enforce them still receives payments up to this sum. A pending splice has it too. */
+/** A node whose wallet cannot enforce them still takes HTLCs up to this sum. A pending splice has it too. */
 export const UNENFORCED_SAT = 250_000n;
 /** A buyer trusts all providers together with this much. */
 export const TRUSTED_SAT = 250_000n;
@@ -47,6 +47,12 @@ export const LEAST_OUTPUT_SAT = 330n;
 /** Returns what a commitment may leave to the miner, by the highest estimate in its channel's life. */
 export const feeExposureSat = (estimatePerKw: number): Sat =>
   feeOf(1_124 + 966 * 172, Math.max(2_500, 2 * estimatePerKw)) + DUST_EXPOSURE_SAT;
+
+/** A CPFP transaction may pay the estimate for a peer's padding and pin beyond its budget, up to this or the HTLCs. */
+export function paddingSat(numHtlcs: number, isZeroFee: boolean, htlcsSat: Sat, estimatePerKw: number): Sat {
+  if (numHtlcs === 0) return 0n;
+  return minOf(feeOf((numHtlcs - 1) * 172 + (isZeroFee ? 4_000 : 0), estimatePerKw), maxOf(htlcsSat, 250_000n));
+}
 
 /** Returns the feerate above which a node refuses `update_fee`. */
 export const highestFeeratePerKw = (estimatePerKw: number): number => Math.max(12_500, 10 * estimatePerKw);

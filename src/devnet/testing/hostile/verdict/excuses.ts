@@ -106,7 +106,8 @@ export class Excuses {
     };
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && isInReserve(height) && !isHeldUp(height)))
       return 'coins in a splice';
-    if (htlc.isForward || !bounds.wasOutOfReach(expiry, (height) => !isPoor(height))) return undefined;
+    // A node forwards only if it could pay for an unpadded commitment.
+    if ((htlc.isForward && !hadReserve) || !bounds.wasOutOfReach(expiry, (height) => !isPoor(height))) return undefined;
     // The limit holds for what is in flight at once.
     const expiries = [...owner.arrivals.values()];
     const overlaps = expiries.filter((other) => other.expiry > htlc.height).length > 1;

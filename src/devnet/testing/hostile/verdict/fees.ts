@@ -7,7 +7,7 @@ import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
-import { DAILY_SUBSIDY, LEAST_CHILD_BUDGET_SAT, outbiddingSat } from './bounds.ts';
+import { DAILY_SUBSIDY, LEAST_CHILD_BUDGET_SAT, outbiddingSat, paddingSat } from './bounds.ts';
 import type { Evidence } from './evidence.ts';
 import type { Stake } from './holdings.ts';
 
@@ -65,7 +65,7 @@ function reclaimingBudgetSat({ owner, weather }: Evidence, { spends, weight, hei
 }
 
 /** Returns the budget of each output that the node may claim, by its key. */
-function claimBudgets({ holdings, statement }: Evidence): Map<string, Sat> {
+function claimBudgets({ holdings, statement, weather, chain }: Evidence): Map<string, Sat> {
   const budgets = new Map<string, Sat>();
   for (const { data } of statement.channels) {
     for (const { kind, outpoint, amountSat } of data.outputs) {
@@ -80,31 +80,34 @@ function claimBudgets({ holdings, statement }: Evidence): Map<string, Sat> {
     for (const outputIndex of spend === undefined || role === 'payee' ? [] : [0, 1])
       budgets.set(keyOf({ txid: spend?.txid ?? terms.outpoint.txid, outputIndex }), (spend?.returnedSat ?? 0n) / 2n);
   }
+  const estimatePerKw = weather.highestPerKw('nextPerKw', chain.height);
   for (const [key, stake] of holdings.stakes)
-    budgets.set(key, maxOf(budgetOf(stake), isSubsidised(stake) ? LEAST_CHILD_BUDGET_SAT : 0n));
+    budgets.set(key, maxOf(budgetOf(stake, estimatePerKw), isSubsidised(stake) ? LEAST_CHILD_BUDGET_SAT : 0n));
   return budgets;
 }
 
 /** A claim may pay half of its value, a penalty all, and a commitment's child half of the victim's money in that. */
-function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake): Sat {
+function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake, estimatePerKw: number): Sat {
   if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
   const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
   const ownSat = sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat)));
-  return ANCHOR_SAT + ownSat / 2n;
+  const htlcs = commitment.built.htlcs.map(({ htlc }) => toSatFloor(htlc.amountMsat));
+  return ANCHOR_SAT + ownSat / 2n + paddingSat(htlcs.length, commitment.isZeroFee, sumOf(htlcs), estimatePerKw);
 }
 
 const isSubsidised = ({ kind, closing: { commitment } }: Stake): boolean =>
   kind.endsWith('anchor') && commitment.isZeroFee && commitment.isVictims;
 
 /** Adds up, for each day, what the node has paid for its zero-fee commitments beyond half of its money in them. */
-function subsidyFaults({ holdings, owner, statement }: Evidence, made: readonly Mined[]): string[] {
+function subsidyFaults({ holdings, owner, statement, weather }: Evidence, made: readonly Mined[]): string[] {
   const ordered = statement.channels.flatMap(({ data }) =>
     data.failure?.code === FORCED ? (holdings.closingOf(data)?.txid ?? []) : [],
   );
   const subsidies = made.flatMap((mined) => {
     const stake = holdings.stakes.get(mined.spends[0] ?? '');
     if (stake === undefined || !isSubsidised(stake) || ordered.includes(stake.closing.mined.txid)) return [];
-    return { height: mined.height, amountSat: maxOf(holdings.feeSat(mined) - budgetOf(stake), 0n) };
+    const budgetSat = budgetOf(stake, weather.highestPerKw('nextPerKw', mined.height));
+    return { height: mined.height, amountSat: maxOf(holdings.feeSat(mined) - budgetSat, 0n) };
   });
   return subsidies.flatMap(({ height: last }) => {
     const ofDay = subsidies.filter(({ height }) => height <= last && height > last - DAILY_SUBSIDY.blocks);
