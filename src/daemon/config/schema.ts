@@ -299,11 +299,15 @@ export const configSchema = z.strictObject({
         .default(1_000_000)
         .describe('Maximum total of the HTLCs that the peer has in flight, in millionths of the capacity'),
       // BOLT 2, same section: max_accepted_htlcs above 483 is refused.
-      maxAcceptedHtlcs: integer(1, 483).default(483).describe('Maximum number of HTLCs that the peer has in flight'),
+      maxAcceptedHtlcs: integer(1, 483)
+        .default(483)
+        .describe(
+          'Maximum number of HTLCs that the peer of a new channel has in flight; fewer need a smaller fee reserve',
+        ),
       maxUnbackedSat: amount(0n, MAX_SATOSHIS)
         .default(250_000n)
         .describe(
-          'Payments in flight that the node takes while it could not claim them on chain, for lack of coins or during a splice, in sat',
+          'HTLCs in flight that the node takes although it could not enforce them against a dishonest peer, for lack of UTXOs or during a splice, in sat',
         ),
       maxPeerRiskSat: amount(0n, MAX_SATOSHIS)
         .optional()
