@@ -8,7 +8,7 @@ import { nodeApi } from '../../src/features/all/node.ts';
 import { expiryOf } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, quiet, settled, tell } from '../harness/endings/endings.ts';
-import { forceClose, line, openLine, withCoins } from '../harness/endings/forwarding-line.ts';
+import { forceClose, line, openLine, withCoins, withFewCoins } from '../harness/endings/forwarding-line.ts';
 import { drain, mineAbove, mineUntil, statuses } from '../harness/mesh/adversity.ts';
 
 /** For some time miners take 16 sat/vB. The estimate is 20 sat/vB for 12 blocks, and 6 sat/vB for a day. */
@@ -30,7 +30,7 @@ const addressOf = ({ node }: MeshNode) => node.wallet.newAddress().address;
 
 describe('a forwarder', () => {
   it('without coins does not lose a forward when its upstream peer is merely offline', async () => {
-    const { mesh, payer, forwarder, payee, holder, alarms } = await openLine('no coins', withCoins());
+    const { mesh, payer, forwarder, payee, holder, alarms } = await openLine('no coins', withFewCoins());
     const hash = await mesh.outcome(mesh.pay(payer, payee, 400_000_000n));
     await mesh.runFor(120_000);
     mesh.cut(payer, forwarder);
@@ -49,7 +49,7 @@ describe('a forwarder', () => {
   });
 
   it('forwards as many HTLCs as its coins could claim, and keeps those coins', async () => {
-    const { mesh, payer, forwarder, payee, other, holder } = await openLine('many', withCoins(60_000n));
+    const { mesh, payer, forwarder, payee, other, holder } = await openLine('many', withFewCoins(60_000n));
     expect(forwarder.node.wallet.feeReserve().neededSat).toBe(30_000n);
     const paying = Array.from({ length: 20 }, () => mesh.pay(payer, payee, 20_000_000n));
     const hashes = await mesh.outcome(Promise.all(paying));
@@ -64,7 +64,7 @@ describe('a forwarder', () => {
   });
 
   it('wants more coins when the estimate rises, and counts none that is worth less than its fee', async () => {
-    const { mesh, payer, forwarder, payee } = await openLine('spike', withCoins(60_000n, 10_000n));
+    const { mesh, payer, forwarder, payee } = await openLine('spike', withFewCoins(60_000n, 10_000n));
     expect(forwarder.node.wallet.feeReserve().availableSat).toBe(70_000n);
     await mesh.chain.setFees({ estimate: 25_000 });
     await mineAbove(mesh);
@@ -115,7 +115,7 @@ describe('a forwarder', () => {
   });
 
   it('keeps coins for the HTLC transaction while a spike holds up the commitment', async () => {
-    const held = await line('spike first', 400_000_000n, withCoins(60_000n));
+    const held = await line('spike first', 400_000_000n, withFewCoins(60_000n));
     const { mesh, payer, forwarder, holder, hash, upstreamExpiry } = held;
     mesh.cut(payer, forwarder);
     await holder.answer(mesh, hash);
@@ -127,7 +127,7 @@ describe('a forwarder', () => {
   });
 
   it('claims as many HTLCs as its coins pay for in a spike above its reserve', async () => {
-    const { mesh, payer, forwarder, payee, holder } = await openLine('above the reserve', withCoins(60_000n));
+    const { mesh, payer, forwarder, payee, holder } = await openLine('above the reserve', withFewCoins(60_000n));
     const hashes = await mesh.outcome(
       Promise.all(Array.from({ length: 8 }, () => mesh.pay(payer, payee, 50_000_000n))),
     );
@@ -155,7 +155,7 @@ describe('a forwarder', () => {
     await holder.answer(mesh, hash);
     await mineUntil(mesh, 'the deadline nears', () => mesh.chain.height >= upstreamExpiry - 25);
     const withdrawal = { address: addressOf(other), amountSat: 500_000n, feeratePerKw: 300 };
-    const risk = /this spends the fee reserve: the wallet has 0 of the 30000 sat.*can take HTLCs of 400\d{3} sat$/;
+    const risk = /this spends the fee reserve: the wallet has 0 of the 215060 sat.*can take HTLCs of 400000 sat$/;
     expect((await mesh.outcome(api.estimatefee({ action: 'withdraw', ...withdrawal }))).reserveWarning).toMatch(risk);
     const { txid, reserveWarning } = await mesh.outcome(api.withdraw(withdrawal));
     expect(reserveWarning).toMatch(risk);

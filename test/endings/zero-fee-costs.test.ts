@@ -52,7 +52,7 @@ describe('the child of a zero-fee commitment', () => {
     expect(paidSat(mesh, accepter, from)).toBeLessThan(4_000n);
   });
 
-  it('outbids a rival on the shared anchor with no more than half of the HTLCs with deadlines', async () => {
+  it('outbids a rival on the shared anchor with no more than half of the HTLCs with deadlines, and the estimate for a pin', async () => {
     const pair = await zeroFeePair('bidding');
     const { mesh, opener, accepter, accepterHolds } = pair;
     const hash = await hold(pair, opener, accepterHolds, 10_000_000n);
@@ -76,7 +76,8 @@ describe('the child of a zero-fee commitment', () => {
     await mesh.runFor(31_000);
     await mineAbove(mesh);
     expect(isSpent(pair)).toBe(true);
-    expect(paidSat(mesh, accepter, from)).toBeLessThanOrEqual(5_500n);
+    // The largest pin has 1,000 vB, and the estimate is 4 sat/vB.
+    expect(paidSat(mesh, accepter, from)).toBeLessThanOrEqual(5_500n + 4_000n);
   });
 
   it('ties up no coin while its budget is below the estimate', async () => {

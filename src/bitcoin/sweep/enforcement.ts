@@ -51,7 +51,7 @@ export interface EnforcementTerms {
 /** What one channel with HTLCs at stake may cost, and what it gets of the wallet. */
 export interface ChannelShare {
   readonly stakeMsat: Msat;
-  /** The fees for an unpadded commitment and for the HTLC transactions. */
+  /** The fees for a commitment with one HTLC output, and for all HTLC transactions. */
   readonly baseSat: Sat;
   /** The further fees for the commitment as it is, and after the peer's worst move. */
   readonly presentPaddingSat: Sat;
@@ -71,8 +71,8 @@ export interface ChannelShare {
 
 export interface Enforcement {
   readonly shares: ReadonlyMap<number, ChannelShare>;
-  /** The wallet could pay for all channels if no peer padded its commitment. */
-  readonly coversBase: boolean;
+  /** The wallet could pay for all channels if their commitments had only the HTLCs at stake. */
+  readonly coversUnpadded: boolean;
   /** The sum of the HTLCs that depend on a channel which is not backed. */
   readonly unbackedMsat: Msat;
   /** The sum of the shares' `neededSat`. */
@@ -88,8 +88,8 @@ export interface Enforcement {
 export function enforcement({ htlcs, utxos, feeratePerKw, maxUnbackedMsat }: EnforcementTerms): Enforcement {
   const costs = channelCosts(htlcs, feeratePerKw);
   const maxInputs = maxFeeInputs(costs.flatMap(({ format, outputs }) => (outputs ? format : [])));
-  let leftSat = worthForFees(utxos, feeratePerKw, maxInputs) - sumOf(costs.map(({ baseSat }) => baseSat));
-  const coversBase = leftSat >= 0n;
+  const availableSat = worthForFees(utxos, feeratePerKw, maxInputs);
+  let leftSat = availableSat - sumOf(costs.map(({ baseSat }) => baseSat));
   /** The backed channels, each with the sum that is kept for those before it. */
   const backed = new Map<number, Sat>();
   let keptSat = 0n;
@@ -112,7 +112,7 @@ export function enforcement({ htlcs, utxos, feeratePerKw, maxUnbackedMsat }: Enf
   const unbacked = htlcs.filter(({ channels }) => channels.some(({ channelIndex }) => !backed.has(channelIndex)));
   return {
     shares,
-    coversBase,
+    coversUnpadded: availableSat >= sumOf(costs.map(({ unpaddedSat }) => unpaddedSat)),
     unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
     neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
     worstSat: sumOf(costs.map(({ baseSat, worstPaddingSat }) => baseSat + worstPaddingSat)),
@@ -142,7 +142,7 @@ const claimsWeight = (format: ChannelFormat, numClaims: number): number =>
   UTXO_AND_CHANGE_WEIGHT + numClaims * htlcTransactionWeight(format, 'received');
 
 type ChannelCost = ChannelOutputs &
-  Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'presentPaddingSat' | 'worstPaddingSat'>;
+  Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'presentPaddingSat' | 'worstPaddingSat'> & { readonly unpaddedSat: Sat };
 
 /** Returns the costs of the channels, the one with the most at stake first. */
 function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): ChannelCost[] {
@@ -157,13 +157,17 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
   const costs = Array.from(sums.values(), ({ channel, stakeMsat, numClaims }): ChannelCost => {
     const { format, outputs } = channel;
     const stakeSat = toSatFloor(stakeMsat);
-    const baseWeight = outputs ? forceCloseWeight(format, 1, numClaims) : claimsWeight(format, numClaims);
+    // A commitment and the HTLC transactions each have a budget of half of the HTLCs.
+    const feesSat = (numOutputs: number): Sat => {
+      const weight = outputs ? forceCloseWeight(format, numOutputs, numClaims) : claimsWeight(format, numClaims);
+      return minOf(feeOf(weight, feeratePerKw), stakeSat);
+    };
     const cost = (of: typeof paddingSat, numOutputs: number | undefined): Sat =>
       numOutputs === undefined ? 0n : of(format, commitmentWeight(format, numOutputs), stakeSat, feeratePerKw);
     return {
       stakeMsat,
-      // A commitment and the HTLC transactions each have a budget of half of the HTLCs.
-      baseSat: minOf(feeOf(baseWeight, feeratePerKw), stakeSat),
+      baseSat: feesSat(1),
+      unpaddedSat: feesSat(numClaims),
       presentPaddingSat: cost(paddingSat, outputs?.now),
       worstPaddingSat: cost(paddingBudgetSat, outputs?.max),
       ...channel,

@@ -20,7 +20,7 @@ export interface Spending {
 
 type ReserveOptions = Pick<
   WalletOptions,
-  'reserveSat' | 'reserveFeeratePerKw' | 'enforcement' | 'maxFeeInputs' | 'awaitedChangeSat'
+  'database' | 'reserveSat' | 'reserveFeeratePerKw' | 'enforcement' | 'maxFeeInputs' | 'awaitedChangeSat'
 >;
 
 /**
@@ -61,7 +61,10 @@ export class ReserveRule {
 
   /** Returns the free confirmed UTXOs that one transaction could spend for its fee. */
   utxos(): readonly Coin[] {
-    return (this.#utxos ??= largestFirst(this.#coins.confirmed()).slice(0, MAX_FEE_INPUTS.anchors));
+    const utxos = this.#utxos ?? largestFirst(this.#coins.confirmed()).slice(0, MAX_FEE_INPUTS.anchors);
+    // An open transaction may still spend them, or be rolled back.
+    if (!this.#options.database.inTransaction) this.#utxos = utxos;
+    return utxos;
   }
 
   /** Returns what the free confirmed UTXOs can pay in fees. */

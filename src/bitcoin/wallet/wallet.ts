@@ -263,11 +263,7 @@ export class Wallet implements SweepWallet {
 
   /** Runs calls of this wallet and takes back what they did, to know what they would cost. */
   rehearse<T>(work: () => T): T {
-    try {
-      return rehearse(this.#database, work);
-    } finally {
-      this.reserve.coinsChanged();
-    }
+    return rehearse(this.#database, work);
   }
 
   addFunds(request: FundsRequest): FundedInputs {

@@ -123,7 +123,7 @@ export class FeeReserve {
    */
   fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
     const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
-    if (!isOverLimit && (after.coversBase || !isForward)) return undefined;
+    if (!isOverLimit && (after.coversUnpadded || !isForward)) return undefined;
     const availableSat = this.#options.wallet().availableForFeesSat();
     const remedy = isOverLimit ? `, or raise channel.max_unbacked_sat to ${toSatCeil(after.unbackedMsat)}` : '';
     return `the wallet has ${availableSat} of the ${after.neededSat} sat that it may need to enforce it: deposit more${remedy}`;

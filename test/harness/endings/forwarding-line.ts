@@ -51,6 +51,22 @@ export const withCoins =
     }
   };
 
+/** Restarts a node whose owner accepts HTLCs that its wallet could not enforce against a padded commitment. */
+export async function acceptUnbacked(mesh: Mesh, node: MeshNode): Promise<void> {
+  node.crash();
+  node.options = { ...node.options, maxUnbackedSat: 1_000_000n };
+  node.start();
+  await mesh.runFor(1_000);
+}
+
+/** Leaves such a forwarder with exactly these UTXOs. */
+export const withFewCoins =
+  (...amountsSat: bigint[]): Before =>
+  async (mesh) => {
+    await acceptUnbacked(mesh, mesh.named('forwarder'));
+    await withCoins(...amountsSat)(mesh);
+  };
+
 const asInput = (txid: string, outputIndex: number, amountSat: bigint) => ({
   txid,
   outputIndex,

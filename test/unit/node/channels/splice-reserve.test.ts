@@ -2,13 +2,17 @@
 import { describe, expect, it } from 'vitest';
 import { nameOf } from '../../../../src/lightning/chain/endings.ts';
 import { channelOf, settled } from '../../../harness/endings/endings.ts';
-import { line, openLine, withCoins } from '../../../harness/endings/forwarding-line.ts';
+import { line, openLine, withFewCoins } from '../../../harness/endings/forwarding-line.ts';
 import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
 import { apiOf } from '../../../harness/opening/trio.ts';
 
 describe('a splice in, while a forward of other channels is in flight', { timeout: 120_000 }, () => {
   it("may take the wallet's only coin when that forward has ended, and not before", async () => {
-    const { mesh, forwarder, payer, other, holder, hash } = await line('one coin', 500_000_000n, withCoins(400_000n));
+    const { mesh, forwarder, payer, other, holder, hash } = await line(
+      'one coin',
+      500_000_000n,
+      withFewCoins(400_000n),
+    );
     await expect(splice(mesh, forwarder, other, SPLICE_IN)).rejects.toThrow('the HTLCs in flight may need');
     expect(forwarder.node.wallet.reservations()).toEqual([]);
     await holder.answer(mesh, hash);
@@ -18,7 +22,7 @@ describe('a splice in, while a forward of other channels is in flight', { timeou
   });
 
   it('leaves a confirmed coin if the owner asks for all', async () => {
-    const { mesh, forwarder, other } = await line('all', 500_000_000n, withCoins(400_000n, 50_000n));
+    const { mesh, forwarder, other } = await line('all', 500_000_000n, withFewCoins(400_000n, 50_000n));
     const channel = nameOf(channelOf(forwarder, other));
     const { amountSat } = await mesh.outcome(apiOf(forwarder).spliceIn({ channel, all: true, feeratePerKw: 1_000 }));
     expect(amountSat).toBeGreaterThan(350_000n);
@@ -26,7 +30,7 @@ describe('a splice in, while a forward of other channels is in flight', { timeou
   });
 
   it('takes its freed coins back only when that forward has ended', async () => {
-    const { mesh, payer, forwarder, payee, other, holder } = await openLine('freed', withCoins(400_000n));
+    const { mesh, payer, forwarder, payee, other, holder } = await openLine('freed', withFewCoins(400_000n));
     const { splicer, wallet } = forwarder.node;
     other.loses = (type) => type === 'tx_signatures';
     splicer.splice(channelOf(forwarder, other), SPLICE_IN).catch(() => {});
