@@ -180,12 +180,16 @@ describe('a node that cannot pay for the largest commitment', () => {
     expect(earlyAlarms).toContain('fee_reserve_low');
   });
 
-  it('needs less for a channel with fewer slots', async () => {
-    const mesh = await meshOf('slots', ['payer', 'node'], { policyOf: () => ({ maxAcceptedHtlcs: 30 }) });
+  it.each([
+    ['anchors', 20_270n],
+    ['zero-fee', 29_380n],
+  ])('needs less for a %s channel with fewer slots', async (format, neededSat) => {
+    const policyOf = () => ({ maxAcceptedHtlcs: 30 });
+    const mesh = await meshOf('slots', ['payer', 'node'], { zeroFee: format === 'zero-fee', policyOf });
     const [payer, node] = [mesh.named('payer'), mesh.named('node')];
     await openBetween(mesh, payer, node, 1_000_000n, 0n);
-    await withCoins(mesh, node, [20_270n]);
-    expect(node.node.reserve.neededForSat(900_000_000n)).toBe(20_270n);
+    await withCoins(mesh, node, [neededSat]);
+    expect(node.node.reserve.neededForSat(900_000_000n)).toBe(neededSat);
     expect(await pays(mesh, payer, node, 900_000_000n)).toBe('succeeded');
   });
 });
