@@ -3,6 +3,7 @@ export const RISK_PART_NAMES = [
   ['fundingsSat', 'unconfirmed fundings'],
   ['dustSat', 'dust in flight'],
   ['splicesSat', 'HTLCs during splices'],
+  ['unverifiedSat', 'HTLCs with unverified state'],
   ['unbackedSat', 'HTLCs without coins for fees'],
   ['purchasesSat', 'purchases on trust'],
   ['htlcsSat', 'other HTLCs in flight'],

@@ -1,7 +1,7 @@
 import type { Doubt } from '../../machines/doubt/doubt.machine.ts';
 
 /** Whatever offers a force close of a channel in doubt shows this beside it. */
-export const DOUBT_WARNINGS: Readonly<Record<Exclude<Doubt, 'awaitingPeer'>, string>> = {
+export const DOUBT_WARNINGS: Readonly<Record<Exclude<Doubt, 'awaitingPeer' | 'crashed'>, string>> = {
   unconfirmed:
     'the node did not stop in order, and the peer has not confirmed the state of this channel since. If the data folder is ' +
     'an earlier copy or a snapshot, a force close lets the peer take the whole channel',

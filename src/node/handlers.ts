@@ -226,6 +226,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
     onBlockGone: (block) => gossip.blockDisconnected(block),
     onCurrent() {
       endings.update();
+      parts.doubts.watch(feed.height);
       reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'the fee reserve was not looked at'));
       funding.watch(feed.height);
       parts.spliceAlarms.watch(feed.height);

@@ -64,6 +64,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,
+    isUnverified: (channelIndex) => doubts.isWaiting(channelIndex),
     canRelay: (data) => canRelayCommitment(options, data),
     blockHeight: () => chain.feed.height,
     accepted,
@@ -104,7 +105,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     policy: options.channelPolicy,
   });
   const ownParts = new Contributions({ ...options, ...channels, ...chain, peerLog: network.peerLog });
-  const doubts = new Doubts(options, { dispatcher, ...channels, ...chain });
+  const doubts: Doubts = new Doubts(options, { dispatcher, tasks, ...channels, ...chain });
   const parts: NodeParts = {
     options,
     nodeId,
@@ -157,7 +158,9 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     orders: new Orders(options.database),
     sales,
     moneyFeed,
-    peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }),
+    peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }, () =>
+      doubts.databaseIsOld(),
+    ),
     towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => doubts.compared(agreed)),
     ...streams,
     ...peerStreams,

@@ -11,7 +11,7 @@ it.each([
   { sat: 100_000, tolerated: [], told: /bob's commitment with dave/ },
   { sat: 8_000, tolerated: ['in doubt'], told: /since an unclean stop, so the node does not force close it/ },
 ])(
-  'decides after a crash whether a forward of $sat sat is worth a balance of 150,000',
+  'decides after a crash whether a forward of $sat sat is worth the risk to its channel',
   async ({ sat, tolerated, told }) => {
     const held = { count: 1, expiry: 15, answer: 'withhold', after: 80, claim: 'miner' } as const;
     const deeds = [

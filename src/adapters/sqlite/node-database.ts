@@ -10,6 +10,7 @@ import { commitPathOf, readCommitFile } from './commit-file.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { CountedDatabase } from './counted-database.ts';
 import { inspectFile, openCheckedFile } from './database-file.ts';
+import { isAsStamped } from './file-stamp.ts';
 import { recover, redoPathOf, saltOf } from './redo-log.ts';
 import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.ts';
 import { needsWholeCheck, noteDamage } from './start-check.ts';
@@ -97,7 +98,8 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   if (last.number < noted.number)
     throw behind(path, `its last commit has the number ${last.number}, and the node had come to ${noted.number}`);
   // After a crash the file may lag, but a clean stop has written it last.
-  return last.is_running === 0 ? (last.number > noted.number ? 'unconfirmed' : undefined) : 'unconfirmed';
+  if (last.is_running === 0) return last.number > noted.number ? 'unconfirmed' : undefined;
+  return isAsStamped(commitPathOf(path)) ? 'crashed' : 'unconfirmed';
 }
 
 const behind = (path: string, how: string): StorageError =>

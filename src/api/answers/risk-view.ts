@@ -11,6 +11,7 @@ const sumView = ({ totalSat, partsSat, countedSat, limitSat }: LimitedSum): Omit
     fundingsSat: partsSat.fundings,
     dustSat: partsSat.dust,
     splicesSat: partsSat.splices,
+    unverifiedSat: partsSat.unverified,
     unbackedSat: partsSat.unbacked,
     purchasesSat: partsSat.purchases,
     htlcsSat: partsSat.htlcs,

@@ -7,6 +7,9 @@ const details = z.object({
     fundingsSat: sat.meta({ description: 'Balances and HTLCs that depend on an unconfirmed funding' }),
     dustSat: sat.meta({ description: 'HTLCs too small for an output, which a force close gives to the miners' }),
     splicesSat: sat.meta({ description: 'HTLCs in channels with a pending splice' }),
+    unverifiedSat: sat
+      .optional()
+      .meta({ description: 'HTLCs in channels with unverified state, which wait for their peers' }),
     unbackedSat: sat.meta({ description: 'HTLCs that the wallet could not enforce if the peer pads its commitment' }),
     purchasesSat: sat.meta({ description: 'Prices paid for channels that have not confirmed' }),
     htlcsSat: sat.meta({ description: 'Other HTLCs, which only an attack on the mempool or a fee spike can take' }),

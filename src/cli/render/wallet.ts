@@ -124,7 +124,7 @@ function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): string[] 
   const { totalSat, parts, countedSat, limitSat, peers = [] } = risk;
   const sentence = `If all peers cheat now, you can lose at most ${totalSat} sat, plus on-chain fees.`;
   if (parts === undefined) return [`${sentence} \`runnel balance --risk\` explains the sum and the fees.`];
-  const partRows = RISK_PART_NAMES.map(([key, name]) => [name, parts[key]]);
+  const partRows = RISK_PART_NAMES.map(([key, name]) => [name, parts[key] ?? 0n]);
   const peerRows = peers.map((peer) => [
     cut(peer.alias ?? peer.nodeId, NODE_WIDTH),
     peer.totalSat,

@@ -43,7 +43,7 @@ export const alarmAdvice = {
     'keep the node running and connected to the peer, which must close the channel; never start the node on an old copy of its data folder',
   /** A channel's latest state may be missing, so the node does not force close it. */
   state_unconfirmed:
-    'the alarm ends when the peer connects; if it stays away, run `runnel confirmstate`, but only if you know that no copy of the data was put back and that no commit was lost',
+    'the alarm ends when the peer connects; if it stays offline, run `runnel confirmstate` before its HTLCs need a force close, but only if you know that no copy of the data was put back and that no commit was lost',
   /** The record of a payment in flight cannot be read. */
   payment_damaged:
     'ask the payee whether the payment arrived before you pay another invoice for it; check the disk, and move the whole data folder of the stopped node to a sound one',

@@ -12,6 +12,10 @@ export const copyMigrations: readonly Migration[] = [
             node_id TEXT PRIMARY KEY, num_channels INTEGER NOT NULL, found_at INTEGER NOT NULL, blob BLOB
           ) STRICT;`,
   },
+  {
+    name: 'the latest backup that each peer was sent',
+    sql: 'CREATE TABLE sent_backups (node_id TEXT PRIMARY KEY, made_at INTEGER NOT NULL) STRICT, WITHOUT ROWID;',
+  },
 ];
 
 /** A peer holds this copy of the backup, as far as this node knows. */
@@ -58,6 +62,17 @@ export class CopyStore {
   record({ nodeId, digest, numChannels, madeAtMs, returnedAtMs }: CopyRecord): void {
     const values = [nodeId, digest, numChannels, madeAtMs, returnedAtMs ?? null];
     this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?)', ...values);
+  }
+
+  /** Returns when the latest backup was made that this peer was sent. Unlike a record, no peer can set that time back. */
+  lastSentMs(nodeId: NodeId): number | undefined {
+    return this.#database.get<{ ms: number }>('SELECT made_at AS ms FROM sent_backups WHERE node_id = ?', nodeId)?.ms;
+  }
+
+  /** Must be called before the backup leaves. */
+  noteSent(nodeId: NodeId, madeAtMs: number): void {
+    const latestMs = Math.max(madeAtMs, this.lastSentMs(nodeId) ?? 0);
+    this.#database.run('INSERT OR REPLACE INTO sent_backups VALUES (?, ?)', nodeId, latestMs);
   }
 
   forget(nodeId: NodeId): void {

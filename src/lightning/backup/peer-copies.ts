@@ -23,6 +23,8 @@ export interface PeerCopiesOptions
   readonly store: CopyStore;
   /** Gets each copy that a peer returns, and tells whether it has channels that the node lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
+  /** Called when a peer returns a backup that is later than the last one that the database remembers sending it. */
+  readonly onDatabaseOld: () => void;
   /** Runs a use of the database, and logs its failure: channels work without these copies. */
   readonly tried: (use: () => void) => void;
 }
@@ -76,7 +78,7 @@ export class PeerCopies {
 
   /** Takes the blob of a `peer_storage_retrieval`. Anything but this node's own copy for this peer is ignored. */
   returned(nodeId: NodeId, blob: Uint8Array): void {
-    const { backups, store, clock, logger, isNeeded, tried } = this.#options;
+    const { backups, store, clock, logger, isNeeded, onDatabaseOld, tried } = this.#options;
     const link = this.#links.get(nodeId);
     if (link === undefined || link.hasReturned) return;
     link.hasReturned = true;
@@ -89,6 +91,11 @@ export class PeerCopies {
       logger.warn({ peer: nodeId }, 'a later version of Runnel made the backup that this peer holds: it stays there');
     else
       tried(() => {
+        // Only this node can encrypt a backup, so a later one is proof. An earlier one proves nothing: a peer may keep it.
+        if (content.createdAtMs > (store.lastSentMs(nodeId) ?? Infinity)) {
+          onDatabaseOld();
+          store.noteSent(nodeId, content.createdAtMs);
+        }
         needed = isNeeded(nodeId, content, blob);
         store.record(recordOf(nodeId, content, clock.now()));
       });
@@ -169,6 +176,7 @@ export class PeerCopies {
     const record = recordOf(nodeId, copy, undefined);
     if (record.digest !== store.digestAt(nodeId)) {
       const blob = encodeCopy(copy, backups.owner, nodeId, randomBytes(NONCE_BYTES));
+      store.noteSent(nodeId, copy.createdAtMs);
       peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
       store.record(record);
     }

@@ -19,7 +19,7 @@ export class PeerStorage {
   readonly restorer: CopyRestorer;
   readonly #parts: RestorerParts;
 
-  constructor(options: LightningOptions, parts: RestorerParts) {
+  constructor(options: LightningOptions, parts: RestorerParts, onDatabaseOld: () => void) {
     const { channels, feed, backups } = parts;
     const store = new CopyStore(options.database);
     const tried = (use: () => void): void => {
@@ -39,7 +39,7 @@ export class PeerStorage {
     this.#parts = parts;
     this.held = new HeldBlobs({ ...shared, standingOf, blockHeight: () => feed.height });
     this.restorer = new CopyRestorer({ ...shared, onRestored: (nodeId) => this.copies.restored(nodeId) });
-    this.copies = new PeerCopies({ ...shared, isNeeded: (...copy) => this.restorer.take(...copy) });
+    this.copies = new PeerCopies({ ...shared, onDatabaseOld, isNeeded: (...copy) => this.restorer.take(...copy) });
     backups.onChange(() => this.copies.backupChanged());
   }
 

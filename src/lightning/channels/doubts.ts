@@ -1,15 +1,27 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
+import { matchesState } from 'xstate';
 import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/rules.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import { deadlineHeight } from '../../../machines/channel/ending/deadlines.ts';
 import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
-import { nextDoubt, type Doubt, type DoubtEvent, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
+import { capacityAfter } from '../../../machines/channel/splice/fundings.ts';
+import {
+  nextDoubt,
+  OBJECTION_BLOCKS,
+  START_EVENTS,
+  type Doubt,
+  type DoubtEvent,
+  type DoubtState,
+  type Stakes,
+} from '../../../machines/doubt/doubt.machine.ts';
 import { unsecuredSat } from '../../../machines/onchain/claims.ts';
-import { toSatFloor } from '../../../protocols/units.ts';
+import { maxOf } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import { pastUnknownIndexes } from '../backup/restore.ts';
 import { nameOf, type Endings } from '../chain/endings.ts';
@@ -25,7 +37,11 @@ const COMMITMENT_LOCKTIME = 0x20;
 /** A snapshot may be older than so many channels, whose indexes must not be used again. */
 const UNCLEAN_STOP_INDEXES = 1_000;
 
+/** Peers get this long to connect after a start, before an alarm tells of the HTLCs that wait for them. */
+const ALARM_DELAY_MS = 30_000;
+
 interface Parts {
+  readonly tasks: Pick<Tasks, 'after'>;
   readonly channels: ChannelManager;
   readonly repairedIndexes: readonly number[];
   readonly dispatcher: Dispatcher;
@@ -47,6 +63,12 @@ export class Doubts {
   readonly #store: DoubtStore;
   #doubts: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
+  /**
+   * Nobody has confirmed the state of these channels since the start, although the node may trust it. Proof that the
+   * database is old makes them all suspect.
+   */
+  readonly #unheard = new Set<number>();
+  #alarmsEarly = false;
 
   constructor(options: Options, parts: Parts) {
     this.#options = options;
@@ -66,10 +88,53 @@ export class Doubts {
       if (channel === undefined || isSettled(channel)) this.#send(index, { type: 'settled' });
       else if (doubt === 'suspect' && !isSpent(channel)) this.#alarm(channel);
     }
+    for (const channel of channels.all()) {
+      const mayBeOld = this.has(channel) || !isEndingOnChain(channel.lifecycle);
+      if (mayBeOld && !isSettled(channel) && !isSpent(channel)) this.#unheard.add(channel.index);
+    }
+    if (this.#doubts.size === 0) return;
+    this.#parts.tasks.after(ALARM_DELAY_MS, () => {
+      this.#alarmsEarly = true;
+      this.#alarmWaiting();
+    });
+  }
+
+  /** Must be called when all blocks up to `height` are processed. */
+  watch(height: number): void {
+    if ([...this.#doubts.values()].includes('crashed')) {
+      const due = this.#store.crashedFor(OBJECTION_BLOCKS, height);
+      this.end(
+        'nobodyObjects',
+        due.flatMap((index) => this.#parts.channels.get(index) ?? []),
+      );
+    }
+    if (this.#alarmsEarly) this.#alarmWaiting();
+  }
+
+  /**
+   * Takes proof that the database lacks commits. All channels share the database, so each one whose state nobody has
+   * confirmed since the start may be old too.
+   */
+  databaseIsOld(): void {
+    const unheard = [...this.#unheard].flatMap((index) => this.#parts.channels.get(index) ?? []);
+    this.#options.database.transaction(() => {
+      for (const { index } of unheard) this.#store.save(index, this.#next(index, { type: 'evidence' }));
+    });
+    this.#doubts = this.#store.all();
+    this.#unheard.clear();
+    for (const channel of unheard) if (!isSpent(channel)) this.#alarm(channel);
+  }
+
+  /** Tells whether a channel's HTLCs wait for its peer, since the node may withhold the commitment. */
+  isWaiting(index: number): boolean {
+    const channel = this.#doubts.has(index) ? this.#parts.channels.get(index) : undefined;
+    if (channel === undefined || isSpent(channel)) return false;
+    // A peer that has brought the channel online has agreed to its state, even if that turn is not on disk yet.
+    return channel.lifecycle === 'failed' || channel.value.connection !== 'online';
   }
 
   /** Returns the state as the owner sees it. Before `start`, the doubt about all channels counts. */
-  stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer'> {
+  stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer' | 'crashed'> {
     const both = [this.#doubts.get(index), this.#doubts.get(EVERY_CHANNEL)];
     if (both.includes('suspect')) return 'suspect';
     return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
@@ -88,8 +153,7 @@ export class Doubts {
     if (channel === undefined || channel.rivalTxids.includes(transaction.getId())) return false;
     const { index, data } = channel;
     if (data.failure?.code === 'peer_error' && this.#send(index, { type: 'peerAsksToClose' })) return false;
-    const stakeSat = unsecuredSat(channel);
-    if (this.#send(index, { type: 'broadcast', stakeSat, balanceSat: toSatFloor(data.toLocalMsat) })) return false;
+    if (this.#send(index, { type: 'broadcast', ...stakesOf(channel) })) return false;
     this.#withheld.set(index, transaction);
     this.#alarm(channel);
     return true;
@@ -104,7 +168,7 @@ export class Doubts {
    * that expires during the doubt brings about.
    */
   heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
-    if (!this.has(channel)) return;
+    if (!this.has(channel) && !this.#unheard.has(channel.index)) return;
     const { data, index: channelIndex, lifecycle } = channel;
     const localPoint = (number: number): Uint8Array => channel.keys.channel.perCommitmentPoint(number);
     if (reestablishViolation(data, message, localPoint) === undefined)
@@ -117,6 +181,7 @@ export class Doubts {
 
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
+    if (this.#unheard.has(channel.index) && showsDataLoss(channel)) this.databaseIsOld();
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
@@ -134,11 +199,12 @@ export class Doubts {
 
   /** Ends the doubts about these channels for which the reason suffices, and broadcasts what was withheld. Returns those channels. */
   end(
-    reason: Exclude<DoubtEvent['type'], 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
+    reason: Exclude<DoubtEvent['type'], 'processCrashed' | 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
     channels = this.#channels(),
   ): LiveChannel[] {
     const ended = channels.filter(({ index }) => {
       const commitment = this.#withheld.get(index);
+      if (reason === 'peerAgrees' || reason === 'towerAgrees') this.#unheard.delete(index);
       const isOver = this.#send(index, { type: reason });
       if (isOver && commitment !== undefined) this.#parts.funding.broadcastEnding(commitment);
       return isOver;
@@ -161,16 +227,22 @@ export class Doubts {
     // A channel that had failed or was closing took no update afterwards, so its commitment is the latest.
     const open = [...channels.all()].filter(({ lifecycle }) => !isEndingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
-    const event = { type: doubt === 'suspect' ? 'evidence' : 'uncleanStop' } as const;
     database.transaction(() => {
       this.#store.save(EVERY_CHANNEL, 'trusted');
-      for (const { index } of open) this.#store.save(index, nextDoubt(this.#doubts.get(index) ?? 'trusted', event));
+      for (const { index } of open) {
+        const next = this.#next(index, START_EVENTS[doubt]);
+        if (next !== this.#doubts.get(index)) this.#store.save(index, next);
+      }
     });
     this.#doubts = this.#store.all();
   }
 
   #channels(): LiveChannel[] {
     return [...this.#doubts.keys()].flatMap((index) => this.#parts.channels.get(index) ?? []);
+  }
+
+  #next(index: number, event: DoubtEvent): DoubtState {
+    return nextDoubt(this.#doubts.get(index) ?? 'trusted', event);
   }
 
   /** Gives an event to the chart of a channel in doubt, and tells whether that has ended the doubt. */
@@ -189,13 +261,28 @@ export class Doubts {
     return true;
   }
 
+  /** Warns of the HTLCs for which the node will not force close, while the owner still has time to decide. */
+  #alarmWaiting(): void {
+    for (const channel of this.#channels()) {
+      const { index } = channel;
+      if (this.#doubts.get(index) === 'crashed' || !this.isWaiting(index)) continue;
+      const stakes = stakesOf(channel);
+      if (stakes.stakeSat > 0n && this.#next(index, { type: 'broadcast', ...stakes }) !== 'trusted')
+        this.#alarm(channel);
+    }
+  }
+
   #alarm(channel: LiveChannel): void {
+    const [stakeSat, height] = [unsecuredSat(channel), deadlineHeight(channel)];
+    const when = height === undefined ? '' : ` at block ${height}`;
+    const loss =
+      stakeSat === 0n ? '' : `; HTLCs of ${stakeSat} sat need a force close${when}, and can be lost without it`;
     const why =
       this.stateOf(channel) === 'suspect'
         ? 'its latest state may be missing'
         : 'its peer has not confirmed its state since an unclean stop';
     this.#parts.alarms.raise('state_unconfirmed', String(channel.index), {
-      message: `channel ${nameOf(channel)}: ${why}, so the node does not force close it`,
+      message: `channel ${nameOf(channel)}: ${why}, so the node does not force close it${loss}`,
       channelIndex: channel.index,
     });
   }
@@ -211,5 +298,17 @@ export class Doubts {
 
 /** The chart of such a channel makes no commitment any more. A reorg may still undo a spend, so that does not count. */
 const isSettled = ({ isEnded, lifecycle }: LiveChannel): boolean => isEnded || lifecycle === 'fallenBehind';
+
+/** The peer, a tower or a block has shown a later state of the channel. That takes a secret or a signature of ours. */
+const showsDataLoss = ({ value: { lifecycle } }: LiveChannel): boolean =>
+  lifecycle === 'fallenBehind' || matchesState({ closing: 'ahead' }, lifecycle);
+
+const stakesOf = (channel: LiveChannel): Stakes => ({
+  stakeSat: unsecuredSat(channel),
+  capacitySat: attemptsOf(channel.data).reduce(
+    (max, each) => maxOf(max, capacityAfter(channel.data, each)),
+    channel.data.fundingSatoshis,
+  ),
+});
 
 const isSpent = ({ data }: LiveChannel): boolean => data.fundingSpend !== undefined;

@@ -63,6 +63,7 @@ export interface RiskParts {
   readonly channels: Channels;
   readonly reserve: Pick<FeeReserve, 'backsAll' | 'enforcement' | 'fault' | 'hasHtlcOutputs' | 'maxUnbackedSat'>;
   readonly canRelay?: Conditions['canRelay'];
+  readonly isUnverified?: Conditions['isUnverified'];
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: Slots['purchases']['stakes'];
@@ -286,8 +287,14 @@ export class RiskAccount {
   }
 
   #conditionsIfBacked(): Conditions {
-    const { blockHeight, canRelay } = this.#parts;
-    return { height: blockHeight(), policy: this.#options.channelPolicy, isUnbacked: () => false, canRelay };
+    const { blockHeight, canRelay, isUnverified } = this.#parts;
+    return {
+      height: blockHeight(),
+      policy: this.#options.channelPolicy,
+      isUnbacked: () => false,
+      canRelay,
+      isUnverified,
+    };
   }
 
   #refuse(amountMsat: Msat, reason: string, what: string = 'an HTLC'): false {

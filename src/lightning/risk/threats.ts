@@ -13,11 +13,12 @@ import { dustLimitMsat, dustSide } from './dust.ts';
  * - `fundings` depends on a funding that may never confirm, or too late.
  * - `dust` is in HTLCs without an output, which a force close gives to the miners.
  * - `splices` is in HTLCs of a channel whose commitment a pinned splice can keep out of the blocks.
+ * - `unverified` is in HTLCs of a channel whose commitment the node may withhold, since its stored state may be stale.
  * - `unbacked` is in HTLCs that the wallet could not enforce against a dishonest peer, or whose commitment the backend cannot relay.
  * - `purchases` was paid for channels that have not confirmed.
  * - `htlcs` is in all other HTLCs. Only pinning, replacement cycling or a fee spike takes these, and no limit counts them.
  */
-export const RISK_PARTS = ['fundings', 'dust', 'splices', 'unbacked', 'purchases', 'htlcs'] as const;
+export const RISK_PARTS = ['fundings', 'dust', 'splices', 'unverified', 'unbacked', 'purchases', 'htlcs'] as const;
 export type RiskPart = (typeof RISK_PARTS)[number];
 
 /** The threats to a channel depend on these facts about the whole node. */
@@ -26,6 +27,8 @@ export interface Conditions {
   readonly policy: ChannelPolicy;
   /** Tells whether the wallet could not enforce a channel's HTLCs after the peer's worst move: see `enforcement`. */
   readonly isUnbacked: (channelIndex: number) => boolean;
+  /** See `Doubts.isWaiting` (default: no channel is). */
+  readonly isUnverified?: ((channelIndex: number) => boolean) | undefined;
   /** See `canRelayCommitment` (default: it can). */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
   /** The channel with this index counts as being spliced, or as not, whatever its row says. */
@@ -57,6 +60,7 @@ function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   const { assumed } = conditions;
   const isSplicing = assumed?.channelIndex === data.channelIndex ? assumed.isSplicing : awaitsSplice(data);
   if (isSplicing && data.fundingSpend === undefined) return 'splices';
+  if (conditions.isUnverified?.(data.channelIndex) === true) return 'unverified';
   const isStranded = data.fundingSpend === undefined && conditions.canRelay?.(data) === false;
   return isStranded || conditions.isUnbacked(data.channelIndex) ? 'unbacked' : 'htlcs';
 }

@@ -19,6 +19,8 @@ export class NodeOnFiles {
   readonly #root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'runnel-files-'));
   #folder = '';
   #database: Database | undefined;
+  /** This is the database below the one that counts commits, and notes a clean stop. */
+  #opened: Database | undefined;
 
   constructor(mesh: Mesh, name: string) {
     this.#mesh = mesh;
@@ -37,13 +39,34 @@ export class NodeOnFiles {
 
   /** Starts the node on a new folder with these files. Throws what its start throws. */
   async start(files: Files): Promise<void> {
-    const { self } = this;
-    const { problems } = this.#mesh;
     this.#end();
     this.#folder = mkdtempSync(join(this.#root, 'node-'));
+    this.overwrite(files);
+    await this.startAgain();
+  }
+
+  /**
+   * Writes these files into the present folder, where `last-commit` keeps its inode. SQLite's files cannot, since the
+   * driver holds them open until this process collects its garbage.
+   */
+  overwrite(files: Files): void {
+    for (const suffix of ['', '-wal', '-shm']) rmSync(this.path + suffix, { force: true });
     for (const [name, bytes] of Object.entries(files)) if (bytes) writeFileSync(join(this.#folder, name), bytes);
+  }
+
+  /** Ends the node as `kill -9` does: its files still say that it runs. */
+  kill(): void {
+    this.self.crash();
+    this.#opened?.close();
+    this.#database = undefined;
+  }
+
+  /** Starts the node on the files that it has left. */
+  async startAgain(): Promise<void> {
+    const { self } = this;
+    const { problems } = this.#mesh;
     const { database, repaired } = openNodeDatabase(this.path, PAGE_BYTES);
-    this.#database = database;
+    this.#database = this.#opened = database;
     this.#database = takeDatabase(database, self.nodeId, () => {});
     self.options = { database: this.#database, repaired };
     const numProblems = problems.length;

@@ -122,7 +122,7 @@ export class MeshNode extends MeshProgram<Node> {
 
   protected launch(process: MeshProcess): Launched<Node> {
     if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
-    // A daemon on its own database knows this from the mark that its last process has left.
+    // A simulated crash is that of the whole machine, which a daemon cannot tell from the start of a snapshot.
     if (!this.#hasStopped && this.options.database === undefined) new DoubtStore(this.database).doubtAll('unconfirmed');
     this.#hasStopped = false;
     const node = this.#make(process);

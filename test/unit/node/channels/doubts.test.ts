@@ -22,6 +22,7 @@ it('withholds our commitment on each funding of a channel in doubt, whichever a 
   const database = openDatabase({ path: ':memory:' });
   new DoubtStore(database).save(0, 'suspect');
   const channels = {
+    all: () => [],
     get: () => ({
       index: 0,
       lifecycle: 'failed',
@@ -32,6 +33,7 @@ it('withholds our commitment on each funding of a channel in doubt, whichever a 
   };
   const doubts = new Doubts({ database, chainHash: REGTEST_CHAIN_HASH, randomBytes: (size) => new Uint8Array(size) }, {
     channels,
+    tasks: { after: () => {} },
     repairedIndexes: [],
     alarms: new Alarms({ logger: silentLog }),
   } as unknown as ConstructorParameters<typeof Doubts>[1]);

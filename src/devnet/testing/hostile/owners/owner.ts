@@ -85,7 +85,7 @@ export class Owner {
   readonly arrivals = new Map<string, Arrival>();
   /** The node had first broadcast each transaction at this height. */
   readonly offeredAt = new Map<string, number>();
-  /** The node has said that it withholds its commitment of these channels, in which it had these balances. */
+  /** The node has said that it withholds its commitment of these channels, which have these capacities. */
   readonly withheldSat = new Map<number, Sat>();
   readonly locks: CoinLocks;
   readonly #orderedInputs = new Set<string>();
@@ -192,7 +192,7 @@ export class Owner {
     for (const txid of this.self.broadcasts) if (!this.offeredAt.has(txid)) this.offeredAt.set(txid, height);
     for (const { code, channelIndex = -1 } of this.node.alarms.list()) {
       const channel = code === 'state_unconfirmed' ? channels.get(channelIndex) : undefined;
-      if (channel !== undefined) this.withheldSat.set(channelIndex, toSatFloor(channel.data.toLocalMsat));
+      if (channel !== undefined) this.withheldSat.set(channelIndex, channel.data.fundingSatoshis);
     }
     for (const { htlcs } of channels.all()) {
       for (const { details } of htlcs.rows()) {

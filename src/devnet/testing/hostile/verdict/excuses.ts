@@ -63,7 +63,7 @@ export class Excuses {
       );
     };
     if (bounds.wasOutOfReach(expiry, (height) => isInBudget(height) && getsCoin(height))) return 'over budget';
-    // A node that was killed withholds its commitment for HTLCs below a tenth of its balance, until it has heard the peer.
+    // After its machine has crashed, a node withholds its commitment for HTLCs below a tenth of the capacity, until it has heard the peer.
     const isWithheld = (index: number): boolean => (owner.withheldSat.get(index) ?? 0n) > 10n * amountSat;
     if (owner.self.mishaps.crashes > 0 && channelIndexes.some(isWithheld)) return 'in doubt';
     const fundedHeight = this.#trustedFundingHeight(htlc);
