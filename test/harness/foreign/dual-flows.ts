@@ -97,27 +97,15 @@ function replacements(dual: DualWorld, program: DualProgram, opener: Side): void
 }
 
 function interruptions(dual: DualWorld, opener: Side): void {
-  /** Begins an opening, and resolves once it has lost the connection. Its call may wait for the next one. */
   async function cutOff(from: Side, states: readonly string[]): Promise<RunnelChannel> {
     await dual.connect();
-    const ended = dual.link.lose(from, async () => {
-      const channel = await dual.unconfirmed();
-      return channel !== undefined && states.some((state) => matchesState(`funding.${state}`, channel.stateValue));
-    });
-    const asked = dual.ask(opener);
-    await Promise.race([ended, asked.then(() => ended)]);
-    return (await dual.unconfirmed())!;
-  }
-
-  async function reconnect(): Promise<void> {
-    dual.link.repair();
-    await dual.connect();
+    return dual.cutOff(from, states, () => dual.ask(opener));
   }
 
   it("goes on after the peer's commitment_signed is lost", async () => {
     const channel = await cutOff('foreign', ['signing']);
     expect(channel.stateValue).toMatchObject({ funding: { signing: 'awaitingCommitment' } });
-    await reconnect();
+    await dual.reconnect();
     await dual.confirm(await dual.broadcast(txidOf(channel)));
     await dual.payBothWays(channel);
     await dual.close(otherSide(opener), channel);
@@ -127,10 +115,10 @@ function interruptions(dual: DualWorld, opener: Side): void {
     const channel = await cutOff('runnel', ['signing.signedFirst', 'pending']);
     // Runnel has the whole funding if the peer has signed first.
     const isBroadcast = matchesState('funding.pending', channel.stateValue);
-    if (!isBroadcast) await reconnect();
+    if (!isBroadcast) await dual.reconnect();
     await dual.broadcast(txidOf(channel));
     await dual.world.mine(DEPTH);
-    await reconnect();
+    await dual.reconnect();
     await dual.ready(channel);
     await dual.payBothWays(channel);
     await dual.close(opener, channel);
@@ -226,6 +214,30 @@ function endings(dual: DualWorld, program: DualProgram): void {
       // The HTLCs that have a preimage are taken in the first blocks. The others have no rival, and may wait.
       for (const blocks of [1, 1, 1, 1, 1, 150, 1, 150]) await world.mine(blocks);
       await finish(world, started, commitmentDues(world, started, closer));
+    },
+  );
+
+  it.runIf(program.spliceIn)(
+    'by force, with HTLCs both ways, where the peer closes while its splice is pending',
+    async () => {
+      const { world } = dual;
+      const started = await withHtlcs('foreign');
+      const { channel, underway } = started;
+      await program.spliceIn!(world, channel, SPLICE_SAT);
+      await untilSpent(channel);
+      await world.foreign.close(channel.fundingOutpoint!, { force: true });
+      const { fundingOutpoint } = await eventually(async () => {
+        await world.mine(1);
+        const closing = await world.runnel.client.channel({ channel: channel.channelId });
+        expect(closing).toMatchObject({ capacitySat: channel.capacitySat + SPLICE_SAT, closing: { kind: 'remote' } });
+        return closing;
+      });
+      for (const each of underway) (each.isClaimed ? claim : refuse)(world, each);
+      for (const blocks of [1, 1, 1, 1, 1, 150, 1, 150]) await world.mine(blocks);
+      const remoteMsat = channel.remoteMsat + SPLICE_SAT * 1_000n;
+      const spliced = { ...started, channel: { ...channel, fundingOutpoint: fundingOutpoint!, remoteMsat } };
+      // The peer's wallet has also paid for the splice, so only Runnel's is counted.
+      await finish(world, spliced, commitmentDues(world, spliced, 'foreign'), 'foreign');
     },
   );
 

@@ -15,6 +15,8 @@ export interface DualProgram extends ForeignProgram {
   readonly hasAccepterReplacements: boolean;
   /** Replaces the channel's funding, with the amount that it has contributed. */
   replace(world: ForeignWorld, channel: RunnelChannel, feeratePerKw: number): Promise<void>;
+  /** Splices this amount into the channel. Absent for a node with which no force close during a splice is tried. */
+  spliceIn?(world: ForeignWorld, channel: RunnelChannel, amountSat: bigint): Promise<unknown>;
   /** Turns what force closes have paid it into coins with which it can fund a channel. */
   sweep?(world: ForeignWorld): Promise<void>;
   /** Publishes its commitment of one among several channels, while Runnel is down. */
@@ -86,6 +88,8 @@ export const dualEclair: DualProgram = {
   matchedPercent: 0n,
   blocksBetweenAttempts: 6,
   hasAccepterReplacements: true,
+  spliceIn: ({ foreign }, { channelId }, amountSat) =>
+    (foreign as Eclair).call('splicein', { channelId, amountIn: `${amountSat}` }),
   closeAlone: ({ foreign }, { fundingOutpoint }) => foreign.close(fundingOutpoint!, { force: true }),
   async replace({ foreign }, { channelId }, feeratePerKw) {
     const terms = { channelId, targetFeerateSatByte: `${feeratePerKw / 250}`, fundingFeeBudgetSatoshis: '100000' };

@@ -1,5 +1,6 @@
 /** These steps open and use dual-funded channels between Runnel and a foreign node. */
 import { expect, vi } from 'vitest';
+import { matchesState } from 'xstate';
 import { z } from 'zod';
 import type { DualProgram } from './dual-peers.ts';
 import { runnelPays } from './foreign-payments.ts';
@@ -32,8 +33,8 @@ export class DualWorld {
     this.#program = program;
   }
 
-  async start(): Promise<void> {
-    this.world = await ForeignWorld.start(this.#program, this.#program.args, CONTRIBUTING);
+  async start({ isLight = false } = {}): Promise<void> {
+    this.world = await ForeignWorld.start(this.#program, this.#program.args, CONTRIBUTING, { isLight });
     this.link = await LossyLink.start(this.world.foreign.address);
   }
 
@@ -49,6 +50,24 @@ export class DualWorld {
       await runnel.client.connect({ nodeId: foreign.nodeId, address: this.link.address });
       expect(await foreign.isConnected(runnel.id)).toBe(true);
     });
+  }
+
+  /**
+   * Begins an attempt, and loses the messages of one side once the region `funding` is in one of these states. Resolves
+   * when the connection has ended. The call that began the attempt may wait for the next connection.
+   */
+  async cutOff(from: Side, states: readonly string[], begin: () => Promise<unknown>): Promise<RunnelChannel> {
+    const ended = this.link.lose(from, async () => {
+      const channel = await this.unconfirmed();
+      return channel !== undefined && states.some((state) => matchesState(`funding.${state}`, channel.stateValue));
+    });
+    await Promise.race([ended, begin().then(() => ended)]);
+    return (await this.unconfirmed())!;
+  }
+
+  async reconnect(): Promise<void> {
+    this.link.repair();
+    await this.connect();
   }
 
   /** Resolves with the funding's txid. */

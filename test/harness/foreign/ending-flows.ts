@@ -51,6 +51,10 @@ export function endingFlows(program: ForeignProgram): void {
       );
     });
 
+    it.each(SIDES)('are closed by force by the %s node with HTLCs both ways, and Runnel is killed', (closer) =>
+      playForcedEnd(world, { opener: closer, closer, htlcs: HTLCS, isKilled: true }),
+    );
+
     it('close sooner where Runnel raises the fee', () =>
       playMutualEnd(world, { opener: 'runnel', beginner: 'runnel', satPerKw: FLOOR, bumpedSatPerKw: 5_000 }));
   });

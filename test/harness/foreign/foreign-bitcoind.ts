@@ -9,6 +9,7 @@ import { describeChain, sharingArguments } from '../../../src/devnet/cluster/for
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
+import { servingArguments } from '../chain/bitcoin-peers.ts';
 import { FeeRelay } from './fee-relay.ts';
 
 const START_TIMEOUT_MS = 240_000;
@@ -19,6 +20,8 @@ export const USUAL_SAT_PER_KW = 1_000;
 export interface SharedBitcoind {
   readonly chain: ChainProcess;
   readonly ofRunnel: { readonly chain: ChainProcess; readonly fees: FeeRelay };
+  /** A light node reads the chain from this one, if bitcoind was started to serve such nodes. */
+  readonly ofLightNode: ChainProcess;
   readonly ofForeign: { readonly chain: ForeignChain; readonly fees: FeeRelay };
   /** Ends the relays; the process ends with its group. */
   stop(): void;
@@ -28,22 +31,26 @@ export async function startSharedBitcoind(
   group: ProcessGroup,
   folder: string,
   extraArgs: readonly string[] = [],
+  { servesLightNodes = false } = {},
 ): Promise<SharedBitcoind> {
-  const [port = 0, zmqBlockPort = 0, zmqTransactionPort = 0, runnelPort = 0, foreignPort = 0] = await freePorts(5);
+  const [port = 0, zmqBlockPort = 0, zmqTransactionPort = 0, runnelPort = 0, foreignPort = 0, p2pPort = 0] =
+    await freePorts(6);
   const dataDir = join(folder, 'bitcoind');
   const cookieFile = regtestCookieFile(dataDir);
   const program = findBitcoind()!;
   const args = [
     ...regtestArguments({ folder: dataDir, rpcPort: port }),
     ...sharingArguments(zmqBlockPort, zmqTransactionPort),
+    ...(servesLightNodes ? servingArguments(p2pPort) : []),
     ...extraArgs,
   ];
   mkdirSync(dataDir, { recursive: true });
+  const logPath = join(folder, 'bitcoind.log');
   const daemon = group.start({
     name: 'bitcoind',
     program: 'guard',
     args: [program, ...args],
-    logPath: join(folder, 'bitcoind.log'),
+    logPath,
   });
   const seenAt = (rpcPort: number): ChainProcess => new ChainProcess('bitcoind', daemon, { port: rpcPort, cookieFile });
   const chain = seenAt(port);
@@ -55,9 +62,11 @@ export async function startSharedBitcoind(
     FeeRelay.start({ port: at, chainUrl: chain.url, satPerKw: USUAL_SAT_PER_KW });
   const [runnelFees, foreignFees] = [await relay(runnelPort), await relay(foreignPort)];
   const known = { rpcPort: foreignPort, cookieFile, bitcoinCli: findBitcoinCli() ?? 'bitcoin-cli' };
+  const options = { kind: 'bitcoind', folder: dataDir, logPath, p2pPort } as const;
   return {
     chain,
     ofRunnel: { chain: seenAt(runnelPort), fees: runnelFees },
+    ofLightNode: new ChainProcess('bitcoind', daemon, { port, cookieFile }, { group, options }),
     ofForeign: { chain: await describeChain(chain.rpc, known), fees: foreignFees },
     stop: () => {
       runnelFees.stop();

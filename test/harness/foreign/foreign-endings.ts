@@ -75,16 +75,22 @@ export interface ForcedEnd {
   readonly opener: Side;
   readonly closer: Side;
   readonly htlcs: readonly PendingHtlc[];
+  /** Runnel is killed once the commitment has confirmed, and started again. */
+  readonly isKilled?: boolean;
 }
 
 /** Plays a channel from its beginning to the end that one side forces. */
-export async function playForcedEnd(world: ForeignWorld, { opener, closer, htlcs }: ForcedEnd): Promise<void> {
+export async function playForcedEnd(
+  world: ForeignWorld,
+  { opener, closer, htlcs, isKilled }: ForcedEnd,
+): Promise<void> {
   // At the floor eclair's claims pay too little to be relayed: it counts P2WPKH outputs (`Transactions.scala`), and its
   // wallet has longer ones.
   await world.setFeerates({ runnel: USUAL_SAT_PER_KW, foreign: USUAL_SAT_PER_KW });
   const started = await begin(world, opener, htlcs);
   const { channel, underway } = started;
   await forceClose(world, closer, channel);
+  if (isKilled === true) await world.runnel.kill().then(() => world.runnel.restart());
   for (const each of underway) if (each.isClaimed) claim(world, each);
   // Whoever has a preimage takes its HTLC to the chain meanwhile.
   for (let block = 0; block < BLOCKS_TO_CLAIM; block++) await world.mine(1);

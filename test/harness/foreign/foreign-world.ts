@@ -66,16 +66,18 @@ export class ForeignWorld {
     program: ForeignProgram,
     extraArgs: readonly string[] = [],
     runnelFlags: readonly string[] = [],
+    { isLight = false } = {},
   ): Promise<ForeignWorld> {
     compilePrograms();
     const folder = mkdtempSync(join(tmpdir(), `runnel-${program.name}-`));
     const group = new ProcessGroup(() => {});
     try {
-      const bitcoind = await startSharedBitcoind(group, folder);
+      const bitcoind = await startSharedBitcoind(group, folder, [], { servesLightNodes: isLight });
       await bitcoind.chain.mine(FIRST_USABLE_HEIGHT);
       const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder, extraArgs });
       const foreign = await program.start({ process, chain: bitcoind.ofForeign.chain });
-      const runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain, 'runnel', runnelFlags);
+      const chain = isLight ? bitcoind.ofLightNode : bitcoind.ofRunnel.chain;
+      const runnel = await startRunnel(group, folder, chain, 'runnel', runnelFlags);
       const ldk = (name: string, seed: number): Promise<LdkNode> =>
         LdkNode.start({ name, chain: bitcoind.chain.rpc, seed });
       const ldks = { near: await ldk('near', 1), far: await ldk('far', 2) };
@@ -110,8 +112,8 @@ export class ForeignWorld {
   }
 
   /** Starts a further Runnel node in the same way. */
-  startRunnel(name: string): Promise<NodeProcess> {
-    return startRunnel(this.#group, this.#folder, this.bitcoind.ofRunnel.chain, name);
+  startRunnel(name: string, chain = this.bitcoind.ofRunnel.chain): Promise<NodeProcess> {
+    return startRunnel(this.#group, this.#folder, chain, name);
   }
 
   get runnel(): NodeProcess {
@@ -375,6 +377,7 @@ export async function startRunnel(
     lightningPort,
     apiPort: 0,
     chain,
+    chainBackend: chain.p2pPort === undefined ? 'bitcoind' : 'p2p',
     flags: ['--lightning-gossip-flush-ms', '200', '--log-level', 'debug', ...flags],
   });
 }

@@ -1,14 +1,18 @@
 /** Runs lnd for a test, with a wallet that can be restored from its seed. */
+import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { parseScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import * as answers from '../../../src/devnet/cluster/foreign/lnd/answers.ts';
 import { base64, LndDriver } from '../../../src/devnet/cluster/foreign/lnd/driver.ts';
 import { lndArguments } from '../../../src/devnet/cluster/foreign/lnd/launch.ts';
 import { lndRest, type LndCall } from '../../../src/devnet/cluster/foreign/lnd/rest.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { ForeignNode, LIMITS, type ForeignChannel, type ForeignPayment, type ForeignStart } from './foreign-node.ts';
+import type { Hold } from './zero-fee-peers.ts';
 
 const PASSWORD = 'a password of the test';
 /** A restored wallet looks for coins at so many unused addresses in a row. */
@@ -77,6 +81,22 @@ export class Lnd extends ForeignNode {
     return z
       .object({ payment_request: z.string() })
       .parse(await this.call('POST', '/v1/invoices', { value_msat: `${amountMsat}` })).payment_request;
+  }
+
+  async hold(amountMsat: bigint): Promise<Hold> {
+    const preimage = randomBytes(32);
+    const paymentHash = hexOf(sha256(preimage));
+    const answer = await this.call('POST', '/v2/invoices/hodl', {
+      hash: base64(paymentHash),
+      value_msat: `${amountMsat}`,
+    });
+    return {
+      invoice: z.object({ payment_request: z.string() }).parse(answer).payment_request,
+      isHeld: async () =>
+        (await this.#get(`/v1/invoice/${paymentHash}`, z.object({ state: z.string() }))).state === 'ACCEPTED',
+      settle: () => this.call('POST', '/v2/invoices/settle', { preimage: preimage.toString('base64') }),
+      cancel: () => this.call('POST', '/v2/invoices/cancel', { payment_hash: base64(paymentHash) }),
+    };
   }
 
   async pay(bolt11: string, maxFeeMsat = LIMITS.maxFeeMsat): Promise<void> {

@@ -4,13 +4,15 @@ import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closing-transaction.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, toSatFloor } from '../../../protocols/units.ts';
+import { verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
+import { writeAuditFile } from '../../../src/features/audit/write-file.ts';
 import { bitcoind } from '../chain/bitcoind.ts';
 import { untilShutdown } from './foreign-endings.ts';
 import { otherSide, replaceFolder, type RunnelChannel, type Side } from './foreign-world.ts';
 import { hashOf } from './invoice-hash.ts';
 import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
 import { eventually } from './splice-world.ts';
-import { DEPTH, FEERATE_PER_KW, type Hold, type ZeroFeeProgram } from './zero-fee-peers.ts';
+import { DEPTH, FEERATE_PER_KW, TO_SELF_DELAY, type Hold, type ZeroFeeProgram } from './zero-fee-peers.ts';
 import { anchorOf, ZeroFeeWorld, type Wallet } from './zero-fee-world.ts';
 
 const SIDES: readonly Side[] = ['runnel', 'foreign'];
@@ -23,6 +25,11 @@ export function zeroFeeFlows(program: ZeroFeeProgram): void {
     afterAll(() => world.stop(), TIMEOUT_MS);
 
     it("Runnel has no coins, and pays for the peer's commitment from its own output", () => withoutCoins(world));
+
+    it.runIf(program.hasLaterProtocols)(
+      'Runnel force closes without UTXOs, and the commitment confirms after a deposit',
+      () => untilDeposit(world),
+    );
 
     describe('with coins', () => {
       beforeAll(() => world.giveCoins('runnel'), TIMEOUT_MS);
@@ -38,7 +45,23 @@ export function zeroFeeFlows(program: ZeroFeeProgram): void {
         agreedEnd(world, closer, program.hasLaterProtocols),
       );
 
-      it.each(SIDES)('the %s node closes by force with HTLCs in both directions', (closer) => forcedEnd(world, closer));
+      it.each(SIDES)('the %s node closes by force with HTLCs in both directions', async (closer) => {
+        await world.open(otherSide(closer));
+        await closeWithHtlcs(world, closer);
+      });
+
+      it.runIf(program.hasLaterProtocols).each([
+        { closer: 'foreign', splicer: undefined },
+        { closer: 'runnel', splicer: 'runnel' },
+      ] as const)(
+        'the $closer node force closes as the opener, and the audit file verifies (splice: $splicer)',
+        async ({ closer, splicer }) => {
+          await world.open(closer);
+          if (splicer !== undefined) await splice(world, splicer, 'in');
+          await closeWithHtlcs(world, closer);
+          await expectAuditVerifies(world);
+        },
+      );
 
       describe.runIf(program.hasLaterProtocols)('with dual funding and the legacy close', () => {
         beforeAll(() => world.restartRunnel(['--channel-dual-funding', '--legacy-close']), TIMEOUT_MS);
@@ -51,6 +74,19 @@ export function zeroFeeFlows(program: ZeroFeeProgram): void {
           await payBothWays(world);
           await closeTogether(world, otherSide(opener), false);
         });
+
+        it.each([
+          { direction: 'in', closer: 'runnel' },
+          { direction: 'out', closer: 'foreign' },
+        ] as const)(
+          'the peer splices $direction, the $closer node force closes, and the audit file verifies',
+          async ({ direction, closer }) => {
+            await world.open('foreign');
+            await splice(world, 'foreign', direction);
+            await closeWithHtlcs(world, closer);
+            await expectAuditVerifies(world);
+          },
+        );
       });
 
       it("the peer punishes Runnel's revoked commitment", () => runnelCheats(world));
@@ -147,8 +183,7 @@ async function confirmClose(
 }
 
 /** Of each side's HTLCs, one is fulfilled on chain, one times out there, and one is dust. */
-async function forcedEnd(world: ZeroFeeWorld, closer: Side): Promise<void> {
-  await world.open(otherSide(closer));
+async function closeWithHtlcs(world: ZeroFeeWorld, closer: Side): Promise<void> {
   const holds = async (payer: Side, amountMsat: bigint) => ({
     payer,
     fulfilled: await world.hold(payer, amountMsat),
@@ -207,6 +242,37 @@ async function withoutCoins(world: ZeroFeeWorld): Promise<void> {
   fees.satPerKw = FEERATE_PER_KW;
   expect(await world.finish(commitment, before)).toEqual([40_000n, 200_000n]);
   expect(await world.outcome('foreign', held)).toBe('succeeded');
+}
+
+/** eclair does not close a zero-fee channel for an `error`, so only Runnel's commitment can end it. */
+async function untilDeposit(world: ZeroFeeWorld): Promise<void> {
+  const { client } = world.runnel;
+  // The wallet keeps its fee reserve until the earlier channel is closed.
+  await world.mine(defaultPolicy.irrevocableDepth);
+  await client.withdraw({ address: await world.peer.newAddress(), all: true });
+  await world.mine(1);
+  await world.open('foreign');
+  const { fundingOutpoint } = await world.atRest();
+  expect((await world.wallet()).totalSat).toBe(0n);
+  await client.close({ ...world.ref, force: true });
+  await world.mine(2);
+  expect((await world.channel()).closing?.confirmations ?? 0).toBe(0);
+  await world.giveCoins('runnel');
+  const commitment = await world.spender(fundingOutpoint!);
+  await world.mine(1);
+  expect((await world.channel()).closing).toMatchObject({ kind: 'local', txid: commitment.getId() });
+  await eventually(async () => {
+    await world.mine(TO_SELF_DELAY);
+    expect(await client.pending()).toMatchObject({ totals: { limboSat: 0n } });
+  });
+  await balancedBooks(client);
+}
+
+async function expectAuditVerifies({ runnel: { client }, ref }: ZeroFeeWorld): Promise<void> {
+  let text = '';
+  const readPage = (from: number, limit: number) => client.journal({ ...ref, from, limit });
+  await writeAuditFile(await client.audit(ref), readPage, (more) => (text += more));
+  expect(verifyTexts(text.trimEnd().split('\n')).failure).toBeUndefined();
 }
 
 async function peerCheats(world: ZeroFeeWorld): Promise<void> {
