@@ -104,10 +104,8 @@ export class Lnd extends ForeignNode {
     await this.call('POST', '/v2/router/send', { payment_request: bolt11, ...limits });
   }
 
-  async payment(paymentHash: string): Promise<ForeignPayment> {
-    const found = (await this.driver.payments()).find((payment) => payment.paymentHash === paymentHash);
-    if (found === undefined) throw new Error(`lnd knows no payment ${paymentHash}`);
-    return found;
+  payment(paymentHash: string): Promise<ForeignPayment> {
+    return this.#get(`/v2/router/track/${Buffer.from(paymentHash, 'hex').toString('base64url')}=`, answers.payment);
   }
 
   override async raiseClose(fundingOutpoint: string, satPerVbyte: number): Promise<void> {
