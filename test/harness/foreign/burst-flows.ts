@@ -85,6 +85,7 @@ async function play(world: ForeignWorld, channel: RunnelChannel, burst: Burst, c
   const { client } = world.runnel;
   const ref = { channel: channel.channelId };
   const before = await client.channel(ref);
+  const { total: from } = await client.journal({ ...ref, limit: 1 });
   const payments = await send(world, burst);
   const paidMsat: Record<Side, Msat[]> = { runnel: [], foreign: [] };
   for (const payment of payments) {
@@ -95,7 +96,15 @@ async function play(world: ForeignWorld, channel: RunnelChannel, burst: Burst, c
     });
     if (outcome === 'succeeded') paidMsat[payment.from].push(payment.amountMsat);
   }
-  await context.annotate(`Runnel made ${paidMsat.runnel.length} payments, and received ${paidMsat.foreign.length}`);
+  const { entries } = await client.journal({ ...ref, from, limit: 1_000 });
+  const batches = entries
+    .map(({ event }) => event)
+    .join()
+    .split('commitment_signed');
+  const largest = Math.max(...batches.map((batch) => batch.split('update_add_htlc').length - 1));
+  await context.annotate(
+    `Runnel paid ${paidMsat.runnel.length} times, and was paid ${paidMsat.foreign.length} times, with up to ${largest} new HTLCs in a commitment`,
+  );
   // A lost connection may fail all payments of one side.
   if (burst.reconnects !== true) for (const payer of burst.payers) expect(paidMsat[payer]).not.toEqual([]);
 
