@@ -158,7 +158,8 @@ export const zeroFeeEclair: ZeroFeeProgram = {
     await chain.mine(1);
     await beyond.client.connect(contact);
     await eventually(async () => expect(await node.isConnected(beyond.id)).toBe(true));
-    await open(beyond.id, 1_000_000n, { announceChannel: 'false' });
+    // That node has no UTXOs, so it would refuse a zero-fee channel.
+    await open(beyond.id, 1_000_000n, { announceChannel: 'false', channelType: 'anchor_outputs_zero_fee_htlc_tx' });
     await chain.mine(DEPTH);
     return {
       contact,

@@ -73,7 +73,9 @@ export class ZeroFeeWorld {
     await this.chain.mine(FIRST_USABLE_HEIGHT);
     await fillMempool(this.chain.rpc);
     this.peer = await program.start({ group, folder, bitcoind });
-    this.runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain, 'runnel', RUNNEL_FLAGS);
+    // Without UTXOs, Runnel accepts a zero-fee channel only from a peer that a setting names.
+    const flags = [...RUNNEL_FLAGS, '--channel-splice-peers', this.peer.contact.nodeId];
+    this.runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain, 'runnel', flags);
     this.#flags = this.runnel.options.flags ?? [];
     await this.giveCoins('foreign');
   }
