@@ -225,7 +225,9 @@ function endings(dual: DualWorld, program: DualProgram): void {
       const { channel, underway } = started;
       await program.spliceIn!(world, channel, SPLICE_SAT);
       await untilSpent(channel);
-      await world.foreign.close(channel.fundingOutpoint!, { force: true });
+      // The peer names the channel by the splice's output already.
+      const theirs = (await world.foreign.channels()).find(({ channelId }) => channelId === channel.channelId);
+      await world.foreign.close(theirs!.fundingOutpoint, { force: true });
       const { fundingOutpoint } = await eventually(async () => {
         await world.mine(1);
         const closing = await world.runnel.client.channel({ channel: channel.channelId });
