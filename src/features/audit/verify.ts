@@ -242,6 +242,7 @@ const termsOf = (data: ChannelData) => ({
   ...(data.isZeroConf === true && { isZeroConf: data.isZeroConf }),
   ...(data.isJit === true && { isJit: data.isJit }),
   ...(data.localAlias !== undefined && { localAlias: data.localAlias }),
+  ...(data.feeEstimatePerKw !== undefined && { feeEstimatePerKw: data.feeEstimatePerKw }),
   isScriptPromised: data.local.upfrontShutdownScript.length > 0,
   feeratePerKw: data.feeratePerKw,
   openingFeeratePerKw: data.openingFeeratePerKw,
