@@ -15,7 +15,7 @@ const CONFIRMED = { confirmation: { blockHeight: 1 } };
 const ZERO_CONF = { isZeroConf: true, toLocalMsat: 5_000_000_000n };
 
 class Hub {
-  isReserveShort = false;
+  walletSat = 1_000_000_000n;
   /** The account has listed all HTLCs of the node so many times. */
   listings = 0;
   readonly risk: RiskAccount;
@@ -29,8 +29,8 @@ class Hub {
       get: (index: number) => this.#channels[index]?.channel,
     };
     const accepted = () => (this.listings++, this.#accepted);
-    const utxos = () => (this.isReserveShort ? [] : [{ amountSat: 1_000_000_000n }]);
-    const wallet = () => ({ reserve: { utxos } });
+    const utxos = () => [{ amountSat: this.walletSat }];
+    const wallet = () => ({ reserve: { utxos }, availableForFeesSat: () => this.walletSat });
     this.risk = new RiskAccount(
       { channelPolicy: defaultPolicy, logger },
       {
@@ -69,6 +69,13 @@ class Hub {
     return channel;
   }
 
+  /** The node accepts a forward and asks a channel for its HTLC. The channel has not answered yet. */
+  forward(from: LiveChannel, to: LiveChannel, amountSat: bigint): void {
+    this.receive(from, 1, amountSat);
+    const outgoing = { channelIndex: to.index, amountMsat: amountSat * 1_000n } as OutgoingHtlc;
+    this.#accepted.push({ ...this.#accepted.pop()!, outgoing });
+  }
+
   /** The peer offers HTLCs one by one, and those that are accepted stay. Returns their number. */
   receive(channel: LiveChannel, count: number, amountSat: bigint): number {
     const { rows } = this.#channels[channel.index]!;
@@ -77,7 +84,8 @@ class Hub {
       const details = { direction: 'received', id: BigInt(rows.length), amountMsat } as HtlcDetails;
       rows.push({ details, state: 'RCVD_ADD_ACK_REVOCATION', removal: undefined });
       const incoming = { channelIndex: channel.index, id: details.id, amountMsat };
-      if (this.risk.mayAccept(channel, details, false)) this.#accepted.push({ incoming, valueMsat: amountMsat });
+      const asked = () => this.#accepted.flatMap(({ outgoing }) => outgoing ?? []);
+      if (this.risk.mayAccept(channel, details, false, asked)) this.#accepted.push({ incoming, valueMsat: amountMsat });
       else rows.pop();
     }
     return rows.length - before;
@@ -116,7 +124,7 @@ describe('the default limits of a hub', { timeout: 120_000 }, () => {
     const hub = new Hub();
     const channel = hub.open('peer');
     hub.receive(channel, 1, 5_000_000n);
-    hub.isReserveShort = true;
+    hub.walletSat = 0n;
     expect([hub.receive(channel, 482, 100n), hub.listings]).toEqual([482, 0]);
   });
 
@@ -127,4 +135,11 @@ describe('the default limits of a hub', { timeout: 120_000 }, () => {
     const small = { incoming: { channelIndex: 1, id: 0n, amountMsat: 1_000n }, outgoing: { amountMsat: 1_000n } };
     expect([hub.risk.mayForward(channel, small as CircuitData, () => [large]), hub.listings]).toEqual([true, 0]);
   });
+});
+
+it('keeps the reserve of a forward that its outgoing channel has yet to offer', () => {
+  const hub = new Hub();
+  hub.walletSat = 440_000n;
+  hub.forward(hub.open('payer'), hub.open('payee'), 900_000n);
+  expect(hub.receive(hub.open('other'), 1, 300_000n)).toBe(0);
 });
