@@ -7,13 +7,14 @@ import { copyOf, pinOwnCommitment } from '../harness/endings/zero-fee.ts';
 import { addJunk, meshOf, pairOf, withCoins } from '../harness/losses/attacks.ts';
 import {
   askedPerKw,
+  besiege,
   FREE_SLOTS,
   padAfterPreimage,
   raceToExpiry,
   type Format,
   type Padding,
 } from '../harness/losses/padding.ts';
-import { mineAbove } from '../harness/mesh/adversity.ts';
+import { mineAbove, mineOnly, mineUntil } from '../harness/mesh/adversity.ts';
 import { pays } from '../harness/opening/trio.ts';
 
 const LONG = { timeout: 600_000, tags: 'long' };
@@ -64,34 +65,14 @@ describe('an HTLC of 15,000,000 sat', () => {
     'keeps its reserve of %s sat while peers pad other channels, whose small HTLCs expire first',
     LONG,
     async (utxosSat) => {
-      const names = utxosSat.length === 1 ? ['decoy'] : ['decoy', 'second decoy'];
-      const mesh = await meshOf('decoy', ['payer', 'node', ...names], {
-        zeroFee: true,
-        policyOf: () => ({ toSelfDelay: 144 }),
-        coinSat: 17_000_000n,
-      });
-      const [payer, node, decoys] = [mesh.named('payer'), mesh.named('node'), names.map((name) => mesh.named(name))];
-      for (const peer of [...decoys, payer]) await openBetween(mesh, peer, node, 16_000_000n, 0n);
-      await withCoins(mesh, node, utxosSat);
-      const holder = new Holder(node);
-      const attack = async (peer: typeof payer, amountMsat: bigint, junk: number) => {
-        const hash = await mesh.outcome(mesh.pay(peer, node, amountMsat));
-        await mesh.until('the HTLC is committed', () => holder.holds(hash));
-        await settled(mesh, peer, node);
-        const [expiry, lean] = [expiryOf(node, peer), copyOf(peer, node)];
-        peer.loses = (each) => each === 'revoke_and_ack';
-        await addJunk(mesh, peer, node, junk);
-        peer.crash();
-        await holder.answer(mesh, hash);
-        return { expiry, lean, satPerVb: 10 };
-      };
-      for (const [place, decoy] of decoys.entries())
-        await attack(decoy, 120_000_000n - BigInt(place), place === decoys.length - 1 ? 80 : 0);
+      const decoys = utxosSat.length === 1 ? ['padding'] : ['lean', 'padding'];
+      const { mesh, node, attack } = await besiege([...decoys, 'payer'], utxosSat);
+      for (const name of decoys) await attack(name, name === 'lean' ? 120_000n : 119_000n, name === 'lean' ? 0 : 80);
       await mesh.mine(1);
-      const big = await attack(payer, 15_000_000_000n, 113);
+      const race = await attack('payer', 15_000_000n, 113);
       expect(node.node.risk.report().partsSat.htlcs).toBe(15_000_000n);
-      expect(decoys.map((decoy) => channelOf(node, decoy).lifecycle)).not.toContain('failed');
-      expect(await raceToExpiry({ mesh, node, peer: payer }, big)).toBe(true);
+      expect([...node.node.channels.all()].map(({ lifecycle }) => lifecycle)).not.toContain('failed');
+      expect(await race(10)).toBe(true);
     },
   );
 
@@ -119,6 +100,32 @@ describe('an HTLC of 15,000,000 sat', () => {
   });
 });
 
+describe('a backed HTLC within channel.max_unbacked_sat', () => {
+  it('stays backed while the node enforces a smaller one behind padding', LONG, async () => {
+    const { mesh, node, attack } = await besiege(['decoy', 'payer'], [80_000n]);
+    await attack('decoy', 100_000n, 113);
+    await mesh.mine(1);
+    await attack('payer', 130_000n, 0);
+    await mesh.chain.setFees({ estimate: 1_250 });
+    await mineUntil(
+      mesh,
+      'the decoy is due',
+      () => channelOf(node, mesh.named('decoy')).lifecycle !== 'normal',
+      () => mineOnly(mesh),
+    );
+    const { anchor } = channelOf(node, mesh.named('decoy')).bump!;
+    expect(node.node.sweeper.status(anchor!.outpoint)!.feeSat).toBeLessThanOrEqual(80_000n - NEEDED_SAT['zero-fee']);
+  });
+
+  it('gets its padding paid, although another padded channel needs the rest of the wallet', LONG, async () => {
+    const { mesh, attack } = await besiege(['decoy', 'payer'], [73_000n]);
+    const race = await attack('payer', 40_000n, 113);
+    await mesh.mine(1);
+    await attack('decoy', 30_000n, 113);
+    expect(await race(5)).toBe(true);
+  });
+});
+
 describe('a node with a large wallet', () => {
   it.each([
     { format: 'zero-fee', sat: 100_000n },
@@ -142,8 +149,9 @@ describe('a node with a large wallet', () => {
 
   it('gives up an HTLC of 100,000 sat rather than pay more than 250,000 sat for padding', LONG, async () => {
     const setting = worst({ format: 'anchors', way: 'payment', sat: 100_000n, utxosSat: RICH, satPerVb: 30 });
-    const { isInTime, lostSat } = (await padAfterPreimage(setting))!;
+    const { isInTime, lostSat, offeredSat } = (await padAfterPreimage(setting))!;
     expect([isInTime, lostSat]).toEqual([false, 100_000n]);
+    expect(offeredSat).toBeLessThanOrEqual(50_000n);
   });
 
   it.each([

@@ -192,9 +192,10 @@ export function checkKeptCoins({ reserve }: SweepWallet, job: Job, spending: Spe
   const othersSat = maxOf(firstSat, mustYield ? allSat - (share?.neededSat ?? 0n) : 0n);
   const ownSat = canWait ? (share?.neededSat ?? 0n) : followingSat(job, feeratePerKw);
   if (othersSat + ownSat === 0n) return;
-  const { beforeSat: availableSat, afterSat } = reserve.aroundSweep(spending);
+  const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
-  if (keptSat <= afterSat) return;
+  // The fee itself is not held against the reserve: UTXOs that are worth nothing at its feerate may well pay this one.
+  if (keptSat <= reserve.afterSweepSat(spending)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${feeSat + othersSat + ownSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }

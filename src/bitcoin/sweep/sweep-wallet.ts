@@ -79,7 +79,7 @@ export interface SweepWallet {
   addFunds(request: FundsRequest): FundedInputs;
   /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
-  readonly reserve: Pick<ReserveRule, 'availableSat' | 'enforcement' | 'aroundSweep' | 'neededSat' | 'worthSat'>;
+  readonly reserve: Pick<ReserveRule, 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat'>;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): UnspentCoin[];
   /** Returns the unconfirmed coins that nobody else can take back. */

@@ -77,23 +77,15 @@ export class ReserveRule {
     this.#utxos = undefined;
   }
 
-  worthSat(utxos: readonly { readonly amountSat: Sat }[], feeratePerKw: number = this.#feeratePerKw): Sat {
+  worthSat(utxos: readonly { readonly amountSat: Sat }[]): Sat {
     // Most wallets have so few UTXOs that the formats of the channels do not matter.
     const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
-    return worthForFees(utxos, feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
+    return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
   }
 
-  /**
-   * Returns what the wallet can pay in fees before and after a transaction of the sweeper, whose change counts. A UTXO
-   * that is too small for the reserve's feerate may well pay at the transaction's.
-   */
-  aroundSweep({ coins, changeSat, feeratePerKw }: Spending): { readonly beforeSat: Sat; readonly afterSat: Sat } {
-    const confirmed = this.#coins.confirmed();
-    const feerate = Math.min(feeratePerKw, this.#feeratePerKw);
-    return {
-      beforeSat: this.worthSat(confirmed, feerate),
-      afterSat: this.worthSat([...without(confirmed, coins), { amountSat: changeSat }], feerate),
-    };
+  /** Returns what the wallet can pay in fees after a transaction of the sweeper, whose change counts. */
+  afterSweepSat({ coins, changeSat }: Spending): Sat {
+    return this.worthSat([...without(this.#coins.confirmed(), coins), { amountSat: changeSat }]);
   }
 
   /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */

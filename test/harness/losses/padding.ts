@@ -1,4 +1,7 @@
 /** A peer pads our commitment with tiny HTLCs, and keeps a small commitment of its own. Feerates are steady. */
+import { onTestFinished, vi } from 'vitest';
+import { maxOf } from '../../../protocols/units.ts';
+import { SweepBook } from '../../../src/bitcoin/sweep/sweep-book.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { expiryOf, Holder } from '../crashes/flows.ts';
@@ -88,8 +91,40 @@ export async function padAfterPreimage({ format, way, sat, utxosSat, satPerVb, j
   const numHtlcs = channelOf(node, payer).htlcs.size;
   for (let blocks = 0; blocks < 2; blocks++) await mineAbove(mesh, askedPerKw(satPerVb));
   const earlyAlarms = alarms(node);
+  let offeredSat = 0n;
+  const { make } = SweepBook.prototype;
+  const spy = vi.spyOn(SweepBook.prototype, 'make').mockImplementation(function (this: SweepBook, ...args) {
+    const sweep = make.apply(this, args);
+    offeredSat = maxOf(offeredSat, sweep.feeSat);
+    return sweep;
+  });
+  onTestFinished(() => spy.mockRestore());
   const isInTime = await raceToExpiry({ mesh, node, peer: payer }, { expiry, satPerVb, lean });
   await mineUntil(mesh, 'the channel is closed', () => isClosed(node, payer));
   await mineAbove(mesh);
-  return { isInTime, lostSat: beforeSat + sat - walletSat(node), shown, padded, numHtlcs, earlyAlarms };
+  return { isInTime, lostSat: beforeSat + sat - walletSat(node), shown, padded, numHtlcs, earlyAlarms, offeredSat };
+}
+
+/** Several peers have a zero-fee channel with the node, whose delay is too long for any close to refill its wallet. */
+export async function besiege(names: readonly string[], utxosSat: readonly bigint[]) {
+  const options = { zeroFee: true, policyOf: () => ({ toSelfDelay: 144 }), coinSat: 17_000_000n };
+  const mesh = await meshOf('besieged', ['node', ...names], options);
+  const node = mesh.named('node');
+  for (const name of names) await openBetween(mesh, mesh.named(name), node, 16_000_000n, 0n);
+  await withCoins(mesh, node, utxosSat);
+  const holder = new Holder(node);
+  /** The peer pads its channel and goes offline, and the node then fulfils its HTLC. Returns the race for that HTLC. */
+  async function attack(name: string, sat: bigint, junk: number) {
+    const peer = mesh.named(name);
+    const hash = await mesh.outcome(mesh.pay(peer, node, sat * 1_000n));
+    await mesh.until('the HTLC is committed', () => holder.holds(hash));
+    await settled(mesh, peer, node);
+    const [expiry, lean] = [expiryOf(node, peer), copyOf(peer, node)];
+    peer.loses = (each) => each === 'revoke_and_ack';
+    await addJunk(mesh, peer, node, junk);
+    peer.crash();
+    await holder.answer(mesh, hash);
+    return (satPerVb: number) => raceToExpiry({ mesh, node, peer }, { expiry, lean, satPerVb });
+  }
+  return { mesh, node, attack };
 }
