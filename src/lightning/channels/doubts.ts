@@ -299,9 +299,15 @@ export class Doubts {
 /** The chart of such a channel makes no commitment any more. A reorg may still undo a spend, so that does not count. */
 const isSettled = ({ isEnded, lifecycle }: LiveChannel): boolean => isEnded || lifecycle === 'fallenBehind';
 
-/** The peer, a tower or a block has shown a later state of the channel. That takes a secret or a signature of ours. */
-const showsDataLoss = ({ value: { lifecycle } }: LiveChannel): boolean =>
-  lifecycle === 'fallenBehind' || matchesState({ closing: 'ahead' }, lifecycle);
+/**
+ * Tells whether the peer, a tower or a block has shown a later state of the channel, by a secret or a signature of ours.
+ * A funding transaction or a splice that the node does not know is no proof, since a peer may have made it alone.
+ */
+function showsDataLoss({ value: { lifecycle }, data }: LiveChannel): boolean {
+  if (lifecycle === 'fallenBehind') return data.seeksFunding !== true && data.foundSplices === undefined;
+  const isLater = (data.ending?.commitmentNumber ?? 0) > data.remoteCommitmentNumber;
+  return matchesState({ closing: 'ahead' }, lifecycle) && data.confirmation !== undefined && isLater;
+}
 
 const stakesOf = (channel: LiveChannel): Stakes => ({
   stakeSat: unsecuredSat(channel),
