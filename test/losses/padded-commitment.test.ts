@@ -76,6 +76,32 @@ describe('an HTLC of 15,000,000 sat', () => {
     },
   );
 
+  it.each(['a decoy is closed first', 'the estimate rises by a fifth'])(
+    'yields nothing to small HTLCs in cheaper channels if %s',
+    LONG,
+    async (event) => {
+      const { mesh, node, attack, holdSmall } = await besiege(['decoy', 'anchors', 'a', 'b', 'c'], [245_000n]);
+      for (const name of ['a', 'b', 'c']) await holdSmall(name);
+      const hasDecoy = event === 'a decoy is closed first';
+      if (hasDecoy) await attack('decoy', 120_000n, 66);
+      await mesh.mine(2);
+      const race = await attack('anchors', 15_000_000n, 482);
+      expect(node.node.risk.report().partsSat.htlcs).toBeGreaterThanOrEqual(15_000_000n);
+      expect(await race(hasDecoy ? 5 : 6)).toBe(true);
+    },
+  );
+
+  it('keeps its reserve while the fee for a channel with more at stake rises for four blocks', LONG, async () => {
+    const { mesh, node, attack } = await besiege(['first', 'payer'], [200_000n]);
+    await attack('first', 15_000_001n, 113);
+    for (let each = 0; each < 3; each++) await mineOnly(mesh);
+    const race = await attack('payer', 15_000_000n, 113);
+    expect(node.node.risk.report().partsSat.htlcs).toBe(30_000_001n);
+    while (channelOf(node, mesh.named('first')).lifecycle === 'normal') await mineOnly(mesh);
+    for (let each = 0; each < 4; each++) await mineOnly(mesh);
+    expect(await race(5)).toBe(true);
+  });
+
   it('is taken back from a next hop that pads our commitment and holds it', LONG, async () => {
     const mesh = await meshOf('next hop', ['payer', 'node', 'payee'], { zeroFee: true, coinSat: 17_000_000n });
     const [payer, node, payee] = [mesh.named('payer'), mesh.named('node'), mesh.named('payee')];
@@ -114,7 +140,9 @@ describe('a backed HTLC within channel.max_unbacked_sat', () => {
       () => mineOnly(mesh),
     );
     const { anchor } = channelOf(node, mesh.named('decoy')).bump!;
-    expect(node.node.sweeper.status(anchor!.outpoint)!.feeSat).toBeLessThanOrEqual(80_000n - NEEDED_SAT['zero-fee']);
+    expect(node.node.sweeper.status(anchor!.outpoint)?.feeSat ?? 0n).toBeLessThanOrEqual(
+      80_000n - NEEDED_SAT['zero-fee'],
+    );
   });
 
   it('gets its padding paid, although another padded channel needs the rest of the wallet', LONG, async () => {

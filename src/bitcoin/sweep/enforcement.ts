@@ -46,6 +46,11 @@ export interface EnforcementTerms {
   readonly feeratePerKw: number;
   /** The owner accepts that this much is in channels that the wallet does not back. */
   readonly maxUnbackedMsat: Msat;
+  /**
+   * These channels come last, since they were not backed when the node accepted its latest HTLC. Otherwise a peer could
+   * change the order by settling HTLCs, and let one expensive channel take the backing of several cheap ones.
+   */
+  readonly last?: ReadonlySet<number> | undefined;
 }
 
 /** What one channel with HTLCs at stake may cost, and what it gets of the wallet. */
@@ -58,7 +63,7 @@ export interface ChannelShare {
   readonly worstPaddingSat: Sat;
   /** The wallet can pay the worst case, beside what it keeps for other channels. */
   readonly isBacked: boolean;
-  /** The channel's transactions must leave this much to backed channels that come first. */
+  /** The channel's transactions must leave this much to the backed channels that come first or must be backed. */
   readonly othersSat: Sat;
   /**
    * Beyond its base fees, it must also leave this much to the channels with more at stake. They may have lost their
@@ -83,39 +88,43 @@ export interface Enforcement {
 
 /**
  * Divides the wallet among the channels. Each first gets its base fees, so that one peer's padding cannot keep an honest
- * close of another channel from being paid. The rest backs the channels with the most at stake.
+ * close of another channel from being paid. The rest backs the channels in the order of their stakes, until one does not
+ * fit. No later channel gets what is left then, since the earlier one may well be enforced with it.
  */
-export function enforcement({ htlcs, utxos, feeratePerKw, maxUnbackedMsat }: EnforcementTerms): Enforcement {
-  const costs = channelCosts(htlcs, feeratePerKw);
+export function enforcement(terms: EnforcementTerms): Enforcement {
+  const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last } = terms;
+  const isLast = ({ channelIndex }: ChannelCost): number => (last?.has(channelIndex) === true ? 1 : 0);
+  const costs = channelCosts(htlcs, feeratePerKw).sort(
+    (a, b) => isLast(a) - isLast(b) || Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex,
+  );
   const maxInputs = maxFeeInputs(costs.flatMap(({ format, outputs }) => (outputs ? format : [])));
   const availableSat = worthForFees(utxos, feeratePerKw, maxInputs);
   let leftSat = availableSat - sumOf(costs.map(({ baseSat }) => baseSat));
-  /** The backed channels, each with the sum that is kept for those before it. */
-  const backed = new Map<number, Sat>();
-  let keptSat = 0n;
-  for (const { channelIndex, baseSat, worstPaddingSat } of costs) {
-    if (worstPaddingSat > leftSat) continue;
-    backed.set(channelIndex, keptSat);
-    leftSat -= worstPaddingSat;
-    keptSat += baseSat + worstPaddingSat;
-  }
+  const isBaseCovered = leftSat >= 0n;
+  const fitting = costs.filter(({ worstPaddingSat }) => (leftSat -= worstPaddingSat) >= 0n);
   const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
+  const requiredSat = sumOf(fitting.slice(0, numRequired).map(worstSatOf));
   const shares = new Map<number, ChannelShare>();
-  let largerSat = 0n;
+  let [earlierSat, largerSat] = [0n, 0n];
   for (const [rank, cost] of costs.entries()) {
     const { channelIndex, baseSat, presentPaddingSat, worstPaddingSat } = cost;
-    const neededSat = baseSat + (rank < numRequired ? worstPaddingSat : presentPaddingSat);
-    const othersSat = backed.get(channelIndex) ?? keptSat;
-    shares.set(channelIndex, { isBacked: backed.has(channelIndex), othersSat, largerSat, neededSat, ...cost });
-    if (rank < numRequired) largerSat += neededSat;
+    const [isRequired, fits] = [rank < numRequired, rank < fitting.length];
+    const neededSat = isRequired ? worstSatOf(cost) : baseSat + presentPaddingSat;
+    const othersSat = isRequired && fits ? requiredSat - worstSatOf(cost) : earlierSat;
+    const isBacked = fits || (isBaseCovered && worstPaddingSat === 0n);
+    shares.set(channelIndex, { isBacked, othersSat, largerSat, neededSat, ...cost });
+    if (fits) earlierSat += worstSatOf(cost);
+    if (isRequired) largerSat += neededSat;
   }
-  const unbacked = htlcs.filter(({ channels }) => channels.some(({ channelIndex }) => !backed.has(channelIndex)));
+  const unbacked = htlcs.filter(({ channels }) =>
+    channels.some(({ channelIndex }) => shares.get(channelIndex)?.isBacked !== true),
+  );
   return {
     shares,
     coversUnpadded: availableSat >= sumOf(costs.map(({ unpaddedSat }) => unpaddedSat)),
     unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
     neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
-    worstSat: sumOf(costs.map(({ baseSat, worstPaddingSat }) => baseSat + worstPaddingSat)),
+    worstSat: sumOf(costs.map(worstSatOf)),
   };
 }
 
@@ -144,7 +153,8 @@ const claimsWeight = (format: ChannelFormat, numClaims: number): number =>
 type ChannelCost = ChannelOutputs &
   Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'presentPaddingSat' | 'worstPaddingSat'> & { readonly unpaddedSat: Sat };
 
-/** Returns the costs of the channels, the one with the most at stake first. */
+const worstSatOf = ({ baseSat, worstPaddingSat }: ChannelCost): Sat => baseSat + worstPaddingSat;
+
 function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): ChannelCost[] {
   const sums = new Map<number, { channel: ChannelOutputs; stakeMsat: Msat; numClaims: number }>();
   for (const { amountMsat, channels, count = 1 } of htlcs)
@@ -154,7 +164,7 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
       sum.numClaims += count;
       sums.set(channel.channelIndex, sum);
     }
-  const costs = Array.from(sums.values(), ({ channel, stakeMsat, numClaims }): ChannelCost => {
+  return Array.from(sums.values(), ({ channel, stakeMsat, numClaims }): ChannelCost => {
     const { format, outputs } = channel;
     const stakeSat = toSatFloor(stakeMsat);
     // A commitment and the HTLC transactions each have a budget of half of the HTLCs.
@@ -173,7 +183,6 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
       ...channel,
     };
   });
-  return costs.sort((a, b) => Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex);
 }
 
 /** Returns how many of the first channels must be backed, so that the HTLCs of the others are within the limit. */

@@ -10,6 +10,7 @@ import {
   forceCloseWeight,
   type ChannelOutputs,
   type Enforcement,
+  type EnforcementTerms,
   type HtlcAtStake,
 } from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
@@ -65,6 +66,8 @@ export class FeeReserve {
   readonly #options: FeeReserveOptions;
   #feeratePerKw = LEAST_FEERATE_PER_KW;
   #wasShort = false;
+  /** These channels were not backed when the node accepted its latest HTLC. A restart orders all channels anew. */
+  #unbacked: ReadonlySet<number> | undefined;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
@@ -100,13 +103,24 @@ export class FeeReserve {
     return false;
   }
 
+  /** Says what these HTLCs need of the wallet; by default those in flight. */
+  enforcement(accepted?: readonly AcceptedHtlc[]): Enforcement {
+    return this.#enforcement(this.#atStake(accepted), { last: this.#unbacked });
+  }
+
   /**
-   * Says what these HTLCs need of the wallet; by default those in flight. With `countsChange`, the wallet's unconfirmed
-   * change counts too. That is right for our own unconfirmed funding transaction, whose change confirms before any
-   * commitment can.
+   * Divides the wallet anew among these HTLCs, which include one that the node is about to accept. With `countsChange`,
+   * the wallet's unconfirmed change counts too. That is right for a channel on our own unconfirmed funding transaction,
+   * whose change confirms before any commitment can.
    */
-  enforcement(accepted?: readonly AcceptedHtlc[], countsChange: boolean = false): Enforcement {
-    return this.#enforcement(this.#atStake(accepted), countsChange);
+  proposal(accepted: readonly AcceptedHtlc[], countsChange: boolean): Enforcement {
+    return this.#enforcement(this.#atStake(accepted), { countsChange });
+  }
+
+  /** Must be called when the node accepts an HTLC above the dust limit, with its proposal unless the wallet `backsAll`. */
+  adopt(proposal: Enforcement | undefined): void {
+    this.#unbacked =
+      proposal && new Set([...proposal.shares].flatMap(([index, { isBacked }]) => (isBacked ? [] : index)));
   }
 
   /**
@@ -222,12 +236,16 @@ export class FeeReserve {
     return accepted === undefined && !this.hasHtlcOutputs ? [] : htlcsAtStake(channels, accepted ?? inFlight());
   }
 
-  #enforcement(htlcs: readonly HtlcAtStake[], countsChange: boolean = false): Enforcement {
+  #enforcement(
+    htlcs: readonly HtlcAtStake[],
+    { countsChange, last }: Pick<EnforcementTerms, 'last'> & { countsChange?: boolean } = {},
+  ): Enforcement {
     const wallet = this.#options.wallet();
     const utxos = htlcs.length === 0 ? [] : [...wallet.reserve.utxos(), ...(countsChange ? wallet.ownChange() : [])];
     return enforcement({
       htlcs,
       utxos,
+      last,
       feeratePerKw: this.#feeratePerKw,
       maxUnbackedMsat: toMsat(this.maxUnbackedSat),
     });

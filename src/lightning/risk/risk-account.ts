@@ -61,7 +61,10 @@ interface Request {
 
 export interface RiskParts {
   readonly channels: Channels;
-  readonly reserve: Pick<FeeReserve, 'backsAll' | 'enforcement' | 'fault' | 'hasHtlcOutputs' | 'maxUnbackedSat'>;
+  readonly reserve: Pick<
+    FeeReserve,
+    'adopt' | 'backsAll' | 'enforcement' | 'proposal' | 'fault' | 'hasHtlcOutputs' | 'maxUnbackedSat'
+  >;
   readonly canRelay?: Conditions['canRelay'];
   readonly isUnverified?: Conditions['isUnverified'];
   readonly blockHeight: () => number;
@@ -227,19 +230,23 @@ export class RiskAccount {
       ),
     );
     const countsChange = outgoing !== undefined && channel.data.isOpener && !channel.isConfirmed;
-    const before = once(() => reserve.enforcement(others(), countsChange));
-    const after = once(() => reserve.enforcement([...others(), htlc], countsChange));
-    const isCovered = !hasOutput(channel, amountMsat) || reserve.backsAll(asked().concat(outgoing ?? []));
-    const fault = isCovered ? undefined : reserve.fault(before, after(), isForward);
+    const before = once(() => reserve.enforcement(others()));
+    const after = once(() => reserve.proposal([...others(), htlc], countsChange));
+    const needsWallet = hasOutput(channel, amountMsat);
+    const proposal = needsWallet && !reserve.backsAll(asked().concat(outgoing ?? [])) ? after() : undefined;
+    const isUncounted = this.#isOrdinary(channel, amountMsat) && (proposal?.unbackedMsat ?? 0n) === 0n;
+    const excess = (): string | undefined =>
+      isUncounted || this.#isFarFromLimits(channel.nodeId, unlistedMsat)
+        ? undefined
+        : this.#excess(
+            channel.nodeId,
+            this.#stakes(this.#conditions(before), others()),
+            this.#stakes(this.#conditions(needsWallet ? after : before), [...others(), htlc]),
+          );
+    const fault = (proposal && reserve.fault(before, proposal, isForward)) ?? excess();
     if (fault !== undefined) return this.#refuse(amountMsat, fault);
-    if (this.#isOrdinary(channel, amountMsat) && (isCovered || after().unbackedMsat === 0n)) return true;
-    if (this.#isFarFromLimits(channel.nodeId, unlistedMsat)) return true;
-    const excess = this.#excess(
-      channel.nodeId,
-      this.#stakes(this.#conditions(before), others()),
-      this.#stakes(this.#conditions(after), [...others(), htlc]),
-    );
-    return excess === undefined || this.#refuse(incoming.amountMsat, excess);
+    if (needsWallet) reserve.adopt(proposal);
+    return true;
   }
 
   #isFarFromLimits(peer: NodeId, unlistedMsat: Msat): boolean {

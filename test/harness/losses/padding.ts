@@ -10,7 +10,7 @@ import { channelOf, isClosed, openBetween, settled } from '../endings/endings.ts
 import type { CommitmentCopy } from '../endings/revoked.ts';
 import { copyOf } from '../endings/zero-fee.ts';
 import { mineAbove, mineOnly, mineUntil } from '../mesh/adversity.ts';
-import { addJunk, alarms, meshOf, withCoins } from './attacks.ts';
+import { addJunk, alarms, meshOf, restart, withCoins } from './attacks.ts';
 
 export type Format = 'zero-fee' | 'anchors';
 /** A peer that has one HTLC in flight can add so many more. */
@@ -105,11 +105,22 @@ export async function padAfterPreimage({ format, way, sat, utxosSat, satPerVb, j
   return { isInTime, lostSat: beforeSat + sat - walletSat(node), shown, padded, numHtlcs, earlyAlarms, offeredSat };
 }
 
-/** Several peers have a zero-fee channel with the node, whose delay is too long for any close to refill its wallet. */
+/**
+ * Several peers have a channel with the node, whose delay is too long for any close to refill its wallet. These are
+ * zero-fee channels, except for that of a peer named `anchors`.
+ */
 export async function besiege(names: readonly string[], utxosSat: readonly bigint[]) {
   const options = { zeroFee: true, policyOf: () => ({ toSelfDelay: 144 }), coinSat: 17_000_000n };
   const mesh = await meshOf('besieged', ['node', ...names], options);
   const node = mesh.named('node');
+  if (names.includes('anchors')) {
+    const peer = mesh.named('anchors');
+    peer.opensZeroFee = false;
+    await restart(mesh, peer, true);
+    peer.node.fees.update = async () => {};
+    await mesh.chain.setFees({ estimate: 253 });
+    await mineAbove(mesh);
+  }
   for (const name of names) await openBetween(mesh, mesh.named(name), node, 16_000_000n, 0n);
   await withCoins(mesh, node, utxosSat);
   const holder = new Holder(node);
@@ -126,5 +137,11 @@ export async function besiege(names: readonly string[], utxosSat: readonly bigin
     await holder.answer(mesh, hash);
     return (satPerVb: number) => raceToExpiry({ mesh, node, peer }, { expiry, lean, satPerVb });
   }
-  return { mesh, node, attack };
+  /** The node accepts an HTLC for a hold invoice. */
+  async function holdSmall(name: string): Promise<void> {
+    const hash = await mesh.outcome(mesh.pay(mesh.named(name), node, 8_000_000n, {}));
+    await mesh.until('the HTLC is committed', () => holder.holds(hash));
+    await holder.answer(mesh, hash);
+  }
+  return { mesh, node, attack, holdSmall };
 }

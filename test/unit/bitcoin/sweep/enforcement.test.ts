@@ -17,17 +17,17 @@ const judge = (htlcs: EnforcementTerms['htlcs'], walletSat: bigint, feeratePerKw
   enforcement({ htlcs, utxos: [{ amountSat: walletSat }], feeratePerKw, maxUnbackedMsat: 250_000_000n });
 
 describe('enforcing HTLCs', () => {
-  it('backs the channel with the most at stake first, and then any other that still fits', () => {
+  it('backs the channel with the most at stake first, and none after one that does not fit', () => {
     const { shares, unbackedMsat } = judge(
       [htlc(200_000n, anchors(1)), htlc(900_000n, anchors(2)), htlc(50_000n, zeroFee(3))],
       300_000n,
     );
     expect(Array.from(shares, ([index, { isBacked, othersSat }]) => [index, isBacked, othersSat])).toEqual([
       [2, true, 0n],
-      [1, false, 215_060n + 65_500n],
-      [3, true, 215_060n],
+      [1, false, 215_060n],
+      [3, false, 215_060n],
     ]);
-    expect(unbackedMsat).toBe(200_000_000n);
+    expect(unbackedMsat).toBe(250_000_000n);
   });
 
   it('backs no channel with the base fees of another', () => {

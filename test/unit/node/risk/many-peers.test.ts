@@ -1,6 +1,7 @@
 /** Tries the default limits on a hub with more channels than a simulated mesh could run. */
 // @module-tag long
 import { describe, expect, it } from 'vitest';
+import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../../machines/forwarding/circuit.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
@@ -12,6 +13,12 @@ import type { AcceptedHtlc } from '../../../../src/lightning/payments/accepted-h
 import { RiskAccount } from '../../../../src/lightning/risk/risk-account.ts';
 
 const CONFIRMED = { confirmation: { blockHeight: 1 } };
+const SIDE = {
+  dustLimitSatoshis: 1_000n,
+  maxAcceptedHtlcs: 483,
+  maxHtlcValueInFlightMsat: 2n ** 60n,
+  htlcMinimumMsat: 1n,
+};
 const ZERO_CONF = { isZeroConf: true, toLocalMsat: 5_000_000_000n };
 
 class Hub {
@@ -51,13 +58,7 @@ class Hub {
 
   open(nodeId: string, funding: object = CONFIRMED): LiveChannel {
     const [index, rows] = [this.#channels.length, [] as HtlcRow[]];
-    const side = {
-      dustLimitSatoshis: 1_000n,
-      maxAcceptedHtlcs: 483,
-      maxHtlcValueInFlightMsat: 2n ** 60n,
-      htlcMinimumMsat: 1n,
-    };
-    const data = { channelIndex: index, local: side, remote: side, localReady: true, toLocalMsat: 0n, ...funding };
+    const data = { channelIndex: index, local: SIDE, remote: SIDE, localReady: true, toLocalMsat: 0n, ...funding };
     const htlcs = {
       rows: () => rows,
       get size() {
@@ -74,6 +75,15 @@ class Hub {
     this.receive(from, 1, amountSat);
     const outgoing = { channelIndex: to.index, amountMsat: amountSat * 1_000n } as OutgoingHtlc;
     this.#accepted.push({ ...this.#accepted.pop()!, outgoing });
+  }
+
+  /** The peer settles the last HTLC of a channel. */
+  settle({ index }: LiveChannel): void {
+    this.#channels[index]!.rows.pop();
+    this.#accepted.splice(
+      this.#accepted.findLastIndex(({ incoming }) => incoming.channelIndex === index),
+      1,
+    );
   }
 
   /** The peer offers HTLCs one by one, and those that are accepted stay. Returns their number. */
@@ -142,4 +152,16 @@ it('keeps the reserve of a forward that its outgoing channel has yet to offer', 
   hub.walletSat = 440_000n;
   hub.forward(hub.open('payer'), hub.open('payee'), 900_000n);
   expect(hub.receive(hub.open('other'), 1, 300_000n)).toBe(0);
+});
+
+it('takes the backing from no HTLC when peers settle others', () => {
+  const hub = new Hub();
+  hub.walletSat = 240_000n;
+  const cheap = ['a', 'b', 'c'].map((peer) =>
+    hub.open(peer, { ...CONFIRMED, ...variedType([], 'zero_fee'), local: { ...SIDE, maxAcceptedHtlcs: 114 } }),
+  );
+  expect(cheap.map((channel) => hub.receive(channel, 2, 240_000n))).toEqual([2, 2, 2]);
+  expect(hub.receive(hub.open('expensive'), 1, 245_000n)).toBe(1);
+  for (const channel of cheap) hub.settle(channel);
+  expect(hub.risk.report().partsSat).toMatchObject({ unbacked: 245_000n, htlcs: 720_000n });
 });
