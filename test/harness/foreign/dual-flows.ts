@@ -228,18 +228,21 @@ function endings(dual: DualWorld, program: DualProgram): void {
       // The peer names the channel by the splice's output already.
       const theirs = (await world.foreign.channels()).find(({ channelId }) => channelId === channel.channelId);
       await world.foreign.close(theirs!.fundingOutpoint, { force: true });
-      const { fundingOutpoint } = await eventually(async () => {
+      const { fundingOutpoint, closing } = await eventually(async () => {
         await world.mine(1);
-        const closing = await world.runnel.client.channel({ channel: channel.channelId });
-        expect(closing).toMatchObject({ capacitySat: channel.capacitySat + SPLICE_SAT, closing: { kind: 'remote' } });
-        return closing;
+        const closed = await world.runnel.client.channel({ channel: channel.channelId });
+        expect(closed.capacitySat).toBe(channel.capacitySat + SPLICE_SAT);
+        expect(closed.closing?.confirmations).toBeGreaterThan(0);
+        return closed;
       });
       for (const each of underway) (each.isClaimed ? claim : refuse)(world, each);
       for (const blocks of [1, 1, 1, 1, 1, 150, 1, 150]) await world.mine(blocks);
       const remoteMsat = channel.remoteMsat + SPLICE_SAT * 1_000n;
       const spliced = { ...started, channel: { ...channel, fundingOutpoint: fundingOutpoint!, remoteMsat } };
+      // Runnel answers the peer's `error` with its own commitment, so either may confirm.
+      const closer = closing?.kind === 'local' ? 'runnel' : 'foreign';
       // The peer's wallet has also paid for the splice, so only Runnel's is counted.
-      await finish(world, spliced, commitmentDues(world, spliced, 'foreign'), 'foreign');
+      await finish(world, spliced, commitmentDues(world, spliced, closer), 'foreign');
     },
   );
 
