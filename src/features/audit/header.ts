@@ -12,7 +12,7 @@ import { amount, bytes, count, funding, message, object, text, timeMs } from './
 
 export const AUDIT_FORMAT = 'runnel-audit';
 /** `versionFor` says which of these a file gets. */
-const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5];
+const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6];
 
 /**
  * This text is signed with each header, so that the signature can never be valid for a message of the Lightning

@@ -2,8 +2,8 @@
  * Chooses the version of an audit file. A reader of version 1 would call a file wrong that names splices or a cold
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
- * digests of onions, and version 5 for zero-fee commitments and dual funding. All other files keep version 1, so that
- * every reader opens them.
+ * digests of onions, version 5 for zero-fee commitments and dual funding, and version 6 for the RBF attempts that such a
+ * channel keeps. All other files keep version 1, so that every reader opens them.
  */
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
@@ -53,11 +53,17 @@ function needsVersion5(event: JournalEvent): boolean {
   return formatOf(data) === 'zero_fee' || data.dualFunding !== undefined;
 }
 
-/** A journal that needs a later version than this shows that in its first entry. */
-const LATEST_BY_ANY_ENTRY = 4;
+/** Whichever side begins an RBF attempt, this node receives one of these two messages. */
+function needsVersion6(event: JournalEvent): boolean {
+  if (event.type === 'message') return event.name === 'tx_init_rbf' || event.name === 'tx_ack_rbf';
+  if (event.type !== 'checkpoint') return false;
+  const { otherOpenings, openingAttempts = [] } = event.snapshot.data;
+  return otherOpenings !== undefined || openingAttempts.length > 1;
+}
 
 export function versionFor(entries: readonly ChainedEntry[]): number {
-  if (entries.some(({ entry }) => needsVersion5(entry.event))) return 5;
+  if (entries.some(({ entry }) => needsVersion5(entry.event)))
+    return entries.some(({ entry }) => needsVersion6(entry.event)) ? 6 : 5;
   if (entries.some(({ entry }) => hasStandIn(entry))) return 4;
   if (entries.some(({ entry }) => needsVersion3(entry.event))) return 3;
   return entries.some(({ entry }) => needsVersion2(entry.event)) ? 2 : 1;
@@ -66,10 +72,13 @@ export function versionFor(entries: readonly ChainedEntry[]): number {
 /** Returns the version for a channel's journal up to the entry `last`. It reads the newest entries first. */
 export async function versionOfJournal(store: ChannelStore, channelIndex: number, last: number): Promise<number> {
   const start = store.journalStart(channelIndex) ?? 0;
-  let version = versionFor(store.journal(channelIndex, start, 1));
-  for (let end = last + 1; end > start && version < LATEST_BY_ANY_ENTRY; end -= PAGE) {
+  const first = store.journal(channelIndex, start, 1);
+  let version = versionFor(first);
+  // Only the first entry can show that a journal needs version 5.
+  const latest = version >= 5 ? 6 : 4;
+  for (let end = last + 1; end > start && version < latest; end -= PAGE) {
     const from = Math.max(start, end - PAGE);
-    version = Math.max(version, versionFor(store.journal(channelIndex, from, end - from)));
+    version = Math.max(version, versionFor([...first, ...store.journal(channelIndex, from, end - from)]));
     await letOthersWork();
   }
   return version;

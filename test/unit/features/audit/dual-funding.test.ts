@@ -66,7 +66,7 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
   }, 60_000);
   afterAll(() => pair.mesh.end());
 
-  it('has exports of version 5 that agree, also if they are of different stages', () => {
+  it('has exports that agree, also of different stages, and needs version 6 from its RBF attempt on', () => {
     const stages = [
       ['signed', 'replaced'],
       ['replaced', 'open'],
@@ -76,7 +76,7 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
       const { agrees, failure, divergence } = compare(files[one]![0], files[other]![1]);
       expect([agrees, failure, divergence]).toEqual([true, undefined, undefined]);
     }
-    expect(readHeader(files.signed![0][0]!).version).toBe(5);
+    expect(['signed', 'replaced', 'open'].map((stage) => readHeader(files[stage]![0][0]!).version)).toEqual([5, 6, 6]);
   });
 
   it('lists the attempts, and then both contributions to the one in the chain', () => {
