@@ -1,8 +1,10 @@
 /** An unknown peer tries to keep the accepter's UTXOs locked in a dual funding, or to make their return expensive. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
+import type { Contribution } from '../../machines/channel/splice/splice-data.ts';
 import type { Sat } from '../../protocols/units.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../src/bitcoin/wallet/transaction-builder.ts';
+import { outbiddingBudgetSat } from '../../src/lightning/chain/reclaiming.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { makeLight } from '../harness/chain/as-light.ts';
 import { rewrite, say } from '../harness/dishonest/splicing.ts';
@@ -166,4 +168,10 @@ describe('unknown peers', { timeout: 120_000 }, () => {
     for (let tries = 0; tries < 3; tries++) await expect(openDual(pair)).rejects.toThrow();
     expect(indexes).toHaveLength(4);
   });
+});
+
+it('the budget against a pin grows by at least 2,000 sat a day, and ends at a tenth of the locked UTXOs', () => {
+  const contribution = { amountSat: 20_000n, inputs: [{ amountSat: 100_000n }] } as unknown as Contribution;
+  const budgets = [143, 144, 288, 1_000_000].map((blocks) => outbiddingBudgetSat(contribution, blocks));
+  expect(budgets).toEqual([200n, 2_000n, 4_000n, 10_000n]);
 });

@@ -176,7 +176,14 @@ describe('a node with a large wallet', () => {
   });
 
   it('gives up an HTLC of 100,000 sat rather than pay more than 250,000 sat for padding', LONG, async () => {
-    const setting = worst({ format: 'anchors', way: 'payment', sat: 100_000n, utxosSat: RICH, satPerVb: 30 });
+    const setting = worst({
+      format: 'anchors',
+      way: 'payment',
+      sat: 100_000n,
+      utxosSat: RICH,
+      satPerVb: 30,
+      daySatPerVb: 5,
+    });
     const { isInTime, lostSat, offeredSat } = (await padAfterPreimage(setting))!;
     expect([isInTime, lostSat]).toEqual([false, 100_000n]);
     expect(offeredSat).toBeLessThanOrEqual(50_000n);

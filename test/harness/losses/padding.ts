@@ -54,10 +54,13 @@ export interface Padding {
   readonly junk: number;
   /** The node sees this estimate until the attack. By default that is `satPerVb`. */
   readonly earlierSatPerVb?: number;
+  /** The estimate for a day is this low. By default all estimates are the same. */
+  readonly daySatPerVb?: number;
 }
 
 /** The payer reads the preimage, acknowledges nothing, pads, and goes offline. Returns undefined if it gets no preimage. */
-export async function padAfterPreimage({ format, way, sat, utxosSat, satPerVb, junk, earlierSatPerVb }: Padding) {
+export async function padAfterPreimage({ format, way, sat, utxosSat, satPerVb, junk, ...more }: Padding) {
+  const { earlierSatPerVb, daySatPerVb } = more;
   const names = way === 'forward' ? ['payer', 'node', 'payee'] : ['payer', 'node'];
   const mesh = await meshOf('padded', names, { zeroFee: format === 'zero-fee', coinSat: 17_000_000n });
   const [payer, node] = [mesh.named('payer'), mesh.named('node')];
@@ -91,6 +94,8 @@ export async function padAfterPreimage({ format, way, sat, utxosSat, satPerVb, j
   const numHtlcs = channelOf(node, payer).htlcs.size;
   for (let blocks = 0; blocks < 2; blocks++) await mineAbove(mesh, askedPerKw(satPerVb));
   const earlyAlarms = alarms(node);
+  if (daySatPerVb !== undefined)
+    node.node.options.chain.feeratePerKw = async (blocks) => 250 * (blocks > 36 ? daySatPerVb : satPerVb);
   let offeredSat = 0n;
   const { make } = SweepBook.prototype;
   const spy = vi.spyOn(SweepBook.prototype, 'make').mockImplementation(function (this: SweepBook, ...args) {
