@@ -4,7 +4,7 @@ import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { expiryOf, hold, Holder } from '../harness/crashes/flows.ts';
 import { channelOf, openBetween, settled } from '../harness/endings/endings.ts';
 import { copyOf, pinOwnCommitment } from '../harness/endings/zero-fee.ts';
-import { addJunk, meshOf, pairOf, withCoins } from '../harness/losses/attacks.ts';
+import { addJunk, alarms, meshOf, pairOf, withCoins } from '../harness/losses/attacks.ts';
 import {
   askedPerKw,
   besiege,
@@ -213,6 +213,26 @@ describe('a node that cannot pay for the largest commitment', () => {
 
   it.each(['payment', 'forward'] as const)('keeps a smaller %s of a peer that only goes offline', async (way) => {
     expect(await padAfterPreimage({ ...poor, way, sat: 249_000n, junk: 0 })).toMatchObject({ isInTime: true });
+  });
+
+  it('tells its owner of a refusal for a day, and takes the payment after the deposit that it names', async () => {
+    const mesh = await meshOf('told', ['payer', 'node']);
+    const [payer, node] = [mesh.named('payer'), mesh.named('node')];
+    await openBetween(mesh, payer, node, 1_000_000n, 0n);
+    await withCoins(mesh, node, [20_000n, 20_000n, 20_000n]);
+    const refuse = async () => {
+      expect(await pays(mesh, payer, node, 300_000_000n)).toBe('failed');
+      await mesh.mine(1);
+      return node.node.alarms.list().find(({ code }) => code === 'fee_reserve_low')?.message;
+    };
+    expect(await refuse()).toMatch(/has 60000 of the 215060 sat.*deposit at least 155740 sat/);
+    for (let blocks = 0; blocks < 144; blocks++) await node.node.reserve.update();
+    expect(alarms(node)).toEqual([]);
+    expect(await refuse()).toBeDefined();
+    mesh.chain.fund([{ script: node.node.wallet.newAddress().script, amountSat: 155_740n }]);
+    await mesh.everybodySees();
+    await mesh.runFor(3_600_000);
+    expect([alarms(node), await pays(mesh, payer, node, 300_000_000n)]).toEqual([[], 'succeeded']);
   });
 
   it('has counted what a padding peer takes, and raises an alarm in time for a deposit', async () => {

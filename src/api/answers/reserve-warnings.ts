@@ -21,7 +21,7 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
   const inFlightSat = reserve.inFlightSat();
   const risk = inFlightSat === 0n ? '' : `, and a peer that forces a close can take HTLCs of ${inFlightSat} sat`;
   return {
-    reserveWarning: `this spends the fee reserve: ${shortage}. Until more coins are confirmed, the node refuses HTLCs that it could not claim on chain${risk}`,
+    reserveWarning: `this spends the fee reserve: ${shortage}. Until more funds are confirmed, the node takes at most ${reserve.maxUnbackedSat} sat at a time${risk}`,
   };
 }
 

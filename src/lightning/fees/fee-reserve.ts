@@ -14,6 +14,7 @@ import {
   type HtlcAtStake,
 } from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
+import { INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
 import {
   feeReserveSat,
   feeReserveWarning,
@@ -37,6 +38,9 @@ export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 const TARGET_BLOCKS = 6;
 const FEERATE_MULTIPLE = 2;
 const LEAST_FEERATE_PER_KW = 2_500;
+
+/** The alarm about a refused HTLC stays for a day, unless a deposit ends it. */
+const REFUSAL_BLOCKS = 144;
 
 /** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no UTXO. */
 const LEAST_OUTPUT_MSAT: Msat = 354_000n;
@@ -68,6 +72,8 @@ export class FeeReserve {
   #wasShort = false;
   /** These channels were not backed when the node accepted its latest HTLC. A restart orders all channels anew. */
   #unbacked: ReadonlySet<number> | undefined;
+  /** The latest refused HTLC needed this much. */
+  #refusal: { readonly neededSat: Sat; blocksLeft: number } | undefined;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
@@ -138,9 +144,14 @@ export class FeeReserve {
   fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
     const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
     if (!isOverLimit && (after.coversUnpadded || !isForward)) return undefined;
-    const availableSat = this.#options.wallet().availableForFeesSat();
     const remedy = isOverLimit ? `, or raise channel.max_unbacked_sat to ${toSatCeil(after.unbackedMsat)}` : '';
-    return `the wallet has ${availableSat} of the ${after.neededSat} sat that it may need to enforce it: deposit more${remedy}`;
+    const more = isForward ? ' (a forward needs a reserve in both its channels)' : '';
+    return `${this.#shortage(after.neededSat)}${more}${remedy}`;
+  }
+
+  /** Must be called when the node refuses an HTLC for a `fault`. The next block raises an alarm. */
+  refused({ neededSat }: Enforcement): void {
+    this.#refusal = { neededSat, blocksLeft: REFUSAL_BLOCKS };
   }
 
   /** Returns how many UTXOs can pay for a commitment of any of the node's channels. */
@@ -220,15 +231,28 @@ export class FeeReserve {
     const isShort = this.enforcement().neededSat > wallet().availableForFeesSat();
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
-    if (warning === undefined) return alarms.clear('fee_reserve_low', 'wallet');
+    const refusal = this.#refusal;
+    if (refusal !== undefined && (refusal.blocksLeft-- === 0 || refusal.neededSat <= wallet().availableForFeesSat()))
+      this.#refusal = undefined;
+    if (warning === undefined) {
+      if (this.#refusal === undefined) return alarms.clear('fee_reserve_low', 'wallet');
+      const message = `the node has refused an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal.neededSat)}`;
+      return alarms.raise('fee_reserve_low', 'wallet', { message, isMild: true });
+    }
     // Others expect a node with public channels to forward, which it cannot without coins.
     const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
     const effect = isMild
       ? `the node takes at most ${this.maxUnbackedSat} sat at a time, and could lose a payment that stays in flight`
-      : 'a channel that has to be closed may not get into a block in time, and the node refuses HTLCs that its coins could not claim';
+      : 'a channel that has to be closed may not get into a block in time, and the node refuses HTLCs beyond channel.max_unbacked_sat';
     const hasZeroFee = [...channels.all()].some(({ data }) => !formatRulesOf(data).hasFeerate);
     const more = hasZeroFee ? '; without coins it cannot force close a channel with zero-fee commitments' : '';
     alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
+  }
+
+  #shortage(neededSat: Sat): string {
+    const availableSat = this.#options.wallet().availableForFeesSat();
+    const depositSat = neededSat - availableSat + feeOf(INPUT_WEIGHT, this.#feeratePerKw);
+    return `the wallet has ${availableSat} of the ${neededSat} sat that it may need to enforce it: deposit at least ${depositSat} sat`;
   }
 
   #atStake(accepted?: readonly AcceptedHtlc[]): HtlcAtStake[] {

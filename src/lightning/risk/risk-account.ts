@@ -63,7 +63,7 @@ export interface RiskParts {
   readonly channels: Channels;
   readonly reserve: Pick<
     FeeReserve,
-    'adopt' | 'backsAll' | 'enforcement' | 'proposal' | 'fault' | 'hasHtlcOutputs' | 'maxUnbackedSat'
+    'adopt' | 'backsAll' | 'enforcement' | 'proposal' | 'fault' | 'refused' | 'hasHtlcOutputs' | 'maxUnbackedSat'
   >;
   readonly canRelay?: Conditions['canRelay'];
   readonly isUnverified?: Conditions['isUnverified'];
@@ -243,7 +243,9 @@ export class RiskAccount {
             this.#stakes(this.#conditions(before), others()),
             this.#stakes(this.#conditions(needsWallet ? after : before), [...others(), htlc]),
           );
-    const fault = (proposal && reserve.fault(before, proposal, isForward)) ?? excess();
+    const shortage = proposal && reserve.fault(before, proposal, isForward);
+    if (proposal !== undefined && shortage !== undefined) reserve.refused(proposal);
+    const fault = shortage ?? excess();
     if (fault !== undefined) return this.#refuse(amountMsat, fault);
     if (needsWallet) reserve.adopt(proposal);
     return true;

@@ -34,7 +34,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   fee_reserve_low: {
     topic: 'Fees and transactions',
     meaning:
-      'The wallet has fewer confirmed coins than it needs for the fees of force closes. The node refuses HTLCs that its coins could not claim on chain.',
+      'The wallet has less in confirmed UTXOs than it needs for the fees of force closes, or the node has refused an HTLC for that reason within a day. It takes at most `channel.max_unbacked_sat` in HTLCs that it could not enforce.',
     see: feeReserve,
   },
   cold_waiting: {

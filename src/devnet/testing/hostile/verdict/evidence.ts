@@ -44,7 +44,7 @@ export type Excuse =
   | 'over reserve'
   /** The node received a payment that its coins could not enforce, up to 250,000 sat. */
   | 'without coins'
-  /** The node was killed, had not heard the peer since, and the HTLC was below a tenth of its balance. */
+  /** The node was killed, had not heard the peer since, and the HTLC was below a tenth of the channel's capacity. */
   | 'in doubt'
   /** The attacker offered more in fees than the HTLC was worth. */
   | 'cycled'
