@@ -8,10 +8,10 @@ import { outbiddingBudgetSat } from '../../src/lightning/chain/reclaiming.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { makeLight } from '../harness/chain/as-light.ts';
 import { rewrite, say } from '../harness/dishonest/splicing.ts';
-import { channelOf, quiet } from '../harness/endings/endings.ts';
+import { channelOf, isClosed, quiet, tell } from '../harness/endings/endings.ts';
 import { confirmedSat, ELSEWHERE, restart } from '../harness/losses/attacks.ts';
 import { contributingPair, mineEmpty, WALLET_SAT } from '../harness/losses/dual-funding.ts';
-import { mineAbove } from '../harness/mesh/adversity.ts';
+import { mineAbove, mineUntil } from '../harness/mesh/adversity.ts';
 import { attemptsAt, openDual, type DualPair } from '../harness/opening/dual.ts';
 
 const LONG = { tags: 'long' };
@@ -146,6 +146,20 @@ describe('unknown peers', { timeout: 120_000 }, () => {
       return shown;
     }
     expect([await inputsShownAfter(0), await inputsShownAfter(23), await inputsShownAfter(1)]).toEqual([3, 0, 3]);
+  });
+
+  it('get a fourth contribution after three channels have confirmed and closed', LONG, async () => {
+    const pair = await contributingPair('closed', 400_000n, { isUnknownPeer: true });
+    const { mesh, opener, accepter } = pair;
+    for (let count = 0; count < 4; count++) {
+      await openDual(pair);
+      await mesh.mine(3);
+      await quiet(mesh);
+      expect(channelOf(accepter, opener).data.dualFunding!.localContributionSat).toBe(400_000n);
+      await tell(mesh, opener, accepter, { type: 'close', scriptpubkey: undefined, feeratePerKw: 1_000 });
+      await quiet(mesh);
+      await mineUntil(mesh, 'it is closed', () => isClosed(accepter, opener) && isClosed(opener, accepter));
+    }
   });
 
   it('get only one more for one that confirms under the channel index of two aborted ones', LONG, async () => {

@@ -16,6 +16,7 @@ import type { Database } from '../../../common/storage/database.ts';
 import { estimateFor } from '../../fees/feerates.ts';
 import type { PeerLog } from '../../peers/peer-log.ts';
 import type { ChannelManager } from '../channel-manager.ts';
+import type { ChannelStore } from '../channel-store.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import { dustLimitOf, holdsCoins, refused, spliceReference, takeCoins, withParents } from '../splicing/own-coins.ts';
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
@@ -33,6 +34,7 @@ export const totalOf = ({ amountsSat, totalSat }: ContributionRule): Sat => tota
 
 export interface ContributionsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly channelStore: Pick<ChannelStore, 'load'>;
   readonly database: Database;
   readonly wallet: Wallet;
   readonly chain: Chain;
@@ -125,9 +127,10 @@ export class Contributions {
   }
 
   #numUnconfirmed(entry: NodeId | 'any'): number {
-    const { channels, clock } = this.#options;
+    const { channelStore, clock } = this.#options;
     const hasConfirmed = (index: number | undefined): boolean => {
-      const data = index === undefined ? undefined : channels.get(index)?.data;
+      // The store also has the channels that have closed since.
+      const data = index === undefined ? undefined : channelStore.load(index)?.data;
       // A channel without our contribution may have taken the index of an aborted opening.
       return data?.shortChannelId !== undefined && !data.isOpener && hasOwnFunds(data);
     };
