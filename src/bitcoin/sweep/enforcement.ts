@@ -13,6 +13,9 @@ import { maxOf, minOf, sumOf, toSatFloor, type Msat, type Sat } from '../../../p
 import { maxFeeInputs, worthForFees } from '../wallet/fee-reserve.ts';
 import { feeOf } from './fee-policy.ts';
 
+/** The node asks at this multiple of its estimate, so that feerates may rise after it has accepted an HTLC. */
+export const FEERATE_MULTIPLE = 2;
+
 /** The weight of a CPFP transaction, and of the UTXO and the change that an HTLC transaction gets for its fee. */
 const CPFP_WEIGHT = 720;
 const UTXO_AND_CHANGE_WEIGHT = 396;
@@ -110,9 +113,17 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
     const { channelIndex, baseSat, presentPaddingSat, worstPaddingSat } = cost;
     const [isRequired, fits] = [rank < numRequired, rank < fitting.length];
     const neededSat = isRequired ? worstSatOf(cost) : baseSat + presentPaddingSat;
-    const othersSat = isRequired && fits ? requiredSat - worstSatOf(cost) : earlierSat;
     const isBacked = fits || (isBaseCovered && worstPaddingSat === 0n);
-    shares.set(channelIndex, { isBacked, othersSat, largerSat, neededSat, ...cost });
+    const othersSat = isRequired && fits ? requiredSat - worstSatOf(cost) : earlierSat;
+    // Such a channel was backed until feerates rose. It leaves to the others what they need at the estimate, without a margin.
+    const margin = isRequired && !fits ? BigInt(FEERATE_MULTIPLE) : 1n;
+    shares.set(channelIndex, {
+      isBacked,
+      othersSat: othersSat / margin,
+      largerSat: largerSat / margin,
+      neededSat,
+      ...cost,
+    });
     if (fits) earlierSat += worstSatOf(cost);
     if (isRequired) largerSat += neededSat;
   }

@@ -7,6 +7,7 @@ import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import {
   enforcement,
+  FEERATE_MULTIPLE,
   forceCloseWeight,
   type ChannelOutputs,
   type Enforcement,
@@ -36,7 +37,6 @@ export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
 /** The reserve is made for a multiple of the estimate for this many blocks, and for 10 sat per virtual byte at least. */
 const TARGET_BLOCKS = 6;
-const FEERATE_MULTIPLE = 2;
 const LEAST_FEERATE_PER_KW = 2_500;
 
 /** The alarm about a refused HTLC stays for a day, unless a deposit ends it. */

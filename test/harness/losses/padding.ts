@@ -1,5 +1,5 @@
 /** A peer pads our commitment with tiny HTLCs, and keeps a small commitment of its own. Feerates are steady. */
-import { onTestFinished, vi } from 'vitest';
+import { vi } from 'vitest';
 import { maxOf } from '../../../protocols/units.ts';
 import { SweepBook } from '../../../src/bitcoin/sweep/sweep-book.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
@@ -103,8 +103,9 @@ export async function padAfterPreimage({ format, way, sat, utxosSat, satPerVb, j
     offeredSat = maxOf(offeredSat, sweep.feeSat);
     return sweep;
   });
-  onTestFinished(() => spy.mockRestore());
-  const isInTime = await raceToExpiry({ mesh, node, peer: payer }, { expiry, satPerVb, lean });
+  const isInTime = await raceToExpiry({ mesh, node, peer: payer }, { expiry, satPerVb, lean }).finally(() =>
+    spy.mockRestore(),
+  );
   await mineUntil(mesh, 'the channel is closed', () => isClosed(node, payer));
   await mineAbove(mesh);
   return { isInTime, lostSat: beforeSat + sat - walletSat(node), shown, padded, numHtlcs, earlyAlarms, offeredSat };
