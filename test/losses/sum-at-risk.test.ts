@@ -59,7 +59,8 @@ describe('the sum at risk', { timeout: 120_000 }, () => {
     a.crash();
     await holder.answer(mesh, hash);
     await restart(mesh, node);
-    expect(node.node.risk.report().partsSat.unbacked).toBe(200_000n);
+    // The HTLC is shown under the first part that fits it, and is unbacked as well.
+    expect(node.node.risk.report()).toMatchObject({ countedSat: 200_000n, partsSat: { unverified: 200_000n } });
     expect([await pays(mesh, b, node, 60_000_000n), await pays(mesh, b, node, 40_000_000n)]).toEqual([
       'failed',
       'succeeded',

@@ -69,7 +69,9 @@ describe('links of a simulated mesh', { timeout: TIMEOUT_MS }, () => {
     await mesh.until('the payment arrives', () => mesh.named('bob').isUp && numPaid(mesh) === 1);
     await mesh.runFor(10 * MINUTE_MS);
     await timePayment(mesh, 'carol', 'alice');
-    expect(faultsOf(mesh)).toEqual([]);
+    // The new connections take longer than the 30 seconds after which bob warns of the waiting HTLC.
+    expect(faultsOf(mesh)).toEqual([expect.stringContaining('state_unconfirmed')]);
+    expect(mesh.named('bob').node.alarms.list()).toEqual([]);
   });
 
   it('keep gossip apart in a partition of ten minutes, and have one graph after it', async () => {

@@ -116,7 +116,9 @@ export class Doubts {
    * confirmed since the start may be old too.
    */
   databaseIsOld(): void {
-    const unheard = [...this.#unheard].flatMap((index) => this.#parts.channels.get(index) ?? []);
+    const unheard = [...this.#unheard]
+      .flatMap((index) => this.#parts.channels.get(index) ?? [])
+      .filter((channel) => !isSettled(channel));
     this.#options.database.transaction(() => {
       for (const { index } of unheard) this.#store.save(index, this.#next(index, { type: 'evidence' }));
     });
