@@ -183,7 +183,7 @@ function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMemp
 const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
   Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length;
 
-/** Returns our UTXOs in the dual fundings that may still confirm. */
+/** Returns our UTXOs in the dual-funded funding transactions that may still confirm. */
 export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[] =>
   [...channels.all()].flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
 
