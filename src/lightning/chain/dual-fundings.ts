@@ -10,6 +10,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
+import { largestFirst } from '../../bitcoin/wallet/coin-selection.ts';
 import type { Outpoint } from '../../bitcoin/wallet/records.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Logger } from '../../common/logging.ts';
@@ -189,6 +190,4 @@ export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[
 
 /** Returns our UTXOs in the attempt, the largest first. */
 const utxosIn = ({ contribution: { inputs } }: Splice): Outpoint[] =>
-  inputs
-    .toSorted((a, b) => Number(b.amountSat - a.amountSat))
-    .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
+  largestFirst(inputs).map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
