@@ -16,6 +16,8 @@ const files = [
   ),
 ].filter((path) => !path.includes('node_modules') && lstatSync(join(root, path)).isFile());
 const pages = files.filter((path) => path.endsWith('.md'));
+const PACKAGED_PAGE = /^(docs\/|examples\/|[^/]+$)/;
+const SOURCE = /^(machines|protocols|scripts|src|test)\//;
 
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 
@@ -44,6 +46,7 @@ function faultOf(page: string, link: string): string | undefined {
   const [file = '', anchor] = link.split('#');
   const path = file === '' ? page : join(dirname(page), file);
   if (!existsSync(join(root, path))) return `${link}: there is no file ${path}`;
+  if (PACKAGED_PAGE.test(page) && SOURCE.test(path)) return `${link}: the npm package has this page, but no ${path}`;
   if (anchor === undefined || anchorsOf(path).has(anchor)) return undefined;
   return `${link}: ${path} has no heading with the anchor ${anchor}`;
 }
