@@ -1,15 +1,20 @@
 /** Zero-fee commitments in a bought channel and on a standby. */
 // @module-tag long
+import { equals } from 'uint8arrays';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { localCommitment } from '../../machines/channel/commitments/requests.ts';
+import { negotiated } from '../../machines/channel/context.ts';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';
+import { SHARED_ANCHOR_SCRIPT } from '../../machines/commitment/scripts.ts';
+import { signedCommitment } from '../../src/lightning/channels/channel-wire.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { Holder } from '../harness/crashes/flows.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { channelOf, isClosed, quiet, tell } from '../harness/endings/endings.ts';
 import { Machines } from '../harness/failover/machines.ts';
 import { Street } from '../harness/liquidity/shop.ts';
-import { alarms } from '../harness/losses/attacks.ts';
-import { mineAbove, mineUntil } from '../harness/mesh/adversity.ts';
+import { alarms, largeChild, withCoins } from '../harness/losses/attacks.ts';
+import { mineAbove, mineOnly, mineUntil } from '../harness/mesh/adversity.ts';
 import { restartWith } from '../harness/opening/dual.ts';
 
 describe('a zero-fee channel that a shop without UTXOs has bought', () => {
@@ -54,43 +59,41 @@ describe('a zero-fee channel that a shop without UTXOs has bought', () => {
 });
 
 describe('a standby', () => {
-  it.each(['before the deadline', 'while the commitment waits'])(
-    'enforces a payment in a zero-fee channel if the leader is lost %s',
-    async (when) => {
-      const site = await Machines.create('zero-fee');
-      onTestFinished(() => site.end());
-      const { mesh } = site;
-      const [leader, bob] = [site.leader!, mesh.named('bob')];
-      await restartWith(mesh, bob, { opensZeroFee: true });
-      await mesh.runFor(10_000);
-      await mesh.outcome(
-        mesh.openChannel(bob, leader.program, 2_900_000n, { pushMsat: 1_400_000_000n, announce: false }),
-      );
-      await quiet(mesh);
-      await mesh.mine(1);
-      await mesh.runFor(5_000);
-      const holder = new Holder(leader.program);
-      // This is so small that the node would withhold the commitment if its state were unverified.
-      const { invoice, paymentHash } = await mesh.outcome(
-        apiOfNode(leader.program.node).invoice({ amountMsat: 100_000_000n }),
-      );
-      const old = bob.node.channels.ofPeer(leader.program.nodeId).find(({ data }) => formatOf(data) !== 'zero_fee')!;
-      await mesh.outcome(mesh.close(bob, old.index));
-      await mesh.runFor(2_000);
-      await mesh.outcome(bob.node.payments.pay({ invoice: invoice! }));
-      const hash = Buffer.from(paymentHash, 'hex');
-      await mesh.until('it stands', () => holder.holds(hash));
-      await mesh.runFor(1_000);
+  /** The leader has fulfilled a payment in a zero-fee channel, and the payer will not answer any more. */
+  async function withPayment() {
+    const site = await Machines.create('zero-fee');
+    onTestFinished(() => site.end());
+    const { mesh } = site;
+    const [leader, bob] = [site.leader!, mesh.named('bob')];
+    await restartWith(mesh, bob, { opensZeroFee: true });
+    await mesh.runFor(10_000);
+    await mesh.outcome(
+      mesh.openChannel(bob, leader.program, 2_900_000n, { pushMsat: 1_400_000_000n, announce: false }),
+    );
+    await quiet(mesh);
+    await mesh.mine(1);
+    await mesh.runFor(5_000);
+    const holder = new Holder(leader.program);
+    // This is so small that the node would withhold the commitment if its state were unverified.
+    const { invoice, paymentHash } = await mesh.outcome(
+      apiOfNode(leader.program.node).invoice({ amountMsat: 100_000_000n }),
+    );
+    const old = bob.node.channels.ofPeer(leader.program.nodeId).find(({ data }) => formatOf(data) !== 'zero_fee')!;
+    await mesh.outcome(mesh.close(bob, old.index));
+    await mesh.runFor(2_000);
+    await mesh.mine(1);
+    await mesh.outcome(bob.node.payments.pay({ invoice: invoice! }));
+    const hash = Buffer.from(paymentHash, 'hex');
+    await mesh.until('it stands', () => holder.holds(hash));
+    await mesh.runFor(1_000);
+    const find = ({ node }: typeof bob) => [...node.channels.all()].find(({ data }) => formatOf(data) === 'zero_fee')!;
+    const { cltvExpiry } = [...find(leader.program).htlcs.rows()][0]!.details;
+    async function fulfil(): Promise<void> {
       bob.crash();
       await holder.answer(mesh, hash);
-      const find = ({ node }: typeof bob) =>
-        node.channels.ofPeer(bob.nodeId).find(({ data }) => formatOf(data) === 'zero_fee')!;
-      const { cltvExpiry } = [...find(leader.program).htlcs.rows()][0]!.details;
-      if (when !== 'before the deadline') {
-        await mesh.mine(cltvExpiry - 18 - mesh.chain.height);
-        await mesh.runFor(2_000);
-        expect(find(leader.program).lifecycle).toBe('failed');
-      }
+    }
+    /** Kills the leader with its disk, and tells whether its successor claims the HTLC before the expiry. */
+    async function isClaimedAfterTakeover(): Promise<boolean> {
       leader.kill({ losesDisk: true });
       const { program: alice } = await site.untilLeader(leader);
       await mesh.runFor(40_000);
@@ -99,7 +102,39 @@ describe('a standby', () => {
         await mesh.mine(1);
         await mesh.runFor(2_000);
       }
-      expect(isClaimed()).toBe(true);
+      return isClaimed();
+    }
+    return { mesh, alice: leader.program, bob, find, cltvExpiry, fulfil, isClaimedAfterTakeover };
+  }
+
+  it.each(['before the deadline', 'while the commitment waits'])(
+    'enforces a payment in a zero-fee channel if the leader is lost %s',
+    async (when) => {
+      const { mesh, alice, find, cltvExpiry, fulfil, isClaimedAfterTakeover } = await withPayment();
+      await fulfil();
+      if (when !== 'before the deadline') {
+        await mesh.mine(cltvExpiry - 18 - mesh.chain.height);
+        await mesh.runFor(2_000);
+        expect(find(alice).lifecycle).toBe('failed');
+      }
+      expect(await isClaimedAfterTakeover()).toBe(true);
     },
   );
+
+  it("without UTXOs inherits the peer's commitment that the mempool has evicted", async () => {
+    const { mesh, alice, bob, find, fulfil, isClaimedAfterTakeover } = await withPayment();
+    await withCoins(mesh, alice, []);
+    const { data, htlcs, keys } = find(bob);
+    const request = localCommitment(negotiated(data), htlcs, (at) => keys.channel.perCommitmentPoint(at), 'latest');
+    const commitment = signedCommitment(request, data.localSignatures!.signature, keys, request.commitmentNumber);
+    const anchor = commitment.outs.findIndex(({ script }) => equals(script, SHARED_ANCHOR_SCRIPT));
+    await bob.node.options.chain.submitPackage([commitment, largeChild(bob, commitment, anchor, 4_000n)]);
+    await fulfil();
+    await mineOnly(mesh);
+    await mesh.chain.setFees({ mempoolMinimum: 10_000 });
+    expect(await mesh.chain.rpc.call('getrawmempool', [])).toEqual([]);
+    await mesh.chain.setFees({ mempoolMinimum: 0 });
+    expect(walletSat(alice)).toBe(0n);
+    expect(await isClaimedAfterTakeover()).toBe(true);
+  });
 });
