@@ -26,6 +26,8 @@ export type NodeId = Kind<string, 'nodeId'>;
 export const MAX_SATOSHIS: Sat = 0x000775f05a074000n;
 export const MAX_MSAT: Msat = 0x1d24b2dfac520000n;
 
+export const BLOCKS_A_DAY = 144;
+
 export const toMsat = (amountSat: Sat): Msat => amountSat * 1000n;
 
 /** Whole satoshi, without the rest: BOLT 3 rounds every output down. Rounds towards zero if the amount is negative. */

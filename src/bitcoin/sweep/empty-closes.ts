@@ -1,4 +1,4 @@
-import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import { BLOCKS_A_DAY, maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { without } from '../wallet/coins.ts';
 import { BudgetExceededError } from './errors.ts';
@@ -8,9 +8,8 @@ import type { BuiltSweep } from './sweep-builder.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, outpointKey } from './sweep.ts';
 
-/** All empty channels together get at most this subsidy within so many blocks. */
+/** All empty channels together get at most this subsidy within a day. */
 const DAILY_SUBSIDY_SAT = 5_000n;
-const DAY_BLOCKS = 144;
 
 interface Subsidy {
   readonly anchor: string;
@@ -41,7 +40,8 @@ export class EmptyCloses {
     for (const { anchor, height: lastHeight } of this.#all()) {
       if (lastHeight < height && this.#isWaiting(anchor))
         this.#database.run('UPDATE subsidies SET height = ? WHERE anchor = ?', height, anchor);
-      else if (lastHeight + DAY_BLOCKS <= height) this.#database.run('DELETE FROM subsidies WHERE anchor = ?', anchor);
+      else if (lastHeight + BLOCKS_A_DAY <= height)
+        this.#database.run('DELETE FROM subsidies WHERE anchor = ?', anchor);
     }
   }
 

@@ -19,7 +19,7 @@ export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: Rejecti
 /**
  * Frees the wallet's UTXOs in the transactions that no mempool has. A refusal alone does not show that: the mempool may
  * hold the transaction that the refused one was to replace, and a light node only guesses at refusals. So the mempool
- * is asked whether anything spends these UTXOs. If it does not answer, they stay where they are.
+ * is asked whether anything spends these UTXOs. Rejects if it does not answer, and they stay locked.
  */
 export async function freeRefused(
   book: SweepBook,
@@ -37,8 +37,7 @@ export async function freeRefused(
   });
   if (refused.length === 0) return;
   const txids = refused.map(({ txid }) => txid);
-  const spends = await chain.mempoolSpends(refused.flatMap(coinsOf), txids).catch(() => undefined);
-  if (spends === undefined) return;
+  const spends = await chain.mempoolSpends(refused.flatMap(coinsOf), txids);
   const keyOf = ({ hash, index }: Sweep['transaction']['ins'][number]): string =>
     outpointKey({ txid: hash, outputIndex: index });
   const spent = new Set(spends.flatMap(({ ins }) => ins.map(keyOf)));

@@ -235,7 +235,9 @@ export class Sweeper {
     if (!(await this.#offer(chosen, estimates))) return;
     if (this.#ways.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
-    await freeRefused(this.#book, this.#chain, rejectionOf, roundOf(chosen, estimates));
+    await freeRefused(this.#book, this.#chain, rejectionOf, roundOf(chosen, estimates)).catch((error: unknown) =>
+      this.#logger.warn({ err: error }, 'the UTXOs of rejected transactions stay locked until the next round'),
+    );
     await this.#fundings?.pay(fundings, height, estimates, () => this.#isStopped);
     this.#alarms.settle();
   }

@@ -1,12 +1,11 @@
 /** Words the terms of a liquidity provider, which invoices show too. */
 import { harmless } from '../../../protocols/harmless-text.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import { BLOCKS_A_DAY, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { counted, cut } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 
 const NAME_WIDTH = 20;
-const BLOCKS_A_DAY = 144;
 
 export const providerName = ({ alias, provider }: { alias?: string | undefined; provider: string }): string =>
   alias === undefined ? provider.slice(0, 16) : `${harmless(cut(alias, NAME_WIDTH))} (${provider.slice(0, 8)})`;

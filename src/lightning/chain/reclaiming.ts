@@ -7,14 +7,13 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import { BLOCKS_A_DAY, maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import type { Outpoint } from '../../bitcoin/wallet/records.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Funding } from './funding.ts';
 
-const BLOCKS_A_DAY = 144;
 const MIN_DAILY_BUDGET_SAT = 2_000n;
 
 /**

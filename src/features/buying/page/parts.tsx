@@ -1,6 +1,7 @@
 /** Holds what the lists of quotes, purchases and sales share. */
 import type { Signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { BLOCKS_A_DAY } from '../../../../protocols/units.ts';
 import { grouped, msatOf } from '../../../common/short-amounts.ts';
 import { hrefOf } from '../../../web/dashboard/api/location.ts';
 import { clusterMesh } from '../../../web/dashboard/api/server.ts';
@@ -15,7 +16,6 @@ export type Purchase = Output<'liquidityPurchases'>['purchases'][number];
 type Sale = Output<'liquiditySales'>['sales'][number];
 
 export const PAGE = 10;
-const BLOCKS_A_DAY = 144;
 
 /** Writes a number of blocks, with about how long they take. */
 export const blocksText = (blocks: number): string =>
