@@ -59,6 +59,11 @@ export class SpliceWorld {
     const { txid } = await this.broadcast();
     await this.mine(program.depth);
     this.#channelId = (await client.channels()).channels[0]!.channelId;
+    if (program.forgetsPolicies === true) {
+      await eventually(async () => expect((await client.graph()).channels).toHaveLength(1));
+      await client.disconnect({ nodeId: peer.contact.nodeId, force: true });
+      await this.linked();
+    }
     await this.#expectFunding(txid);
   }
 

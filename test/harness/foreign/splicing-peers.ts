@@ -73,6 +73,8 @@ export interface SplicingProgram {
    * each one: see docs/reference/compatibility.md.
    */
   readonly pausesUnderTraffic: boolean;
+  /** It may forget the policies of a new channel until the next connection: see docs/reference/compatibility.md. */
+  readonly forgetsPolicies?: boolean;
   start(place: PeerPlace): Promise<SplicingPeer>;
 }
 
@@ -182,6 +184,7 @@ export const splicingEclair: SplicingProgram = {
   depth: 8,
   refusalInPause: /cannot process CMD_ADD_HTLC while (quiescent|splicing)/,
   pausesUnderTraffic: true,
+  forgetsPolicies: true,
   async start({ group, folder, bitcoind }) {
     const process = new ForeignProcess({ group, name: eclair.name, program: eclair.path!, folder });
     const node = await Eclair.start({ process, chain: bitcoind.ofForeign.chain });

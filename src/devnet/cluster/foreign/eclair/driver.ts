@@ -86,7 +86,12 @@ export class EclairDriver implements Driver {
 
   async channels() {
     const balance = z.object({ realScid: z.string().optional(), canSend: amount, canReceive: amount });
-    const channels = await this.#ask('channels', {}, answers.channels);
+    const list = () => this.#ask('channels', {}, answers.channels);
+    // eclair asks each of its channels, and waits in vain for one that it removes at that moment (`Eclair.scala`).
+    const channels = await list().catch((error: unknown) => {
+      if (error instanceof ForeignRefusal && error.message.includes('Ask timed out')) return list();
+      throw error;
+    });
     const balances = await this.#ask('channelbalances', {}, z.array(balance));
     return channels.map((channel) => {
       const own = balances.find(({ realScid }) => realScid !== undefined && realScid === channel.shortChannelId);

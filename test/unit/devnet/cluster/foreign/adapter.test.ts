@@ -204,6 +204,18 @@ it.each([
   expect(await driver.forwards()).toEqual([{ feeMsat: 1n, timeMs: 9_000 }]);
 });
 
+it('asks eclair for its channels again if one that was being removed has not answered', async () => {
+  const answers = recorded('eclair');
+  const refusals = [new ForeignRefusal('eclair', 'Ask timed out on [Actor] after [30000 ms]')];
+  const driver = new EclairDriver(async (name) => {
+    if (refusals.length > 0) throw refusals.pop();
+    return answers[name];
+  });
+  expect(await driver.channels()).toHaveLength(answers.channels.length);
+  refusals.push(new ForeignRefusal('eclair', 'wrong password'));
+  await expect(driver.channels()).rejects.toThrow('wrong password');
+});
+
 describe('the watcher', () => {
   it('tells of blocks, peers and channels that have changed, and of nothing else', async () => {
     const { watcher, answers, events } = replay('cln');
