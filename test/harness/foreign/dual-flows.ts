@@ -10,6 +10,7 @@ import {
   commitmentDues,
   finish,
   finishMutualEnd,
+  mineUntil,
   untilShutdown,
   wallets,
   type PendingHtlc,
@@ -237,6 +238,9 @@ function endings(dual: DualWorld, program: DualProgram): void {
       });
       for (const each of underway) (each.isClaimed ? claim : refuse)(world, each);
       for (const blocks of [1, 1, 1, 1, 1, 150, 1, 150]) await world.mine(blocks);
+      await mineUntil(world, 'the peer has swept its outputs', async () =>
+        (await world.foreign.isOver(fundingOutpoint!)) ? undefined : 'it still lists the channel',
+      );
       const remoteMsat = channel.remoteMsat + SPLICE_SAT * 1_000n;
       const spliced = { ...started, channel: { ...channel, fundingOutpoint: fundingOutpoint!, remoteMsat } };
       // Runnel answers the peer's `error` with its own commitment, so either may confirm.
