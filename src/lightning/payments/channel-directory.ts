@@ -22,7 +22,7 @@ export interface DirectoryOptions {
   readonly updates: ChannelUpdates;
   readonly graph: ChannelGraph;
   readonly channelPolicy: ChannelPolicy;
-  readonly risk: Pick<RiskAccount, 'mayAccept' | 'mayForward'>;
+  readonly risk: Pick<RiskAccount, 'isCrowdedOut' | 'mayAccept' | 'mayForward'>;
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
@@ -123,6 +123,10 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       const own = channels.get(channelIndex);
       if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
       return (own && updates.ours(own, scid)) ?? new Uint8Array();
+    },
+    isCrowdedOut(channelIndex, htlc) {
+      const channel = channels.get(channelIndex);
+      return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc);
     },
     isUnwelcome(channelIndex, htlc, isForward, asked) {
       // An old height makes an expired HTLC look valid. Its sender could take the money back after we have paid the

@@ -90,6 +90,8 @@ export interface ChannelDirectory {
    * bytes of the message type may be missing. The result is empty if there is no update to be shown.
    */
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
+  /** Tells whether the fee reserve allows a payment to us only once other HTLCs have ended. */
+  isCrowdedOut(channelIndex: number, htlc: HtlcDetails): boolean;
   /**
    * BOLT 2: whether a received HTLC must be neither forwarded nor accepted, whatever its onion says. That is so if its
    * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for an

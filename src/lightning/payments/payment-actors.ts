@@ -109,6 +109,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.#onionsSeen = new OnionsSeen(options.database);
     this.keeper = new HtlcKeeper(common);
     this.#receiver = new Receiver({
+      clock: options.clock,
       keeper: this.keeper,
       jit: options.jit,
       command: (work) => this.command(work),
@@ -139,6 +140,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.#maskedFailures.stop();
     this.#circuits.stop();
     this.keeper.stop();
+    this.#receiver.stop();
   }
 
   acceptedHtlcs(): AcceptedHtlc[] {

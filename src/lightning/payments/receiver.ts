@@ -7,6 +7,8 @@ import { failureCode, type FailureMessage } from '../../../protocols/onion/failu
 import { onionReplayKey } from '../../../protocols/onion/replay.ts';
 import { isStandIn } from '../../../protocols/onion/stand-in.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
 import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { HtlcKeeper } from './htlc-keeper.ts';
@@ -23,6 +25,7 @@ import type { Upstream } from './upstream.ts';
 
 export interface ReceiverOptions {
   readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId'>;
+  readonly clock: Clock;
   readonly onionsSeen: OnionsSeen;
   readonly circuits: Circuits;
   readonly invoices: Invoices;
@@ -36,14 +39,26 @@ export interface ReceiverOptions {
   readonly command: (work: () => void) => Promise<void>;
 }
 
+/**
+ * A payment to us that fits once others have settled is tried again after each of these delays, and is then refused. It
+ * waits because lnd avoids this node for an hour after a refusal. The wait risks nothing, since the payer has no preimage.
+ */
+const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
+
 /** Reads the onion of each received HTLC, and gives the HTLC to the actor that it concerns. */
 export class Receiver {
   readonly #options: ReceiverOptions;
-  /** These HTLCs wait unread while the node looks for the funding of their just-in-time channel. */
+  readonly #tasks: Tasks;
+  /** These HTLCs wait while the node looks for the funding of their just-in-time channel, or for the fee reserve. */
   readonly #waiting = new Set<string>();
 
   constructor(options: ReceiverOptions) {
     this.#options = options;
+    this.#tasks = new Tasks(options.clock);
+  }
+
+  stop(): void {
+    this.#tasks.stop();
   }
 
   /**
@@ -59,8 +74,7 @@ export class Receiver {
     if (this.#waiting.size > 0 && this.#waiting.has(htlcKey(location))) return;
     upstream.received(location);
     const check = this.#options.jit?.().fundingCheck(channelIndex, htlc);
-    if (check === undefined) this.#take(location, htlc);
-    else void this.#takeAfter(check, location, htlc);
+    if (check !== undefined || !this.#take(location, htlc, true)) void this.#takeLater(check, location, htlc);
   }
 
   ended(location: HtlcLocation): void {
@@ -68,30 +82,39 @@ export class Receiver {
   }
 
   /** If the node stops meanwhile, the channel reports the HTLC again after the next start. */
-  async #takeAfter(check: Promise<void>, location: HtlcLocation, htlc: HtlcDetails): Promise<void> {
+  async #takeLater(check: Promise<void> | undefined, location: HtlcLocation, htlc: HtlcDetails): Promise<void> {
     const { command, presentTurn } = this.#options;
     const key = htlcKey(location);
     // An HTLC of a discarded turn was never committed, and must not be taken.
     await new Promise<void>((resolve) => presentTurn.afterCommit(resolve));
     if (this.#waiting.has(key)) return;
     this.#waiting.add(key);
-    await check;
     try {
-      await command(() => {
-        if (this.#waiting.delete(key)) this.#take(location, htlc);
-      });
+      for (const [retry, delayMs] of RETRY_DELAYS_MS.entries()) {
+        await (retry === 0 && check !== undefined ? check : this.#tasks.sleep(delayMs));
+        if (this.#tasks.isStopped) return;
+        const mayWait = retry < RETRY_DELAYS_MS.length - 1;
+        await command(() => {
+          if (this.#waiting.has(key) && this.#take(location, htlc, mayWait)) this.#waiting.delete(key);
+        });
+        if (!this.#waiting.has(key)) return;
+      }
     } catch {
       this.#waiting.delete(key);
       await command(() => this.receive(location.channelIndex, htlc)).catch(() => {});
     }
   }
 
-  #take(location: HtlcLocation, htlc: HtlcDetails): void {
+  /** Returns false if the HTLC has to wait. */
+  #take(location: HtlcLocation, htlc: HtlcDetails, mayWait: boolean): boolean {
     const { channelIndex } = location;
     const onion = this.#read(channelIndex, htlc);
-    if (onion === undefined) return;
+    if (onion === undefined) return true;
+    if (mayWait && onion.instruction.type === 'receive' && this.#options.directory.isCrowdedOut(channelIndex, htlc))
+      return false;
     const failure = this.#open(channelIndex, htlc, onion);
     if (failure !== undefined) this.#fail(location, onion, failure);
+    return true;
   }
 
   /** Reads the onion of a forward again. A channel that was repaired from its journal may have only a stand-in. */

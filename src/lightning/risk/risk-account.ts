@@ -141,6 +141,16 @@ export class RiskAccount {
     return this.#admits(channel, { incoming, valueMsat: amountMsat }, { isForward, asked, unlistedMsat: 0n });
   }
 
+  /** Tells whether the fee reserve would allow this payment alone, but does not beside the HTLCs in flight. */
+  isCrowdedOut(channel: LiveChannel, { id, amountMsat }: HtlcDetails): boolean {
+    const { accepted, reserve } = this.#parts;
+    if (!hasOutput(channel, amountMsat) || reserve.backsAll([])) return false;
+    const htlc = { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat };
+    const fitsBeside = (others: readonly AcceptedHtlc[]): boolean =>
+      reserve.fault(() => reserve.enforcement(others), reserve.proposal([...others, htlc], false), false) === undefined;
+    return !fitsBeside(accepted()) && fitsBeside([]);
+  }
+
   /** Returns the largest HTLC above dust that the limits on the sum let the node accept over a channel now. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
     if (this.#parts.canRelay?.(data) === false) return 0n;

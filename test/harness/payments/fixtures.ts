@@ -271,6 +271,7 @@ export class FakeNode {
         };
         return signChannelUpdate(fields, (hash) => secp256k1.sign(hash, this.secret)).raw;
       },
+      isCrowdedOut: () => false,
       isUnwelcome: (index) => this.channels.ends.get(index)?.isShuttingDown === true,
       fullChannels: () => [],
       offeredHtlcs: (index) =>
