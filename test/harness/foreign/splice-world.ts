@@ -46,7 +46,14 @@ export class SpliceWorld {
     const bitcoind = (this.#bitcoind = await startSharedBitcoind(this.#group, folder));
     await this.chain.mine(FIRST_USABLE_HEIGHT);
     const peer = (this.peer = await program.start({ group: this.#group, folder, bitcoind }));
-    const { client, id } = (this.runnel = await startRunnel(this.#group, folder, bitcoind.ofRunnel.chain));
+    const { client, id } = (this.runnel = await startRunnel(
+      this.#group,
+      folder,
+      bitcoind.ofRunnel.chain,
+      'runnel',
+      [],
+      program.gossipFlushMs,
+    ));
     const addresses: string[] = [];
     for (let coin = 0; coin < 3; coin++) addresses.push((await client.newaddress()).address, await peer.newAddress());
     await giveCoins(this.chain, addresses, true);
@@ -59,11 +66,6 @@ export class SpliceWorld {
     const { txid } = await this.broadcast();
     await this.mine(program.depth);
     this.#channelId = (await client.channels()).channels[0]!.channelId;
-    if (program.forgetsPolicies === true) {
-      await eventually(async () => expect((await client.graph()).channels).toHaveLength(1));
-      await client.disconnect({ nodeId: peer.contact.nodeId, force: true });
-      await this.linked();
-    }
     await this.#expectFunding(txid);
   }
 
