@@ -39,6 +39,8 @@ const ROOM_INTERVAL_MS = 20;
  */
 const MAX_REQUESTS = 4;
 const MAX_WARNING_BYTES = 1_000;
+/** In this time a busy peer handles an announcement that it has made itself. */
+const HOLD_MS = 3_000;
 
 const types = MESSAGE_TYPE_NUMBERS;
 const replies = new Set<number>([types.reply_channel_range, types.reply_short_channel_ids_end]);
@@ -62,6 +64,7 @@ export class GossipPartner {
   #sent: Promise<void> = Promise.resolve();
   #requests = 0;
   #isFlushing = false;
+  #cancelHold: (() => void) | undefined;
   #isGone = false;
 
   constructor(options: GossipPartnerOptions) {
@@ -132,16 +135,21 @@ export class GossipPartner {
 
   /**
    * Tells the peer this node's own news, whatever its filter is (BOLT 7). They come after the messages that are being
-   * sent, or with the next flush.
+   * sent. If they are not urgent, they and all later news wait for a moment.
    */
   tellOwn(news: GossipNews, { isUrgent }: { readonly isUrgent: boolean }): void {
     this.#outbox.addOwn(news);
-    if (isUrgent) this.flush();
+    if (isUrgent) return this.flush();
+    this.#cancelHold?.();
+    this.#cancelHold = this.#options.clock.setTimer(HOLD_MS, () => {
+      this.#cancelHold = undefined;
+      this.flush();
+    });
   }
 
   /** Sends the messages that wait, unless the peer is still receiving the last ones. */
   flush(): void {
-    const messages = this.#isFlushing ? [] : this.#outbox.take();
+    const messages = this.#isFlushing || this.#cancelHold !== undefined ? [] : this.#outbox.take();
     if (messages.length === 0) return;
     this.#isFlushing = true;
     this.#sendAll(messages, () => {
@@ -153,6 +161,7 @@ export class GossipPartner {
   /** Must be called when the link has ended. */
   end(): void {
     this.#isGone = true;
+    this.#cancelHold?.();
     this.#question?.fail('the link ended');
   }
 

@@ -367,7 +367,6 @@ export async function startRunnel(
   chain: ChainProcess,
   name = 'runnel',
   flags: readonly string[] = [],
-  gossipFlushMs = 200,
 ): Promise<NodeProcess> {
   const [port = 0, lightningPort = 0] = await freePorts(2);
   return NodeProcess.start(group, {
@@ -379,6 +378,6 @@ export async function startRunnel(
     apiPort: 0,
     chain,
     chainBackend: chain.p2pPort === undefined ? 'bitcoind' : 'p2p',
-    flags: ['--lightning-gossip-flush-ms', `${gossipFlushMs}`, '--log-level', 'debug', ...flags],
+    flags: ['--lightning-gossip-flush-ms', '200', '--log-level', 'debug', ...flags],
   });
 }

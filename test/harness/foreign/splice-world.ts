@@ -46,14 +46,7 @@ export class SpliceWorld {
     const bitcoind = (this.#bitcoind = await startSharedBitcoind(this.#group, folder));
     await this.chain.mine(FIRST_USABLE_HEIGHT);
     const peer = (this.peer = await program.start({ group: this.#group, folder, bitcoind }));
-    const { client, id } = (this.runnel = await startRunnel(
-      this.#group,
-      folder,
-      bitcoind.ofRunnel.chain,
-      'runnel',
-      [],
-      program.gossipFlushMs,
-    ));
+    const { client, id } = (this.runnel = await startRunnel(this.#group, folder, bitcoind.ofRunnel.chain));
     const addresses: string[] = [];
     for (let coin = 0; coin < 3; coin++) addresses.push((await client.newaddress()).address, await peer.newAddress());
     await giveCoins(this.chain, addresses, true);

@@ -73,7 +73,6 @@ export interface SplicingProgram {
    * each one: see docs/reference/compatibility.md.
    */
   readonly pausesUnderTraffic: boolean;
-  readonly gossipFlushMs?: number;
   start(place: PeerPlace): Promise<SplicingPeer>;
 }
 
@@ -183,8 +182,6 @@ export const splicingEclair: SplicingProgram = {
   depth: 8,
   refusalInPause: /cannot process CMD_ADD_HTLC while (quiescent|splicing)/,
   pausesUnderTraffic: true,
-  // eclair loses a channel's policies if Runnel's announcement arrives while it handles its own.
-  gossipFlushMs: 10_000,
   async start({ group, folder, bitcoind }) {
     const process = new ForeignProcess({ group, name: eclair.name, program: eclair.path!, folder });
     const node = await Eclair.start({ process, chain: bitcoind.ofForeign.chain });

@@ -160,13 +160,15 @@ describe('what a peer is told of others (BOLT 7)', () => {
     expect(await toldAtOnce()).toEqual(['node_announcement']);
   });
 
-  it('is told to the node at the other end of a new channel with the next flush, since that announces it itself', async () => {
+  it('is told to the node at the other end of a new channel only after a moment, since that announces it itself', async () => {
     gossip.end(peer.nodeId);
     start(bob.nodeId);
     await tell(announcement(ourChannel, self, bob), self);
     await tell(update(ourChannel, self, bob), self);
+    // The first channel also brings the node's announcement, which must not take the others along.
+    await tell(nodeAnnouncement(self), self);
     expect(await toldAtOnce()).toEqual([]);
-    expect(await told()).toEqual(['channel_announcement', 'channel_update']);
+    expect(await told()).toEqual(['channel_announcement', 'channel_update', 'node_announcement']);
     await tell(update(ourChannel, bob, self), bob);
     await tell(update(ourChannel, self, bob, { timestamp: START + 1 }), self);
     expect(await toldAtOnce()).toEqual(['channel_update']);
