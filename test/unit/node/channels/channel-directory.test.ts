@@ -24,7 +24,7 @@ function unwelcome(
     policies: {} as ForwardingPolicies,
     updates: {} as ChannelUpdates,
     channelPolicy: { ...defaultPolicy, maxDustHtlcExposureMsat },
-    risk: { mayAccept: () => true, mayForward: () => true },
+    risk: { isCrowdedOut: () => false, mayAccept: () => true, mayForward: () => true },
     graph: new ChannelGraph(),
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
