@@ -24,7 +24,10 @@ export default defineConfig({
     // `expect.poll` gives up after a second by default, which a busy machine may need for a single answer.
     expect: { poll: { timeout: 20_000 } },
     sequence: { setupFiles: 'list', sequencer: LongestFirst },
-    tags: [{ name: 'long', description: '`./scripts/test` without arguments leaves these tests to `--all`.' }],
+    tags: [
+      { name: 'long', description: '`./scripts/test` without arguments leaves these tests to `--all`.' },
+      { name: 'slowest', description: '`.ci/run` leaves these tests out on a machine that could not finish in time.' },
+    ],
     // Vite keeps transformed files for the next run, which spares a single test file most of its time.
     experimental: { fsModuleCache: true },
     pool: 'forks',

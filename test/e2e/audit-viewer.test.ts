@@ -1,4 +1,5 @@
 /** An auditor who has only files and a browser. The pages are opened from disk, and may load nothing. */
+// @module-tag slowest
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Makes the same calls on a mesh in one process and on meshes of processes. */
+// @module-tag slowest
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { get } from 'node:http';

@@ -72,7 +72,7 @@ afterAll(() => {
 describe('the package', () => {
   it(
     'has the same files from the last commit as from `npm pack`, without sources',
-    { timeout: TIMEOUT_MS },
+    { timeout: TIMEOUT_MS, tags: 'slowest' },
     async () => {
       const [fromFile, fromGit] = [await projectFromFile(), await projectWith('from git', `git+file://${repo}`)];
       expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
@@ -236,7 +236,7 @@ const noNamespace = obstacle();
 describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespace ? ` (${noNamespace})` : ''}`, () => {
   it(
     'finds its peers, pays and is paid, and pays after a night and after two weeks',
-    { timeout: TIMEOUT_MS },
+    { timeout: TIMEOUT_MS, tags: 'slowest' },
     async () => {
       const program = packageIn(await projectFromFile());
       const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };

@@ -1,4 +1,5 @@
 /** Visits the file of `runnel playground` from disk and offline, and does by clicks what its guide offers. */
+// @module-tag slowest
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
