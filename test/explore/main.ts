@@ -1,10 +1,10 @@
 /** Reads the arguments of `scripts/explore`, whose help explains them. */
-import { mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
+import { areas, drawn, mutantsOf, mutantText, mutated } from '../mutation/mutants.ts';
 import { Explorer, NAMES, Violation } from './explorer.ts';
-import { mutate } from './mutate.ts';
 import { untakenIn } from './untaken.ts';
 import { auditFiles, stepWords } from './witness.ts';
 import { worlds, type Bounds } from './worlds.ts';
@@ -108,7 +108,13 @@ function listUntaken(file: string): void {
   console.log([...ids, `${ids.length} of ${all.length} transitions were never taken.`].join('\n'));
 }
 
-if (seed !== undefined) console.log(mutate(seed));
+function mutate(seed: string): void {
+  const mutant = drawn(mutantsOf(areas()[0]!), seed, 1)[0]!;
+  writeFileSync(mutant.file, mutated(readFileSync(mutant.file, 'utf8'), [mutant]));
+  console.log(`${mutantText(mutant)}\nUndo it with: git restore ${mutant.file}`);
+}
+
+if (seed !== undefined) mutate(seed);
 else if (untaken !== undefined) listUntaken(fromCaller(untaken));
 else {
   const unknown = names.find((name) => !Object.hasOwn(worlds, name));

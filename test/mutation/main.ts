@@ -1,0 +1,85 @@
+/** The program behind scripts/mutate. */
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { table } from '../../src/common/text.ts';
+import { Campaign, type Result } from './campaign.ts';
+import { areas, drawn, mutantsOf, mutantText } from './mutants.ts';
+import { Sandbox } from './sandbox.ts';
+
+const PROGRESS_MS = 20_000;
+
+const text = { type: 'string' } as const;
+const { values, positionals: paths } = parseArgs({
+  allowPositionals: true,
+  options: { seed: text, count: text, jobs: text, out: text, again: text, tests: { ...text, multiple: true } },
+});
+const { seed = '1', count = '150', jobs = '2', out, again, tests = [] } = values;
+if (!/^[1-9][0-9]*$/.test(count) || !/^[1-9][0-9]*$/.test(jobs)) {
+  console.error('--count and --jobs take a whole number from 1 on. See ./scripts/mutate --help');
+  process.exit(2);
+}
+const fromCaller = (path: string): string => resolve(process.env.RUNNEL_CALLER ?? '.', path);
+
+/** Lists the files that `./scripts/test` runs without arguments. */
+function shortTests(): string[] {
+  const all = readdirSync('test', { recursive: true, encoding: 'utf8' }).map((path) => `test/${path}`);
+  return all
+    .filter((path) => path.endsWith('.test.ts') && !/^test\/(e2e|interop)\//.test(path))
+    .filter((path) => tests.length === 0 || tests.some((prefix) => path.startsWith(prefix)))
+    .filter((path) => !/^\/\/ @module-tag long$/m.test(readFileSync(path, 'utf8')))
+    .sort();
+}
+
+/** A survivor is found again by the text of its line, since the lines around it may have changed. */
+function mutants(): Result[] {
+  const all = mutantsOf(paths.length > 0 ? paths : areas().flat());
+  if (again === undefined) return drawn(all, seed, Number(count));
+  const earlier: Result[] = JSON.parse(readFileSync(join(fromCaller(again), 'results.json'), 'utf8')).mutants;
+  return earlier.flatMap(({ killer, file, line, before, after }) => {
+    const same = all.filter((each) => each.file === file && each.before === before && each.after === after);
+    return killer === undefined
+      ? same.toSorted((a, b) => Math.abs(a.line - line) - Math.abs(b.line - line)).slice(0, 1)
+      : [];
+  });
+}
+
+function rowOf(name: string, results: readonly Result[]): string[] {
+  const numSurvivors = results.filter(({ killer }) => killer === undefined).length;
+  const numByCompiler = results.filter(({ killer }) => killer === 'the compiler').length;
+  const counts = [results.length, results.length - numSurvivors - numByCompiler, numByCompiler, numSurvivors];
+  return [name, ...counts.map(String), `${(100 - (100 * numSurvivors) / results.length).toFixed(1)} %`];
+}
+
+let toldMs = 0;
+function tell(progress: string): void {
+  if (Date.now() - toldMs < PROGRESS_MS) return;
+  toldMs = Date.now();
+  console.error(progress);
+}
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+const folder = out === undefined ? mkdtempSync(join(tmpdir(), 'runnel-mutants-')) : fromCaller(out);
+mkdirSync(folder, { recursive: true });
+console.error(`After an interruption, --out ${folder} goes on.`);
+const copies = Array.from({ length: Number(jobs) }, (_, index) => join(folder, `checkout-${index + 1}`));
+const fresh = () => ({ mutants: mutants(), files: shortTests().map((file) => ({ file })) });
+const campaign = new Campaign(
+  join(folder, 'results.json'),
+  fresh,
+  copies.map((copy) => new Sandbox(copy)),
+  tell,
+);
+await campaign.run();
+for (const copy of copies) rmSync(copy, { recursive: true });
+
+const results = campaign.state.mutants;
+const rows = areas().flatMap((folders, index) => {
+  const own = results.filter(({ file }) => folders.some((each) => file.startsWith(`${each}/`)));
+  return own.length === 0 ? [] : [rowOf(`${index + 1} ${folders[0]}, …`, own)];
+});
+for (const survivor of results.filter(({ killer }) => killer === undefined)) console.log(`${mutantText(survivor)}\n`);
+const heads = ['AREA', 'MUTANTS', 'BY TESTS', 'BY THE COMPILER', 'SURVIVED', 'KILLED'];
+console.log(table(heads, [...rows, rowOf('all', results)], ''));
+console.log(`\n${join(folder, 'results.json')} names the test that killed each mutant.`);
