@@ -1,6 +1,5 @@
 /** The rows of security.md about a peer that pads our commitment, pins its own, or fills our wallet with small UTXOs. */
 import { describe, expect, it } from 'vitest';
-import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { expiryOf, hold, Holder } from '../harness/crashes/flows.ts';
 import { channelOf, openBetween, settled } from '../harness/endings/endings.ts';
 import { copyOf, pinOwnCommitment } from '../harness/endings/zero-fee.ts';
@@ -282,25 +281,4 @@ describe('a wallet of 200 UTXOs of 1,000 sat', () => {
     expect(await play(5_900n)).toBeUndefined();
     expect(await play(6_000n)).toMatchObject({ isInTime: true });
   });
-});
-
-it('the simulation finds no fault when a peer stalls at its revocation and goes on adding', LONG, async () => {
-  const deeds = [
-    { kind: 'stall', peer: 'carol', at: 'revoke_and_ack', passed: 1 },
-    { kind: 'receive', from: 'carol', sat: 900_000, count: 1, expiry: 30 },
-    { kind: 'receive', from: 'carol', sat: 400, count: 113, expiry: 30 },
-  ] as const;
-  const life = {
-    seed: 1,
-    layout: 3,
-    isUnpushed: true,
-    zeroFee: ['alice', 'carol', 'dave'],
-    dishonest: ['carol'],
-    coinsSat: [30_000],
-    isChangeUnconfirmed: false,
-    climate: { usualPerKw: 2_000, floorPercent: 0 },
-    isPlayedOut: false,
-    moves: deeds.map((deed) => ({ block: 0, pauseMs: 500, ...deed })),
-  } satisfies Parameters<typeof playLife>[0];
-  expect((await playLife(life, {})).faults).toEqual([]);
 });

@@ -1,15 +1,15 @@
 // @module-tag long
 import { expect, it } from 'vitest';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
-import { wholeLifeOf } from '../../src/devnet/testing/hostile/owners/moves.ts';
-import { sellingLifeOf } from '../../src/devnet/testing/hostile/owners/sale-moves.ts';
+import { FEATURES } from '../../src/devnet/testing/hostile/owners/members.ts';
+import { sequenceOf } from '../../src/devnet/testing/hostile/sequence.ts';
 import type { World } from '../../src/devnet/testing/hostile/world.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { archiveFaults, MemoryArchive } from '../harness/books/archive.ts';
 import { entriesOf } from '../harness/books/books.ts';
 import { effort } from '../harness/effort.ts';
 
-const LIVES = effort('RUNNEL_ARCHIVED_LIVES', { quick: 1, thorough: 100 });
+const LIVES = effort('RUNNEL_ARCHIVED_LIVES', { quick: 2, thorough: 100 });
 
 /** Archives the life of each honest node in three steps. Two cuts are beside a payment, where HTLCs are under way. */
 async function archiveAll({ mesh, owners }: World): Promise<string[]> {
@@ -25,11 +25,11 @@ async function archiveAll({ mesh, owners }: World): Promise<string[]> {
   return faults;
 }
 
-it.each([
-  ...Array.from({ length: LIVES }, (_, index) => ['all features', index + 1, wholeLifeOf] as const),
-  ['sales', 39, sellingLifeOf] as const,
-])(
-  'archiving changes no balance, sum or total of the hostile life with %s, seed %d',
-  async (_, seed, lifeOf) => expect((await playLife(lifeOf(seed), {}, archiveAll)).faults).toEqual([]),
+it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
+  'archiving changes no balance, sum or total of the hostile run with all features, seed %d',
+  async (seed) => {
+    const features = FEATURES.filter((each) => each !== 'old database');
+    expect((await playLife(sequenceOf(seed, [], features), {}, archiveAll)).faults).toEqual([]);
+  },
   240_000,
 );

@@ -2,10 +2,10 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
 import { ownCommitment } from '../../src/api/answers/closing/pending-api.ts';
-import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MeshTower } from '../../src/devnet/testing/simulated/tower.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
+import { played } from '../harness/hostile.ts';
 
 it.each([
   { sat: 100_000, tolerated: [], told: /bob's commitment with dave/ },
@@ -13,26 +13,22 @@ it.each([
 ])(
   'decides after a crash whether a forward of $sat sat is worth the risk to its channel',
   async ({ sat, tolerated, told }) => {
-    const held = { count: 1, expiry: 15, answer: 'withhold', after: 80, claim: 'miner' } as const;
+    const held = { count: 1, expiry: 15, answer: 'withhold', after: 80 } as const;
     const deeds = [
       { kind: 'forward', from: 'alice', to: 'dave', sat, ...held },
       { kind: 'offline', peer: 'dave' },
       { kind: 'restart' },
     ] as const;
-    const outcome = await playLife(
-      {
-        seed: 1,
-        layout: 5,
-        dishonest: ['dave'],
-        coinsSat: [900_000],
-        isChangeUnconfirmed: false,
-        climate: { usualPerKw: 500, floorPercent: 0 },
-        isPlayedOut: false,
-        moves: deeds.map((deed) => ({ block: 0, pauseMs: 1_000, ...deed })),
-      },
-      { tellsStory: true },
+    const circumstances = {
+      dishonest: ['dave'],
+      coinsSat: [900_000],
+      climate: { usualPerKw: 500, floorPercent: 0 },
+    } as const;
+    const outcome = await played(
+      deeds.map((deed) => [0, deed]),
+      circumstances,
     );
-    expect(outcome, outcome.story).toMatchObject({ faults: [], tolerated });
+    expect(outcome.tolerated, outcome.story).toEqual(tolerated);
     expect(outcome.story).toMatch(told);
   },
   60_000,

@@ -1,24 +1,18 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
-import { playLife } from '../../src/devnet/testing/hostile/life.ts';
-import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';
-import { splicingLifeOf } from '../../src/devnet/testing/hostile/splice-moves.ts';
-import { effort } from '../harness/effort.ts';
+import { pin, played, type Actions } from '../harness/hostile.ts';
 
-const LIVES = effort('RUNNEL_SPLICING_LIVES', { quick: 8, thorough: 300 });
 const TIMEOUT_MS = 120_000;
 
-/** Alice is dishonest, Bob has coins, and the market is calm. Each deed comes after the block that stands before it. */
-const planOf = (deeds: readonly (readonly [block: number, Deed])[], isPlayedOut = true): LifePlan => ({
-  seed: 1,
-  layout: 1,
-  dishonest: ['alice'],
-  coinsSat: [400_000, 300_000, 200_000],
-  isChangeUnconfirmed: false,
-  climate: { usualPerKw: 2_000, floorPercent: 0 },
-  isPlayedOut,
-  moves: deeds.map(([block, deed]) => ({ block, pauseMs: 1_000, ...deed })),
-});
+/** Alice is dishonest, Bob has UTXOs, and the market is calm. */
+const playedCalmly = (actions: Actions, isPlayedOut = true) =>
+  played(actions, {
+    layout: 1,
+    dishonest: ['alice'],
+    coinsSat: [400_000, 300_000, 200_000],
+    climate: { usualPerKw: 2_000, floorPercent: 0 },
+    isPlayedOut,
+  });
 
 const peer = 'alice';
 const HERS = { kind: 'peerSplice', peer, sat: 500_000, input: 'coin', decoy: false, percent: 300 } as const;
@@ -34,77 +28,52 @@ const HELD = {
   expiry: 14,
   answer: 'withhold',
   after: 80,
-  claim: 'miner',
 } as const;
 
-async function storyOf(plan: LifePlan): Promise<string> {
-  const { faults, tolerated, story } = await playLife(plan, { tellsStory: true });
-  expect({ faults, tolerated }, story).toEqual({ faults: [], tolerated: [] });
+async function storyOf(actions: Actions, isPlayedOut = true): Promise<string> {
+  const { tolerated, story } = await playedCalmly(actions, isPlayedOut);
+  expect(tolerated, story).toEqual([]);
   return story;
 }
 
 describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
-  it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
-    'takes nothing from the node in life %d',
-    async (seed) => {
-      const { faults, story } = await playLife(splicingLifeOf(seed), {});
-      expect(faults, story).toEqual([]);
-    },
-  );
-
   it.each([
     ['which is complete without that', [], /alice has all signatures for the splice/],
     ['which the node aborts for it', [[0, { kind: 'join', peer, input: 'coin' }]], /^(?![^]*has all signatures)/],
   ] as const)("has a peer who may add a coin to the node's splice out, %s", async (_name, first, outcome) => {
-    const plan = planOf([...first, [0, { ...HIS, way: 'toWallet', sat: 50_000 }]], false);
-    const { faults, effects, story } = await playLife(plan, { tellsStory: true });
-    expect({ faults, joined: effects?.['join'] }, story).toEqual({ faults: [], joined: first.length });
+    const { effects, story } = await playedCalmly([...first, [0, { ...HIS, way: 'toWallet', sat: 50_000 }]], false);
+    expect(effects?.['join'], story).toBe(first.length);
     expect(story).toMatch(outcome);
   });
 
-  it.each([5_110, 511])('ends a life in which a forward of %d sat is left on chain', async (sat) => {
-    const plan = splicingLifeOf(736);
-    const moves = plan.moves
-      .filter(({ block, kind }) => block === 0 || kind === 'broadcast')
-      .map((move) => (move.kind === 'forward' ? { ...move, sat } : move));
-    const { faults, story } = await playLife({ ...plan, moves }, {});
-    expect(faults, story).toEqual([]);
-  });
-
   it('has a peer who withholds its signatures, and gives the splice to a miner in place of a force close', async () => {
-    const story = await storyOf(
-      planOf([
-        [0, { kind: 'withhold', peer }],
-        [0, HERS],
-        [5, { kind: 'forceClose', peer }],
-        [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
-      ]),
-    );
+    const story = await storyOf([
+      [0, { kind: 'withhold', peer, at: 'tx_signatures', passed: 0, only: true }],
+      [0, HERS],
+      [5, { kind: 'forceClose', peer }],
+      [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
+    ]);
     expect(story).toMatch(
       /keeps its tx_signatures back[^]*a splice that adds 500000 sat of alice[^]*bob's commitment with alice/,
     );
   });
 
   it('has a peer who double-spends its input, after which the channel ends on the old funding', async () => {
-    const story = await storyOf(
-      planOf([
-        [0, HERS],
-        [0, SALE],
-        [0, { kind: 'doubleSpend', peer }],
-      ]),
-    );
+    const story = await storyOf([
+      [0, HERS],
+      [0, SALE],
+      [0, { kind: 'doubleSpend', peer }],
+    ]);
     expect(story).toMatch(/spends its input of the splice otherwise[^]*bob's commitment with alice/);
     expect(story).not.toContain('a splice that adds');
   });
 
   it.each([1, 4])('has a peer who replaces a splice of %d confirmations by a revoked commitment', async (depth) => {
-    const story = await storyOf(
-      planOf([
-        [0, HERS],
-        [0, SALE],
-        [depth, { kind: 'reorg', peer, depth, which: 0 }],
-      ]),
-    );
+    const story = await storyOf([
+      [0, HERS],
+      [0, SALE],
+      [depth, { kind: 'reorg', peer, depth, which: 0 }],
+    ]);
     expect(story).toMatch(
       /a splice that adds 500000[^]*alice's commitment, number 0, revoked[^]*bob spends .*to_local/,
     );
@@ -116,7 +85,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       [
         [0, { ...HELD, count: 2 }],
         [0, { ...HERS, percent: 30 }],
-        [0, { kind: 'pin', peer, pin: 'many' }],
+        [0, pin(peer, 'many')],
       ],
     ],
     [
@@ -128,39 +97,35 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       ],
     ],
   ] as const)('has a peer who %s, and gets no signature for it', async (_name, deeds) => {
-    expect(await storyOf(planOf(deeds, false))).not.toContain('has all signatures');
+    expect(await storyOf(deeds, false)).not.toContain('has all signatures');
   });
 
   it('has a peer who replaces a locked splice by its latest commitment, whose HTLC the node still claims', async () => {
     const story = await storyOf(
-      planOf(
-        [
-          [0, { ...HELD, from: peer, to: 'carol', sat: 100_000, answer: 'fulfill', after: 8 }],
-          [0, HIS],
-          [4, { kind: 'reorg', peer, depth: 4, which: 'latest' }],
-        ],
-        false,
-      ),
+      [
+        [0, { ...HELD, from: peer, to: 'carol', sat: 100_000, answer: 'fulfill', after: 8 }],
+        [0, HIS],
+        [4, { kind: 'reorg', peer, depth: 4, which: 'latest' }],
+      ],
+      false,
     );
     expect(story).toMatch(/alice's commitment, number 1, with 1 HTLC[^]*bob spends .*htlc/);
   });
 
   it('has a peer who holds a forward and stalls, while the owner splices nearly all coins in', async () => {
     const story = await storyOf(
-      planOf(
-        [
-          [0, HELD],
-          [0, { ...HIS, sat: 850_000, percent: 20 }],
-          [0, { kind: 'stall', peer, at: 'commitment_signed', passed: 0 }],
-        ],
-        false,
-      ),
+      [
+        [0, HELD],
+        [0, { ...HIS, sat: 850_000, percent: 20 }],
+        [0, { kind: 'stall', peer, at: 'commitment_signed', passed: 0 }],
+      ],
+      false,
     );
     expect(story).toContain('step 2 was refused');
   });
 
   it("has a peer who names a coin of the node's wallet as its own input", async () => {
-    expect(await storyOf(planOf([[0, { ...HERS, input: 'victims' }]], false))).toContain('has all signatures');
+    expect(await storyOf([[0, { ...HERS, input: 'victims' }]], false)).toContain('has all signatures');
   });
 
   it.each([
@@ -169,11 +134,11 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       'has two descendants',
       [
         [0, { ...HERS, percent: 30 }],
-        [0, { kind: 'pin', peer, pin: 'two' }],
+        [0, pin(peer, 'two')],
       ],
     ],
   ] as const)('has a peer who holds an HTLC behind a cheap splice that %s', async (_name, deeds) => {
-    expect(await storyOf(planOf([...deeds, [0, HELD]], false))).toContain("bob's commitment with alice");
+    expect(await storyOf([...deeds, [0, HELD]], false)).toContain("bob's commitment with alice");
   });
 
   it.each([
@@ -181,7 +146,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       'pinned splice',
       [
         [0, { ...HERS, percent: 30 }],
-        [0, { kind: 'pin', peer, pin: 'many' }],
+        [0, pin(peer, 'many')],
         [0, { ...HELD, sat: 100_000, count: 4 }],
         [0, HELD],
       ],
@@ -195,8 +160,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       ],
     ],
   ] as const)('takes no more from the node than the bound "%s" allows', async (bound, deeds) => {
-    const { faults, tolerated, story } = await playLife(planOf(deeds, false), { tellsStory: true });
-    expect(faults, story).toEqual([]);
-    expect(tolerated).toContain(bound);
+    const { tolerated, story } = await playedCalmly(deeds, false);
+    expect(tolerated, story).toContain(bound);
   });
 });

@@ -1,34 +1,23 @@
 /** Plays short lives that random ones have led to. They are written out, so that they outlast any change of the draws. */
 // @module-tag long
 import { describe, expect, it } from 'vitest';
-import { playLife } from '../../src/devnet/testing/hostile/life.ts';
-import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';
+import { lingering, pin, played as playedIn } from '../harness/hostile.ts';
 
-type Deeds = readonly (readonly [block: number, Deed])[];
-
-async function played(deeds: Deeds, circumstances: Partial<LifePlan> = {}) {
-  const plan: LifePlan = {
-    seed: 1,
-    layout: 5,
+const played: typeof playedIn = (actions, circumstances) =>
+  playedIn(actions, {
     dishonest: ['carol', 'dave'],
-    coinsSat: [900_000, 800_000],
-    isChangeUnconfirmed: false,
     climate: { usualPerKw: 1_400, floorPercent: 0 },
-    isPlayedOut: false,
-    moves: deeds.map(([block, deed]) => ({ block, pauseMs: 500, ...deed })),
     ...circumstances,
-  };
-  const outcome = await playLife(plan, { tellsStory: true });
-  expect(outcome.faults, outcome.story).toEqual([]);
-  return outcome;
-}
+  });
 
 describe('a written life', { timeout: 120_000 }, () => {
   it("books a commitment's child as a fee, although a block takes it after the channel is over", async () => {
     const { story } = await played([
-      [0, { kind: 'send', to: 'dave', sat: 200_000, answer: 'withhold', after: 1, claim: 'two' }],
+      [0, { kind: 'send', to: 'dave', sat: 200_000, answer: 'withhold', after: 80 }],
+      [0, { kind: 'claim', peer: 'dave', to: 'mempool', repeats: 200, isEarly: true }],
       [2, { kind: 'spike', times: 3, riseBlocks: 1, blocks: 300 }],
-      [10, { kind: 'broadcast', peer: 'dave', which: 'latest', minedAfter: 8, pin: 'two' }],
+      ...lingering('dave', 'latest', 10, 18),
+      [10, pin('dave', 'two')],
       [10, { kind: 'forceClose', peer: 'dave' }],
     ]);
     const blockOf = (what: string) =>
@@ -39,7 +28,8 @@ describe('a written life', { timeout: 120_000 }, () => {
   it('frees a coin from the child of a commitment that a block has taken alone, when a forward needs it', async () => {
     const { story } = await played(
       [
-        [0, { kind: 'send', to: 'dave', sat: 10_000, answer: 'withhold', after: 2, claim: 'two' }],
+        [0, { kind: 'send', to: 'dave', sat: 10_000, answer: 'withhold', after: 80 }],
+        [0, { kind: 'claim', peer: 'dave', to: 'mempool', repeats: 200, isEarly: true }],
         [
           2,
           {
@@ -55,7 +45,8 @@ describe('a written life', { timeout: 120_000 }, () => {
         ],
         [2, { kind: 'offline', peer: 'alice' }],
         [6, { kind: 'spike', times: 3, riseBlocks: 1, blocks: 300 }],
-        [10, { kind: 'broadcast', peer: 'dave', which: 'latest', minedAfter: 8, pin: 'two' }],
+        ...lingering('dave', 'latest', 10, 18),
+        [10, pin('dave', 'two')],
         [10, { kind: 'forceClose', peer: 'dave' }],
       ],
       { coinsSat: [100_000] },
@@ -77,12 +68,13 @@ describe('a written life', { timeout: 120_000 }, () => {
     ['a node with a bitcoind nothing', false, []],
     ['a light node the forward', true, ['pinned revoked commitment']],
   ])('has a peer who pins a revoked commitment, and takes from %s', async (_name, isLight, bounds) => {
-    const held = { sat: 140_000, count: 1, expiry: 15, answer: 'withhold', after: 2, claim: 'miner' } as const;
+    const held = { sat: 140_000, count: 1, expiry: 15, answer: 'withhold', after: 2 } as const;
     const { tolerated } = await played(
       [
         [2, { kind: 'forward', from: 'carol', to: 'dave', ...held }],
         [2, { kind: 'offline', peer: 'carol' }],
-        [78, { kind: 'broadcast', peer: 'carol', which: 0, minedAfter: 20, pin: 'large' }],
+        ...lingering('carol', 0, 78, 98),
+        [78, pin('carol', 'large')],
       ],
       {
         members: [{ name: 'bob', isHonest: true, isLight, coinsSat: [] }],

@@ -2,26 +2,12 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { NEIGHBOURS } from '../../src/devnet/testing/hostile/layouts.ts';
-import { playLife } from '../../src/devnet/testing/hostile/life.ts';
-import type { Deed, LifePlan } from '../../src/devnet/testing/hostile/moves.ts';
-
-type Deeds = readonly (readonly [block: number, Deed])[];
+import type { Sequence } from '../../src/devnet/testing/hostile/sequence.ts';
+import { lingering, pin, played as playedIn, type Actions } from '../harness/hostile.ts';
 
 /** Alice and Carol have opened their channels, and Bob that with Dave. */
-async function played(deeds: Deeds, circumstances: Partial<LifePlan>) {
-  const plan: LifePlan = {
-    seed: 1,
-    layout: 3,
-    dishonest: ['alice', 'carol', 'dave'],
-    coinsSat: [900_000, 800_000],
-    isChangeUnconfirmed: false,
-    climate: { usualPerKw: 1_000, floorPercent: 0 },
-    isPlayedOut: false,
-    moves: deeds.map(([block, deed]) => ({ block, pauseMs: 500, ...deed })),
-    ...circumstances,
-  };
-  const { faults, story, tolerated, effects } = await playLife(plan, { tellsStory: true });
-  expect(faults, story).toEqual([]);
+async function played(deeds: Actions, circumstances: Partial<Sequence>) {
+  const { story, tolerated, effects } = await playedIn(deeds, { layout: 3, ...circumstances });
   const [due, fees, owned] = /bob is due (\d+) sat, paid (\d+) in fees, and has (\d+)/
     .exec(story)!
     .slice(1)
@@ -29,7 +15,7 @@ async function played(deeds: Deeds, circumstances: Partial<LifePlan>) {
   return { story, tolerated, effects, feesSat: fees!, lostSat: Math.max(due! - fees! - owned!, 0) };
 }
 
-const withBothTypes = async (deeds: Deeds, circumstances: Partial<LifePlan> = {}) => ({
+const withBothTypes = async (deeds: Actions, circumstances: Partial<Sequence> = {}) => ({
   anchors: await played(deeds, circumstances),
   zeroFee: await played(deeds, { ...circumstances, zeroFee: NEIGHBOURS }),
 });
@@ -39,9 +25,10 @@ const forward = { kind: 'forward', sat: 140_000, count: 1, expiry: 15 } as const
 describe('a tactic that costs money with anchors costs none with zero-fee commitments', { timeout: 120_000 }, () => {
   it('if the peer makes a commitment expensive, pays us its balance, and broadcasts that commitment', async () => {
     const { anchors, zeroFee } = await withBothTypes([
-      [0, { kind: 'feerate', peer: 'carol', perKw: 12_000, thenBack: true }],
+      [0, { kind: 'feerate', peer: 'carol', perKw: 12_000 }],
+      [0, { kind: 'feerate', peer: 'carol', perKw: 1_000 }],
       [0, { kind: 'receive', from: 'carol', sat: 4_000_000, count: 1, expiry: 30 }],
-      [1, { kind: 'broadcast', peer: 'carol', which: 'dearest', minedAfter: 0 }],
+      [1, { kind: 'broadcast', peer: 'carol', which: 'dearest', to: 'miner' }],
     ]);
     expect([anchors.tolerated, zeroFee.tolerated]).toEqual([['fee exposure'], []]);
     expect(anchors.lostSat).toBeGreaterThan(5_000);
@@ -52,7 +39,8 @@ describe('a tactic that costs money with anchors costs none with zero-fee commit
     const { anchors, zeroFee } = await withBothTypes(
       [
         [0, { ...forward, from: 'dave', to: 'alice', answer: 'fail', after: 3 }],
-        [1, { kind: 'feerate', peer: 'alice', perKw: 30_000, thenBack: false, insists: true }],
+        [1, { kind: 'stall', peer: 'alice', at: 'warning', passed: 0, way: 'in', only: true }],
+        [1, { kind: 'feerate', peer: 'alice', perKw: 30_000 }],
       ],
       { isPlayedOut: true },
     );
@@ -64,20 +52,24 @@ describe('a tactic that costs money with anchors costs none with zero-fee commit
   it('if the peer pins a revoked commitment in which we have nothing, until its HTLC has expired', async () => {
     const { anchors, zeroFee } = await withBothTypes(
       [
-        [2, { ...forward, from: 'carol', to: 'dave', answer: 'withhold', after: 2, claim: 'miner' }],
+        [2, { ...forward, from: 'carol', to: 'dave', answer: 'withhold', after: 2 }],
         [2, { kind: 'offline', peer: 'carol' }],
-        [78, { kind: 'broadcast', peer: 'carol', which: 0, minedAfter: 20, pin: 'large' }],
+        ...lingering('carol', 0, 78, 98),
+        [78, pin('carol', 'large')],
       ],
       { isUnpushed: true, climate: { usualPerKw: 6_800, floorPercent: 30 } },
     );
     expect([anchors.tolerated, zeroFee.tolerated]).toEqual([['pinned revoked commitment'], []]);
     expect(anchors.lostSat).toBeGreaterThan(139_000);
-    expect([zeroFee.lostSat, zeroFee.story]).toEqual([0, expect.stringContaining('carol puts its commitment 0')]);
+    expect([zeroFee.lostSat, zeroFee.story]).toEqual([
+      0,
+      expect.stringContaining('carol gives its commitment 0 to the mempool'),
+    ]);
   });
 
   it('if the peer closes a channel that we have opened', async () => {
     const { anchors, zeroFee } = await withBothTypes([
-      [0, { kind: 'broadcast', peer: 'dave', which: 'latest', minedAfter: 0 }],
+      [0, { kind: 'broadcast', peer: 'dave', which: 'latest', to: 'miner' }],
     ]);
     const paidOutSat = (story: string) => Number(/bob spends to_remote of (\d+) sat/.exec(story)?.[1]);
     // Each side has 500,000 sat. With anchors, the opener pays 4 sat/vB for the commitment, and both anchors.
@@ -90,13 +82,13 @@ describe('a dishonest peer in a zero-fee channel', { timeout: 120_000 }, () => {
     const { story, lostSat } = await played(
       [
         [0, { ...forward, from: 'carol', to: 'dave', answer: 'fulfill', after: 2 }],
-        [1, { kind: 'forgedFeerate', peer: 'carol', perKw: 5_000 }],
-        [1, { kind: 'pin', peer: 'carol', pin: 'two' }],
+        [1, { kind: 'feerate', peer: 'carol', perKw: 5_000 }],
+        [1, pin('carol', 'two')],
         [1, { kind: 'offline', peer: 'carol' }],
       ],
       { zeroFee: NEIGHBOURS },
     );
-    expect(story).toMatch(/expected no update_fee[^]*carol takes the shared anchor[^]*bob spends htlc of 140/);
+    expect(story).toMatch(/expected no update_fee[^]*carol attaches 1 descendants[^]*bob spends htlc of 140/);
     expect(lostSat).toBe(0);
   });
 });
@@ -118,7 +110,7 @@ describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
       ],
       { members },
     );
-    expect([effects?.['abort'], feesSat]).toEqual([1, 0]);
+    expect([effects?.['abortFunding'], feesSat]).toEqual([1, 0]);
   });
 
   it('gets a channel that works if it has the first of two attempts mined, also after a reorg', async () => {
@@ -134,7 +126,7 @@ describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
       ],
       { members },
     );
-    expect(effects, story).toMatchObject({ bumpfee: 1, release: 2, reorg: 1, contribution: 1, invoice: 1 });
+    expect(effects, story).toMatchObject({ bumpfee: 1, releaseFunding: 2, reorg: 1, contribution: 1, invoice: 1 });
     expect(lostSat).toBe(0);
   });
 

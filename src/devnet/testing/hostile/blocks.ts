@@ -83,6 +83,14 @@ export class Blocks {
     }
   }
 
+  isWaiting(transaction: Transaction): boolean {
+    return this.#chain.mempool.get(transaction.getId()) !== undefined;
+  }
+
+  get mempool(): Transaction[] {
+    return Array.from(this.#chain.mempool.entries(), ({ transaction }) => transaction.transaction);
+  }
+
   /** Returns the transaction in the mempool that spends an output. */
   waiting(outpoint: Outpoint): Waiting | undefined {
     const { mempool } = this.#chain;

@@ -6,9 +6,9 @@ import { perVbyte } from '../../../common/feerates.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { keyOf, type Mined } from './blocks.ts';
 import { channelsOf, VICTIM } from './layouts.ts';
-import type { LifePlan } from './moves.ts';
-import type { Member } from './owners/members.ts';
+import { membersIn, type Sequence } from './sequence.ts';
 import type { Tactics } from './tactics.ts';
+import { ROWS } from './verdict/rows.ts';
 import type { Verdict } from './verdict/verdict.ts';
 
 /** These lines of the mesh's story are many, and say little. */
@@ -29,7 +29,8 @@ export class Chronicle {
     this.#tactics = tactics;
   }
 
-  begin({ layout, dishonest, coinsSat, isChangeUnconfirmed, climate }: LifePlan, members: readonly Member[]): void {
+  begin(sequence: Sequence): void {
+    const { layout, dishonest, coinsSat, smallCoins, isChangeUnconfirmed, climate } = sequence;
     for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
       const nature = dishonest.includes(name) ? 'dishonest' : 'honest';
       const isZeroFee = this.#tactics.some(({ peer }) => peer.name === name && peer.commitments[0]?.isZeroFee);
@@ -38,14 +39,15 @@ export class Chronicle {
           `${name} is ${nature}, in a ${isZeroFee ? 'zero-fee ' : ''}channel of ${capacitySat} sat that ${isOpener ? name : VICTIM} opened`,
       );
     }
-    for (const { name, isHonest, coinsSat: moreSat, ...settings } of members) {
+    for (const { name, isHonest, coinsSat: moreSat, ...settings } of membersIn(sequence)) {
       const all = name === VICTIM ? [...coinsSat, ...moreSat] : moreSat;
-      const coins = all.length === 0 ? 'no coin' : `coins of ${all.join(', ')} sat`;
+      const coins = all.length === 0 ? 'no UTXO' : `UTXOs of ${all.join(', ')} sat`;
       const features = Object.entries(settings).flatMap(([key, value]) =>
         value ? `, ${key} ${JSON.stringify(value)}` : [],
       );
       this.#tell(() => `${name} is ${isHonest ? 'honest' : 'dishonest'}, with ${coins}${features.join('')}`);
     }
+    if (smallCoins) this.#tell(() => `${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
     if (isChangeUnconfirmed) this.#tell(() => `${VICTIM} withdraws a little at the lowest feerate`);
     const height = this.#mesh.chain.height + 1;
     this.#tell(() => `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${height}`);
@@ -68,10 +70,10 @@ export class Chronicle {
   }
 
   end(name: string, { losses, summary }: Verdict): void {
-    for (const { amountSat, what, excuse } of losses)
+    for (const { amountSat, what, row } of losses)
       this.#tell(
         () =>
-          `${name} loses ${amountSat} sat ${what} (${excuse === undefined ? 'no bound allows it' : `bound: ${excuse}`})`,
+          `${name} loses ${amountSat} sat ${what} (${row === undefined ? 'no row of security.md allows it' : `security.md: ${ROWS[row]}`})`,
       );
     this.#tell(() => summary);
   }

@@ -18,7 +18,7 @@ export type NeighbourName = (typeof NEIGHBOURS)[number];
 export const NUM_LAYOUTS = 8;
 const CAPACITIES_SAT = [300_000n, 1_000_000n, 4_000_000n, 1_000_000n];
 export const MAX_COINS = 6;
-const PURSE_COINS = 24;
+const PURSE_COINS = 64;
 const PURSE_COIN_SAT = 50_000_000n;
 
 export interface Layout {
@@ -26,7 +26,7 @@ export interface Layout {
   /** The channels with these neighbours have zero-fee commitments. */
   readonly zeroFee?: readonly NeighbourName[] | undefined;
   /** Neighbours that open a channel give the victim none of it, so their first commitment has no output of the victim. */
-  readonly isUnpushed?: boolean;
+  readonly isUnpushed?: boolean | undefined;
 }
 
 export interface ChannelLayout {

@@ -1,34 +1,37 @@
 /** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { Outcome, PlayOptions } from '../scenarios/play.ts';
 import { stepText, type Step } from '../scenarios/step.ts';
+import { auditLines } from '../simulated/audit-lines.ts';
 import { Mesh } from '../simulated/mesh.ts';
-import { openingOf, VICTIM, type Opening } from './layouts.ts';
+import { openingOf, VICTIM, type NeighbourName, type Opening } from './layouts.ts';
 import { Mover } from './mover.ts';
-import type { LifePlan, Move } from './moves.ts';
-import type { Member } from './owners/members.ts';
+import type { Move } from './moves.ts';
 import type { Owner } from './owners/owner.ts';
+import { isPossible, membersIn, type Sequence } from './sequence.ts';
 import type { Tactics } from './tactics.ts';
 import { statementOf } from './verdict/evidence.ts';
 import { Holdings } from './verdict/holdings.ts';
 import { PATIENCE, stuckFaults, waitsForBlocks, waitsForPeers, type Wait } from './verdict/stuck.ts';
-import { judge, type Verdict } from './verdict/verdict.ts';
+import { judge, judgeRollback, type Verdict } from './verdict/verdict.ts';
 import { BLOCK_MS, World } from './world.ts';
 
 /** Whatever is contested is decided long before this block. */
-const MAX_BLOCKS = 600;
+const MAX_BLOCKS = 800;
+/** A force close gets so many blocks after the last move, even if nothing is at stake in it. */
+const CLOSING_BLOCKS = 8;
 /** A life that is played out gets so many calm blocks, in such portions, for its delays and its sweeps. */
 const [CALM_BLOCKS, CALM_PORTION] = [400, 24];
-const ALONE: readonly Member[] = [{ name: VICTIM, isHonest: true, coinsSat: [] }];
 /** Honest nodes try their channels with a payment of this amount in the end. */
 const TRIAL_SAT = 1_000;
 
 const stepOf = ({ kind, pauseMs, ...fields }: Move): Step => ({ kind, fields, pauseMs });
 
 /** Returns the moves of a life as the steps of a scenario, whose pauses add up to the times of their blocks. */
-export const stepsOfLife = ({ moves }: LifePlan): Step[] =>
+export const stepsOfLife = ({ moves }: Sequence): Step[] =>
   moves.map((move, index) => ({
     ...stepOf(move),
     pauseMs: move.pauseMs + ((moves[index + 1] ?? move).block - move.block) * BLOCK_MS,
@@ -36,12 +39,12 @@ export const stepsOfLife = ({ moves }: LifePlan): Step[] =>
 
 /** `afterwards` may go on with the world once it is judged, and returns further faults. */
 export async function playLife(
-  plan: LifePlan,
+  plan: Sequence,
   options: PlayOptions,
   afterwards?: (world: World) => Promise<string[]>,
 ): Promise<Outcome> {
   const isVictimLight = (options.chainBackend ?? Mesh.usualChainBackend) === 'p2p';
-  const members = (plan.members ?? ALONE).map((each) =>
+  const members = membersIn(plan).map((each) =>
     isVictimLight && each.name === VICTIM ? { ...each, isLight: true } : each,
   );
   // A light node takes no channel with zero-fee commitments.
@@ -65,13 +68,13 @@ export async function playLife(
 }
 
 class Life {
-  readonly #plan: LifePlan;
+  readonly #plan: Sequence;
   readonly #opening: Opening;
   readonly #world: World;
   readonly #mover: Mover;
   readonly #honest: readonly Owner[];
 
-  constructor(plan: LifePlan, opening: Opening, world: World) {
+  constructor(plan: Sequence, opening: Opening, world: World) {
     this.#plan = plan;
     this.#opening = opening;
     this.#world = world;
@@ -79,10 +82,12 @@ class Life {
     this.#honest = world.owners.filter(({ member }) => member.isHonest);
   }
 
-  async play({ only, tellsStory = false }: PlayOptions): Promise<Outcome> {
-    const { mesh, deeds, payments, effects, chronicle } = this.#world;
+  async play({ only, tellsStory = false, givesAudits }: PlayOptions): Promise<Outcome> {
+    const { mesh, deeds, payments, effects, chronicle, signals, rollback } = this.#world;
     const { seed, moves, isPlayedOut } = this.#plan;
-    const left = [...moves.entries()].filter(([index]) => only?.includes(index + 1) ?? true);
+    const left = [...moves.entries()].filter(
+      ([index, move]) => (only?.includes(index + 1) ?? true) && isPossible(this.#plan, move),
+    );
     const numSteps = left.length;
     const faults: string[] = [];
     const verdicts: Verdict[] = [];
@@ -90,35 +95,62 @@ class Life {
       await this.#begin();
       await this.#live(left.filter(([, { kind }]) => kind !== 'sleep'));
       deeds.spare();
-      faults.push(...(await this.#waitForAlarms()));
+      if (!rollback.hasHappened) faults.push(...(await this.#waitForAlarms()));
       await this.#world.emptyMempool();
       await this.#live([]);
       for (const [index, move] of left.filter(([, { kind }]) => kind === 'sleep')) {
         await this.#attempt(index + 1, move);
         await this.#live([]);
       }
-      if (isPlayedOut) await this.#playOut();
+      if (isPlayedOut && !rollback.hasHappened) await this.#playOut();
       await this.#world.runFor(BLOCK_MS);
       await mesh.everybodySees();
-      for (const owner of this.#honest) verdicts.push(await this.#judge(owner));
+      // Nothing adds up after a rollback, so only the rule about revoked commitments is checked then.
+      if (this.#world.victim.self.mishaps.crashes > 0) verdicts.push(judgeRollback(rollback.losses));
+      for (const verdict of verdicts) chronicle.end(VICTIM, verdict);
+      for (const owner of rollback.hasHappened ? [] : this.#honest) verdicts.push(await this.#judge(owner));
       deeds.noteAutomatic();
     } catch (error) {
       faults.push(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
     }
     faults.unshift(...mesh.problems, ...verdicts.flatMap((verdict) => verdict.faults));
+    const tolerated = [...new Set(verdicts.flatMap(({ losses }) => losses.flatMap(({ row }) => row ?? [])))];
+    for (const { name, amountSat, maxSat } of verdicts.flatMap(({ limits }) => limits))
+      signals.approach(name, Number(amountSat) / (Number(maxSat) + 1));
+    for (const [effect, count] of Object.entries(effects)) if (count > 0) signals.reach(`effect ${effect}`);
+    for (const row of tolerated) signals.reach(`loss ${row}`);
     return {
       seed,
       faults,
       numSteps,
       numPayments: payments.all.length,
-      numPaid: verdicts[0]?.numPaid ?? 0,
+      numPaid: Math.max(0, ...verdicts.map(({ numPaid }) => numPaid)),
       simulatedMs: mesh.clock.now() - this.#opening.timeMs,
       journals: [mesh.chain.tipHash],
       skipped: [],
-      tolerated: [...new Set(verdicts.flatMap(({ losses }) => losses.flatMap(({ excuse }) => excuse ?? [])))],
+      tolerated,
       effects,
+      guidance: { ...signals },
+      ...(givesAudits && { audits: this.#audits() }),
       story: faults.length > 0 || tellsStory ? chronicle.text() : '',
     };
+  }
+
+  /** Returns the audit file of each funded channel of an honest node that the run has changed, by a name for it. */
+  #audits(): Record<string, string> {
+    const { mesh, neighbours } = this.#world;
+    const files = this.#honest
+      .filter(({ self }) => self.isUp)
+      .flatMap(({ name, node, snapshots }) =>
+        snapshots.flatMap(({ data, value }) => {
+          const peer = [...neighbours, ...mesh.nodes].find(({ nodeId }) => nodeId === hexOf(data.remoteNodeId));
+          const entries = node.channelStore.journal(data.channelIndex, 0, Number.MAX_SAFE_INTEGER);
+          const isChanged = data.localCommitmentNumber > 0 || value.lifecycle !== 'normal';
+          const text = (): string => `${auditLines(entries, data, node.options.signer).join('\n')}\n`;
+          return data.funding && isChanged ? [[`${name}-${peer?.name}-${data.channelIndex}`, text()]] : [];
+        }),
+      );
+    return Object.fromEntries(files);
   }
 
   async #begin(): Promise<void> {
@@ -131,7 +163,8 @@ class Life {
   /** Does the moves, and mines until no honest node can lose anything more. */
   async #live(left: [index: number, Move][]): Promise<void> {
     const world = this.#world;
-    const { mesh, suspense, tactics } = world;
+    const { mesh, suspense } = world;
+    const lastBlock = (left.at(-1)?.[1].block ?? -Infinity) + CLOSING_BLOCKS;
     for (let block = 0; mesh.problems.length === 0;) {
       for (let next = left[0]; next !== undefined && next[1].block <= block; next = left[0]) {
         left.shift();
@@ -139,12 +172,13 @@ class Life {
       }
       await world.runFor(BLOCK_MS);
       if (block > MAX_BLOCKS) throw new Error(`money is still at stake after ${MAX_BLOCKS} blocks`);
-      const isOpen = suspense.isAtStake || (this.#plan.isPlayedOut && suspense.hasHtlcs);
-      if (!isOpen && left.every(([, move]) => IDLE.has(move.kind))) {
-        if (!tactics.some(({ hasPublished }) => hasPublished) && !world.blocks.hasFavoured) return;
-        for (const each of tactics) each.hurry();
-      }
-      block += await world.nextBlocks(Math.min(suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block));
+      const isClosing =
+        block < lastBlock && [...world.victim.node.channels.all()].some(({ lifecycle }) => lifecycle === 'failed');
+      const isOpen = isClosing || suspense.isAtStake || (this.#plan.isPlayedOut && suspense.hasHtlcs);
+      if (!isOpen && !world.blocks.hasFavoured && left.every(([, move]) => IDLE.has(move.kind))) return;
+      block += await world.nextBlocks(
+        Math.min(isClosing ? 2 : Infinity, suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block),
+      );
     }
   }
 
@@ -154,19 +188,29 @@ class Life {
     await this.#mover.attempt(`step ${number}`, move);
     await world.runFor(move.pauseMs);
     for (const each of world.tactics) each.noteRivals();
+    world.deeds.watch();
   }
 
   /** Gives whatever still waits the time to end or to get an alarm. Returns a fault for each that has done neither. */
   async #waitForAlarms(): Promise<string[]> {
     const world = this.#world;
     const honest = this.#honest;
+    const away = world.tactics.filter(({ peer, isClosed }) => peer.isHonest && !peer.answers && !isClosed);
+    for (const { peer } of away) peer.comeBack();
+    if (away.length > 0) await world.runFor(BLOCK_MS);
     for (const owner of honest) {
       for (const { nodeId } of honest.filter((peer) => owner.channelWith(peer)?.isUsable))
         await owner.ask((api) => api.keysend({ nodeId, amountMsat: toMsat(BigInt(TRIAL_SAT)) }));
     }
     const neighbours = world.neighbours.filter(({ answers }) => answers);
     for (const { name: to } of neighbours.filter(({ splices }) => splices.size > 0))
-      await this.#mover.attempt('a trial', { kind: 'send', to, sat: TRIAL_SAT, answer: 'fulfill', after: 0 });
+      await this.#mover.attempt('a trial', {
+        kind: 'send',
+        to: to as NeighbourName,
+        sat: TRIAL_SAT,
+        answer: 'fulfill',
+        after: 0,
+      });
     await world.runFor(BLOCK_MS);
     const answering = new Set([...honest, ...neighbours].map(({ nodeId }) => nodeId));
     const lasting = async (list: (owner: Owner) => Wait[], wait: () => Promise<void>): Promise<string[]> => {
@@ -194,8 +238,7 @@ class Life {
     const world = this.#world;
     const { chain } = world.mesh;
     chain.estimator = () => FLOOR_FEERATE_PER_KW;
-    const spliced = (): Tactics[] =>
-      world.tactics.filter(({ peer, closing }) => peer.splices.size > 0 && closing === undefined);
+    const spliced = (): Tactics[] => world.tactics.filter(({ peer, isClosed }) => peer.splices.size > 0 && !isClosed);
     const closeSpliced = async (): Promise<void> => {
       for (const { peer } of spliced()) this.#mover.forceClose(peer);
       if (spliced().length > 0) await world.runFor(BLOCK_MS);
@@ -244,17 +287,6 @@ const isUnswept = ({ kind, outpoint, spend }: OutputRow): boolean =>
 
 /** A life does not go on for these moves if nothing is at stake before them. */
 const IDLE: ReadonlySet<Move['kind']> = new Set([
-  'offline',
-  'comeBack',
-  'stall',
-  'pin',
-  'cycle',
-  'spike',
-  'noEstimates',
-  'forceClose',
-  'withdraw',
-  'restart',
-  'join',
-  'abort',
-  'withhold',
+  ...(['offline', 'comeBack', 'stall', 'withhold', 'join', 'abort', 'claim', 'cycle'] as const),
+  ...(['spike', 'noEstimates', 'withdraw', 'restart', 'deposit', 'outage', 'fallSilent', 'bribe'] as const),
 ]);

@@ -4,7 +4,7 @@
  */
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import type { Seeded } from '../seeded.ts';
-import type { Note } from './effects.ts';
+import type { Note } from './moves.ts';
 
 /** 500 sat/vB. Mainnet's blocks have asked more only for hours. */
 const MAX_FEERATE_PER_KW = 125_000;

@@ -1,39 +1,48 @@
-/** Does the moves of a life. */
+/** Makes the moves of a sequence. */
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { toMsat, type Sat } from '../../../../protocols/units.ts';
-import { ProcessEnded } from '../simulated/process.ts';
-import { VICTIM, type NeighbourName } from './layouts.ts';
-import type { Deed } from './moves.ts';
+import { openChannel } from './crowd.ts';
+import { VICTIM } from './layouts.ts';
+import type { Action } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 import type { Owner } from './owners/owner.ts';
+import { PURSE_OUTPUT } from './purse.ts';
+import type { Tactics } from './tactics.ts';
 import type { World } from './world.ts';
 
 /** A node without a tower of its own sleeps no longer than this, since a cheater's delay is 144 blocks. */
 const UNWATCHED_BLOCKS = 100;
 /** So many blocks come together while the victim sleeps. Its tower raises a fee only between them. */
 const SLEEP_PORTION = 6;
+/** The victim gets no more channels with unknown peers in one run. */
+const MAX_CROWD = 30;
+
+type PeerAction = Exclude<Extract<Action, { peer: string } | { from: string } | { to: string }>, { owner: string }>;
 
 export class Mover {
   readonly #world: World;
+  #numStrangers = 0;
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** Does a move. A node may refuse it, or end in the middle of it. */
-  async attempt(what: string, move: Deed): Promise<void> {
+  /** Makes a move. A node may refuse it, or end in the middle of it. */
+  async attempt(what: string, move: Action): Promise<void> {
     try {
       await this.#do(move);
     } catch (error) {
-      if (!(error instanceof RunnelError || error instanceof ProcessEnded)) throw error;
-      this.#world.mesh.trace(() => `${what} was refused: ${error.message}`);
+      if (!(error instanceof RunnelError) && this.#world.owners.every(({ self }) => self.isUp)) throw error;
+      this.#world.mesh.trace(() => `${what} was refused: ${(error as Error).message}`);
     }
   }
 
-  forceClose({ nodeId }: Neighbour): void {
-    const { channels, dispatcher } = this.#world.victim.node;
-    for (const { index: channelIndex, lifecycle } of channels.ofPeer(nodeId)) {
-      if (lifecycle === 'normal') this.#world.note('forceClose');
+  forceClose(peer: Neighbour): void {
+    const { victim, rollback, note } = this.#world;
+    const { channels, dispatcher } = victim.node;
+    rollback.provoke(peer);
+    for (const { index: channelIndex, lifecycle } of channels.ofPeer(peer.nodeId)) {
+      if (lifecycle === 'normal') note('forceClose');
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'forceClose' } });
     }
   }
@@ -45,106 +54,120 @@ export class Mover {
     if (made !== undefined) this.#world.note('withdraw');
   }
 
-  async #do(move: Deed): Promise<unknown> {
+  async #do(move: Action): Promise<unknown> {
     const world = this.#world;
-    const { payments, market, victim } = world;
-    const peer = (name: NeighbourName): Neighbour => world.of(name).peer;
+    const { market, victim, mesh } = world;
     switch (move.kind) {
-      case 'forward':
-        return payments.forward(
-          peer(move.from),
-          peer(move.to),
-          toMsat(BigInt(move.sat)),
-          move.count,
-          move.expiry,
-          move,
-        );
-      case 'receive':
-        return payments.receive(peer(move.from), toMsat(BigInt(move.sat)), move.count, move.expiry);
-      case 'send':
-        return payments.send(peer(move.to), toMsat(BigInt(move.sat)), move);
-      case 'offline':
-        return peer(move.peer).goOffline();
-      case 'comeBack':
-        return peer(move.peer).comeBack();
-      case 'stall':
-        return peer(move.peer).stallAt(move.at, move.passed);
-      case 'error':
-        return peer(move.peer).sendError();
-      case 'feerate':
-        peer(move.peer).insists = move.insists === true;
-        return this.#setFeerate(peer(move.peer), move.perKw, move.thenBack);
-      case 'forgedFeerate':
-        return peer(move.peer).forgeFeerate(move.perKw);
-      case 'broadcast':
-        return world.of(move.peer).broadcast(move);
-      case 'pin':
-        return (world.of(move.peer).pin = move.pin);
-      case 'cycle':
-        return (world.of(move.peer).cyclesCommitments = true);
       case 'spike':
         return market.spike(move);
       case 'noEstimates':
         return market.loseEstimates(move.blocks);
       case 'wait':
-        for (let left = move.minutes; left > 0; left--) await world.mesh.runFor(60_000);
-        await world.deeds.recover();
+        for (let left = move.minutes; left > 0; left--) await mesh.runFor(60_000);
         return world.note('wait');
-      case 'sleep':
-        return this.#sleep(move);
-      case 'forceClose':
-        return this.forceClose(peer(move.peer));
       case 'withdraw': {
         const owner = world.owner(move.owner ?? VICTIM);
-        const { coinsSat } = owner.coinsAt(world.blocks.height);
-        return this.withdraw(owner, move.percent === 100 ? undefined : (coinsSat * BigInt(move.percent)) / 100n);
+        const { confirmedSat } = owner.node.wallet.balance();
+        return this.withdraw(owner, move.percent === 100 ? undefined : (confirmedSat * BigInt(move.percent)) / 100n);
       }
       case 'restart':
-        victim.self.crash();
-        await victim.start();
-        return world.note('restart');
+        return move.effect === undefined ? victim.self.crash() : victim.self.crashAfter(move.effect);
+      case 'rollback':
+        return world.rollback.start(move.states);
+      case 'deposit':
+        return world.deposit(move.count, BigInt(move.sat));
+      case 'crowd':
+        for (let left = move.count; left > 0 && this.#numStrangers < MAX_CROWD; left--)
+          openChannel(world, `sybil${(this.#numStrangers += 1)}`, move);
+        return undefined;
       case 'reorg':
         return world.reorg(move);
-      case 'bumpSplice':
-        victim.noteOrdered([world.of(move.peer).splices.funding]);
-        return world.splicing.do(move, world.of(move.peer));
-      case 'splice':
-      case 'peerSplice':
-      case 'peerBumpSplice':
-      case 'join':
-      case 'abort':
-      case 'withhold':
-      case 'doubleSpend':
-      case 'release':
-        return world.splicing.do(move, world.of(move.peer));
-      default:
+      case 'appPay':
+      case 'replay':
+      case 'garble':
         return world.deeds.do(move);
     }
+    if ('owner' in move) return world.deeds.do(move);
+    const all = world.named('peer' in move ? move.peer : 'from' in move ? move.from : move.to);
+    for (const each of all) await this.#doAs(each, move);
+    return undefined;
   }
 
-  async #setFeerate(peer: Neighbour, feeratePerKw: number, thenBack: boolean): Promise<void> {
-    const before = peer.context.data.feeratePerKw;
-    if (peer.setFeerate(feeratePerKw)) this.#world.note('feerate');
-    if (!thenBack) return;
-    await this.#world.runFor(500);
-    peer.setFeerate(before);
+  #doAs(tactics: Tactics, move: Exclude<PeerAction, { kind: 'reorg' | 'appPay' }>): unknown {
+    const world = this.#world;
+    const { payments, market, victim, note } = world;
+    const { peer } = tactics;
+    switch (move.kind) {
+      case 'forward':
+        return world
+          .named(move.to)
+          .slice(0, 1)
+          .map((to) => payments.forward(peer, to.peer, toMsat(BigInt(move.sat)), move.count, move.expiry, move));
+      case 'receive':
+        return payments.receive(peer, toMsat(BigInt(move.sat)), move.count, move.expiry);
+      case 'junk':
+        return payments.junk(peer, toMsat(BigInt(move.sat)), move.count);
+      case 'send':
+        return payments.send(peer, toMsat(BigInt(move.sat)), move);
+      case 'offline':
+        return peer.goOffline();
+      case 'comeBack':
+        return peer.comeBack();
+      case 'stall':
+      case 'withhold':
+        return peer.stall(move);
+      case 'deliver':
+        return peer.deliver(move);
+      case 'repeat':
+        return peer.repeat(move.back);
+      case 'error':
+        return peer.sendError();
+      case 'feerate':
+        return peer.setFeerate(peer.isHonest ? market.percentPerKw(100) : move.perKw) && note('feerate');
+      case 'quiesce':
+        return peer.isUsable && [peer.tell({ type: 'quiesce' }), note('quiesce')];
+      case 'shutdown':
+        return (
+          peer.isUsable &&
+          peer.tell({
+            type: 'close',
+            scriptpubkey: PURSE_OUTPUT,
+            feeratePerKw: market.percentPerKw(peer.isHonest ? 100 : move.percent),
+          })
+        );
+      case 'broadcast':
+        return world.repeat(move, () => tactics.broadcast(move));
+      case 'claim':
+        return world.repeat(move, () => tactics.claim(move));
+      case 'pin':
+        return world.repeat(move, () => tactics.pin(move));
+      case 'cycle':
+        return world.repeat(move, () => tactics.cycle());
+      case 'sleep':
+        return this.#sleep(tactics, move);
+      case 'forceClose':
+        return this.forceClose(peer);
+      case 'bumpSplice':
+        victim.noteOrdered([tactics.splices.funding]);
+    }
+    return world.splicing.do(move, tactics);
   }
 
   /** The victim sleeps only while no HTLC depends on it, and for long only if it says that its tower covers it. */
-  async #sleep({ blocks, peer, which }: Extract<Deed, { kind: 'sleep' }>): Promise<void> {
+  async #sleep(tactics: Tactics, { blocks, which }: Action<'sleep'>): Promise<void> {
     const world = this.#world;
     const { victim, suspense, mesh } = world;
     const hasHtlcs = [...victim.node.channels.all()].some(
       ({ htlcs, data }) => htlcs.size > 0 && data.fundingSpend === undefined,
     );
-    if (hasHtlcs || world.of(peer).closing !== undefined || suspense.isAtStake) return;
+    if (hasHtlcs || tactics.isClosed || suspense.isAtStake) return;
     const towers = await victim.ask((api) => api.towers({}));
     const isWatched = victim.member.tower === 'own' && towers?.cover.covered === true;
     const others = [...world.neighbours, ...world.owners.filter((each) => each !== victim)];
     const linked = others.filter(({ nodeId }) => victim.node.peers.isUp(nodeId));
     for (const { nodeId } of linked) mesh.hub.cut(nodeId, victim.nodeId);
     victim.self.isChainAway = true;
-    world.of(peer).broadcast({ kind: 'broadcast', peer, which, minedAfter: 0 });
+    tactics.broadcast({ which, to: 'miner' });
     for (let left = isWatched ? blocks : Math.min(blocks, UNWATCHED_BLOCKS); left > 0;)
       left -= await world.nextBlocks(Math.min(left, SLEEP_PORTION));
     victim.self.isChainAway = false;

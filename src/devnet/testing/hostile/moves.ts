@@ -1,283 +1,217 @@
-/** Draws a life from its seed: the victim's circumstances, and the moves of its neighbours, its owner and the market. */
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
-import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import { scaled, Seeded, weighted } from '../seeded.ts';
-import { channelsOf, MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, type Layout, type NeighbourName } from './layouts.ts';
-import type { Climate, Spike } from './market.ts';
-import type { OwnerDeed } from './owners/deeds.ts';
-import type { Member, OwnerName } from './owners/members.ts';
-import type { SpliceDeed } from './splice-moves.ts';
-
 /**
- * The descendants that keep a transaction in the mempool: two small ones, as many as allowed, or a large one.
- * A zero-fee commitment gets one child in their place, which is small for `two` and else as large as allowed.
+ * Lists every move of the attacker, of the owners and of the surroundings. Each is one small step, and none knows what
+ * comes before or after it. The numbers after a range are the limits of the BOLTs, the mempool and the node's defaults.
  */
-export type Pin = 'two' | 'many' | 'large';
+import { z } from 'zod';
+import { spliceWays } from '../simulated/splices.ts';
+import { drawnBy, flag, maybe, mostly, oneOf, playedBy, whole } from './fields.ts';
+import { NEIGHBOURS } from './layouts.ts';
+import { OWNERS, type Feature } from './owners/members.ts';
 
-/** The receiver of an HTLC treats it so. */
-export interface Answer {
-  readonly answer: 'fulfill' | 'fail' | 'withhold';
-  /** It answers so many blocks after the HTLC came. One that withholds claims on chain so many after the expiry. */
-  readonly after: number;
-  /** A dishonest receiver claims on chain through a miner, keeps its claim in the mempool, or cycles the victim's out. */
-  readonly claim?: 'miner' | 'cycle' | Pin;
-}
+/** This name stands for all unknown peers that have opened a channel by the move `crowd`. */
+export const CROWD = 'crowd';
+export const MAX_BLOCK = 400;
 
-/** `sat` is cut to what the channels can carry. */
-interface Amounts {
-  readonly sat: number;
-  readonly count: number;
-}
+const peer = playedBy('neighbour', [...NEIGHBOURS, CROWD]);
+const villain = playedBy('villain', [...NEIGHBOURS, CROWD]);
+const owner = playedBy('owner', OWNERS);
+const cheater = playedBy('cheater', OWNERS);
+const payer = playedBy('party', [...NEIGHBOURS, ...OWNERS]);
 
-/** A neighbour picks a commitment so. `richest` pays it most, `dearest` the miner. A number is a place among all, in percent. */
-export type Choice = 'latest' | 'previous' | 'richest' | 'dearest' | number;
+/** An amount is cut to what the channels can carry. */
+const sat = whole(1, 4_000_000, 354, 1_000, 5_600, 9_600, 50_000, 100_000, 250_000, 250_000, 4_000_000, 4_000_000);
+const capacitySat = mostly(whole(1_000, 20_000_000, 20_000), 20_000, 100_000, 500_000, 1_000_000, 2_000_000);
+const count = mostly(whole(1, 483, 2, 50, 114, 141, 483), 1, 1, 1, 1, 2);
+/** A feerate is so many percent of what the last block has asked. */
+const percent = whole(10, 1_000, 30, 60, 100, 150);
+const perKw = whole(0, 250_000, 253, 2_500, 12_500);
+const minutes = whole(1, 200, 1, 5, 30);
 
-export type Deed =
-  | SpliceDeed
-  | OwnerDeed
-  | ({
-      readonly kind: 'forward';
-      readonly from: NeighbourName;
-      readonly to: NeighbourName;
-      readonly expiry: number;
-    } & Amounts &
-      Answer)
-  | ({ readonly kind: 'receive'; readonly from: NeighbourName; readonly expiry: number } & Amounts)
-  | ({ readonly kind: 'send'; readonly to: NeighbourName; readonly sat: number } & Answer)
-  | { readonly kind: 'offline' | 'comeBack' | 'forceClose' | 'error'; readonly peer: NeighbourName }
-  | { readonly kind: 'stall'; readonly peer: NeighbourName; readonly at: string; readonly passed: number }
-  | {
-      readonly kind: 'feerate';
-      readonly peer: NeighbourName;
-      readonly perKw: number;
-      readonly thenBack: boolean;
-      readonly insists?: true;
-    }
-  /** The peer sends update_fee in a channel with zero-fee commitments. */
-  | { readonly kind: 'forgedFeerate'; readonly peer: NeighbourName; readonly perKw: number }
-  | {
-      readonly kind: 'broadcast';
-      readonly peer: NeighbourName;
-      readonly which: Choice;
-      /** The peer gives it to a miner after so many blocks in the mempool. */
-      readonly minedAfter: number;
-      readonly pin?: Pin | undefined;
-    }
-  | { readonly kind: 'pin'; readonly peer: NeighbourName; readonly pin: Pin }
-  | { readonly kind: 'cycle'; readonly peer: NeighbourName }
-  | ({ readonly kind: 'spike' } & Spike)
-  | { readonly kind: 'noEstimates'; readonly blocks: number }
-  /** No block comes for so long. */
-  | { readonly kind: 'wait'; readonly minutes: number }
-  /** When all else is over, the victim sees no blocks and no peers. The first block holds a commitment of the neighbour. */
-  | { readonly kind: 'sleep'; readonly blocks: number; readonly peer: NeighbourName; readonly which: Choice }
-  /** The owner is the victim's by default. */
-  | { readonly kind: 'withdraw'; readonly percent: number; readonly owner?: OwnerName }
-  | { readonly kind: 'restart' };
+/** The payee answers so many blocks after the HTLC came. One that withholds claims so many blocks after the expiry. */
+const answer = { answer: oneOf('fulfill', 'fulfill', 'fail', 'withhold'), after: whole(0, 90, 0, 0, 1, 80) };
+const updates = ['commitment_signed', 'revoke_and_ack', 'update_fulfill_htlc'] as const;
+const signing = ['tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'] as const;
+const stall = { peer, passed: oneOf(0, 0, 1, 2), way: maybe(oneOf('in'), 45), only: flag(20) };
+/** A number is a place among all commitments, in percent. `richest` pays the peer most, and `dearest` the miner. */
+const which = z.union([oneOf('latest', 'previous'), oneOf('latest', 'richest', 'dearest'), whole(0, 99)]);
+const input = oneOf('coin', 'coin', 'coin', 'unconfirmed', 'madeUp', 'victims');
 
-/** A deed is done after this block of the life. The next one may follow before its messages have arrived. */
-export type Move = Deed & { readonly block: number; readonly pauseMs: number };
+/** A move on chain is tried again before each of so many blocks. If it `isEarly`, that is before the victim acts. */
+const again = { repeats: maybe(whole(1, 200, 20, 200), 65), isEarly: flag(25) };
+/** A transaction is made large by so many outputs. With 19, a child of a zero-fee commitment has its 1,000 vB. */
+const weight = { ballast: maybe(whole(1, 2_300, 19, 230), 50), percent: maybe(percent, 70) };
+const descendants = { count: mostly(whole(1, 25, 2, 24), 1, 1, 2, 24), ...weight, ...again };
+const to = oneOf('miner', 'mempool', 'mempool');
 
-export interface Circumstances extends Layout {
-  /** One party owns all of these. */
-  readonly dishonest: readonly NeighbourName[];
-  readonly coinsSat: readonly number[];
-  /** The owner has just spent from the wallet at the lowest feerate, so its change waits for a block. */
-  readonly isChangeUnconfirmed: boolean;
-  readonly climate: Climate;
-  /** The life goes on until the victim has swept all that is its own. Others end when nothing is contested. */
-  readonly isPlayedOut: boolean;
-}
+const timing = {
+  /** The move is made after this block. */
+  block: drawnBy(z.int().min(0).max(MAX_BLOCK), () => 0),
+  /** After a short pause, the next move comes while the messages of this one are under way. */
+  pauseMs: mostly(whole(0, 1_000), 1_000),
+};
 
-export interface LifePlan extends Circumstances {
-  readonly seed: number;
-  /** The whole nodes, the victim first. By default it is the only one, and has no feature on. */
-  readonly members?: readonly Member[];
-  readonly moves: readonly Move[];
-}
+/** A move is drawn in sequences that have one of its features, as often as its weight says. */
+const move = <const Kind extends string, Shape extends z.ZodRawShape>(
+  kind: Kind,
+  shape: Shape,
+  weight: number,
+  ...features: Feature[]
+) => ({ schema: z.strictObject({ kind: z.literal(kind), ...shape, ...timing }), kind, weight, features });
 
-/** A forward's incoming HTLC expires this much later than its outgoing one, with a daemon's default settings. */
-const USUAL_DELTA = 80;
-export const PINS: readonly Pin[] = ['two', 'two', 'many', 'large'];
-const MESSAGES = [
-  'commitment_signed',
-  'revoke_and_ack',
-  'update_fulfill_htlc',
-  'update_fail_htlc',
-  'channel_reestablish',
+const opening = { owner, peer: owner, sat: capacitySat, percent: maybe(percent, 65) };
+const pushSat = mostly(whole(0, 1_000_000), 0);
+const request = { owner, payer, sat, count, again: flag(15) };
+const sale = { owner, payer, sat: z.union([oneOf('least', 'most', 'most'), sat]) };
+const cart = { owner, cart: oneOf(1, 2), sat };
+const OPENING = ['selling', 'buying', 'zeroConf', 'psbt', 'dual funding'] as const;
+const TRADING = [...OPENING, 'orders'] as const;
+
+export const MOVES = [
+  // A neighbour's messages.
+  move('receive', { from: peer, sat, count, expiry: mostly(whole(15, 60, 18, 21), 24, 28) }, 16),
+  move('forward', { from: peer, to: peer, sat, count, expiry: mostly(whole(1, 40, 3), 14, 20), ...answer }, 14),
+  move('junk', { peer: villain, sat: whole(1, 10_000, 354, 400), count: whole(1, 483, 113, 482, 482) }, 7),
+  move('feerate', { peer, perKw }, 4),
+  move(
+    'stall',
+    { ...stall, at: oneOf(...updates, ...updates, 'update_fail_htlc', 'channel_reestablish', 'warning', 'any') },
+    16,
+  ),
+  move('deliver', { peer, count: maybe(whole(1, 6), 50), isReversed: flag(25) }, 2),
+  move('repeat', { peer: villain, back: whole(1, 8) }, 1),
+  move('quiesce', { peer }, 0.5),
+  move('shutdown', { peer, percent }, 1.5),
+  move('error', { peer: villain }, 4),
+  move('offline', { peer }, 6),
+  move('comeBack', { peer }, 2),
+  move(
+    'crowd',
+    { count: whole(1, 24, 1, 12), sat: capacitySat, isZeroFee: flag(50), asksNoReserve: flag(40) },
+    16,
+    'crowd',
+  ),
+  // A neighbour's transactions. `claim` takes HTLC outputs, and `cycle` spends the fee input of its transactions otherwise.
+  move('broadcast', { peer, which, to, ...weight, ...again }, 7),
+  move('claim', { peer: villain, to, ...weight, ...again }, 3),
+  move('pin', { peer: villain, ...descendants }, 6),
+  move('cycle', { peer: villain, ...again }, 2),
+  move('deposit', { count: whole(1, 300, 12, 140), sat: whole(294, 20_000, 680, 1_000) }, 1.5),
+  // The surroundings. `restart` kills the victim at once, or before the n-th commit, message or broadcast from now on.
+  move('spike', { times: whole(2, 40, 2), riseBlocks: whole(1, 12), blocks: whole(6, 432, 144) }, 7),
+  move('noEstimates', { blocks: whole(6, 200) }, 1),
+  move('wait', { minutes }, 2),
+  move('reorg', { depth: oneOf(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
+  move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
+  move('rollback', { states: whole(1, 12) }, 14, 'old database'),
+  // The victim's owner.
+  move('send', { to: peer, sat, ...answer }, 4),
+  move('forceClose', { peer }, 3),
+  move('withdraw', { percent: oneOf(10, 50, 90, 100), owner: maybe(owner, 30) }, 2),
+  // Splices with neighbours. A `decoy` is an output that looks like the victim's anchor.
+  move('splice', { peer, way: oneOf(...spliceWays), sat: whole(1_000, 1_000_000, 100_000), percent }, 10, 'splices'),
+  move('bumpSplice', { peer, percent }, 3, 'splices'),
+  move(
+    'peerSplice',
+    {
+      ...{ peer, sat: whole(1_000, 2_000_000), isOut: flag(45), input, decoy: flag(10), percent },
+      ...{ payouts: maybe(whole(1, 250, 250), 35), lockBlocks: maybe(whole(1, 400_000_000), 7) },
+    },
+    14,
+    'splices',
+  ),
+  move('peerBumpSplice', { peer, percent }, 3, 'splices'),
+  move(
+    'withhold',
+    { ...stall, at: oneOf(...signing, 'stfu', 'splice_ack', 'start_batch', 'splice_locked') },
+    7,
+    'splices',
+  ),
+  move('abort', { peer: villain, at: oneOf(...signing, 'splice_ack') }, 2, 'splices'),
+  move('join', { peer: villain, input }, 2, 'splices'),
+  move('release', { peer: villain, attempt: oneOf('first', 'last'), to }, 2, 'splices'),
+  move('doubleSpend', { peer: villain }, 2, 'splices'),
+  // Whole nodes ask for money. With `again`, each order is asked for and paid twice.
+  move('invoice', request, 12, ...TRADING),
+  move('holdInvoice', request, 8, ...TRADING),
+  move('order', request, 8, 'orders'),
+  move('offer', request, 12, 'offers'),
+  move('probe', request, 1, ...TRADING),
+  move('decide', { owner, settle: oneOf(true, true, false) }, 2, ...TRADING),
+  move('saleByInvoice', sale, 6, 'sales'),
+  move('saleByOrder', sale, 5, 'sales'),
+  move('saleByApp', sale, 3, 'apps'),
+  move('cart', cart, 3, 'sales'),
+  move('saleByCart', { ...cart, payer }, 3, 'sales'),
+  move('buy', { owner, provider: playedBy('provider', OWNERS), payer, sat: capacitySat }, 8, 'selling', 'buying'),
+  move('appPay', { to: peer, sat, count: whole(1, 4), ...answer }, 8, 'apps'),
+  move('replay', {}, 2, 'apps'),
+  // Their owners give commands. The wallet of `openByPsbt` may broadcast the funding transaction, also after a cancel.
+  move('open', { ...opening, pushSat }, 20, 'dual funding', 'offers'),
+  move('openZeroConf', { ...opening, pushSat }, 14, 'zeroConf'),
+  move(
+    'openByPsbt',
+    { ...opening, ending: oneOf('send', 'send', 'broadcast', 'cancel', 'cancelAndBroadcast') },
+    12,
+    'psbt',
+  ),
+  move('close', { owner, peer: owner, force: oneOf(true, false), percent: maybe(percent, 50) }, 6, ...OPENING),
+  move(
+    'spliceWith',
+    { ...opening, way: oneOf('in', ...spliceWays), sat: z.union([sat, capacitySat, oneOf('all')]) },
+    3,
+    ...OPENING,
+  ),
+  move('bumpfee', { owner, percent: maybe(percent, 70) }, 3, ...OPENING, 'splices', 'cold'),
+  move('consolidate', { owner, percent: maybe(percent, 70) }, 1, ...OPENING, 'cold'),
+  move('openStream', opening, 12, 'streams'),
+  move('payStream', { owner, sat, count: whole(1, 10) }, 12, 'streams'),
+  move('closeStream', { owner }, 4, 'streams'),
+  // When all else is over, the victim sees no blocks and no peers while a neighbour's commitment confirms.
+  move('sleep', { peer: villain, which, blocks: whole(6, 200, 144) }, 6, 'tower'),
+  move('garble', {}, 3, 'tower'),
+  // A machine fails in place of sending its n-th next message, or a whole node cheats: see `Tricks`.
+  move('outage', { owner, message: whole(1, 9), minutes }, 3, ...OPENING, 'streams'),
+  move(
+    'fallSilent',
+    {
+      owner: cheater,
+      at: oneOf(...updates, ...updates, ...signing, 'channel_ready', 'funding_signed', 'shutdown', 'lsps'),
+    },
+    8,
+    ...OPENING,
+  ),
+  move('resume', { owner: cheater }, 2, ...OPENING),
+  move('bribe', { owner: cheater }, 5, ...OPENING, 'streams'),
+  move('attach', { owner: cheater, ...descendants }, 6, ...OPENING),
+  move('hideFunding', { owner: cheater }, 3, ...OPENING, 'streams'),
+  move('spendFunding', { owner: cheater }, 3, ...OPENING, 'streams'),
+  move('releaseFunding', { owner: cheater }, 2, 'dual funding'),
+  move('abortFunding', { owner: cheater, at: oneOf('tx_complete', 'commitment_signed') }, 2, 'dual funding'),
+  move('publishRevoked', { owner: cheater }, 3, ...OPENING),
+  move('skim', { owner: cheater, sat: whole(1, 10_000) }, 2, 'buying'),
+] as const;
+
+export type Move = Readonly<z.output<(typeof MOVES)[number]['schema']>>;
+export type Kind = Move['kind'];
+type Untimed<Some> = Some extends Move ? Omit<Some, 'block' | 'pauseMs'> : never;
+/** An action is a move without its time. */
+export type Action<Some extends Kind = Kind> = Untimed<Extract<Move, { readonly kind: Some }>>;
+export type Answer = Pick<Action<'send'>, 'answer' | 'after'>;
+export type Choice = z.output<typeof which>;
+export type Party = z.output<typeof payer>;
+export type Weight = Pick<Action<'pin'>, 'ballast' | 'percent'>;
+
+/** Nodes do these by themselves, so no move asks for them. */
+const AUTOMATIC = [
+  ...(['jitSale', 'orderedSale', 'inboundRule', 'coldMove', 'towerPenalty'] as const),
+  ...(['lightNode', 'requestPaid', 'zeroFeeClose', 'contribution'] as const),
 ];
 
-export function lifeOf(seed: number): LifePlan {
-  const random = new Seeded(`life ${seed}`);
-  const circumstances = circumstancesOf(random);
-  const dice = new MoveDice(random, circumstances);
-  for (let count = random.between(1, 3); count > 0; count--) dice.payment();
-  for (let count = random.between(2, 7); count > 0; count--) dice.trouble();
-  return { seed, moves: dice.moves.toSorted((a, b) => a.block - b.block), ...circumstances };
-}
-
-function circumstancesOf(random: Seeded): Circumstances {
-  const wallet = random.pick(['none', 'one', 'one', 'change', 'few', 'rich', 'rich']);
-  const numCoins = { none: 0, few: random.between(2, 4), rich: MAX_COINS }[wallet] ?? 1;
-  const coinSat = (): number => (wallet === 'few' ? scaled(random, 5_000, 200_000) : scaled(random, 30_000, 3_000_000));
-  return {
-    layout: random.between(0, NUM_LAYOUTS - 1),
-    dishonest: random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 1, 2, 2, 2, 3])),
-    coinsSat: Array.from({ length: numCoins }, coinSat),
-    isChangeUnconfirmed: wallet === 'change',
-    climate: {
-      usualPerKw: scaled(random, FLOOR_FEERATE_PER_KW, 10_000),
-      floorPercent: random.pick([0, 0, 10, 30, 60]),
-    },
-    isPlayedOut: random.chance(3),
-  };
-}
-
-/** Draws moves one by one. Trouble comes mostly to channels with HTLCs, and near the blocks at which these are decided. */
-class MoveDice {
-  readonly moves: Move[] = [];
-  readonly #random: Seeded;
-  readonly #circumstances: Circumstances;
-  readonly #moments: { readonly block: number; readonly peer: NeighbourName }[] = [];
-
-  constructor(random: Seeded, circumstances: Circumstances) {
-    this.#random = random;
-    this.#circumstances = circumstances;
-  }
-
-  payment(block = this.#random.between(0, 2)): void {
-    const random = this.#random;
-    const [from = 'alice', to = 'carol'] = random.shuffled(NEIGHBOURS);
-    const kind = random.pick(['forward', 'forward', 'forward', 'receive', 'receive', 'send'] as const);
-    const expiry = kind === 'forward' ? random.between(14, 22) : random.between(26, 30);
-    const amounts = this.#amounts();
-    const answer = this.#answer(to, expiry);
-    if (kind === 'forward') this.#add(block, { kind, from, to, ...amounts, expiry, ...answer });
-    if (kind === 'receive') this.#add(block, { kind, from, ...amounts, expiry });
-    if (kind === 'send') this.#add(block, { kind, to, sat: amounts.sat, ...answer });
-    const incoming = block + expiry + (kind === 'forward' ? USUAL_DELTA : 0);
-    this.#moments.push({ block, peer: random.pick([from, to]) });
-    if (kind !== 'receive')
-      this.#moments.push({ block: block + expiry, peer: to }, { block: block + expiry, peer: to });
-    if (kind !== 'send') this.#moments.push({ block: incoming - FULFILMENT_BLOCKS, peer: from });
-    // A payer who goes at once leaves the victim with an HTLC that only the chain can settle.
-    if (kind !== 'send' && random.chance(kind === 'receive' ? 60 : 40)) this.#silence(from, block, kind === 'receive');
-  }
-
-  trouble(): void {
-    const random = this.#random;
-    const { dishonest, layout } = this.#circumstances;
-    const { peer, ...moment } = random.pick(this.#moments);
-    const block = Math.max(0, moment.block + (random.chance(80) ? random.between(-4, 2) : random.between(-15, 30)));
-    const anybody = random.pick(NEIGHBOURS);
-    const villain = dishonest.includes(peer) || dishonest.length === 0 ? peer : random.pick(dishonest);
-    const malice = Math.min(dishonest.length, 1);
-    const opener = channelsOf(layout).find(({ name, isOpener }) => isOpener && dishonest.includes(name))?.name;
-    const add = (deed: Deed) => (): void => this.#add(block, deed);
-    weighted(random, [
-      [
-        14,
-        add({
-          kind: 'spike',
-          times: scaled(random, 2, 40),
-          riseBlocks: scaled(random, 1, 12),
-          blocks: scaled(random, 12, 432),
-        }),
-      ],
-      [3, add({ kind: 'noEstimates', blocks: scaled(random, 6, 200) })],
-      [8, () => this.#silence(peer, block, false)],
-      [10, add({ kind: 'forceClose', peer: anybody })],
-      [3, add({ kind: 'withdraw', percent: random.pick([10, 50, 90, 100]) })],
-      [2, add({ kind: 'restart' })],
-      [5, () => this.payment(Math.min(block, 10))],
-      [3, () => this.#broadcast(peer, block)],
-      [(villain === peer ? 24 : 8) * malice, () => this.#broadcast(villain, block)],
-      [6 * malice, add({ kind: 'pin', peer: villain, pin: random.pick(PINS) })],
-      [2 * malice, add({ kind: 'cycle', peer: villain })],
-      [opener === undefined ? 0 : 12, () => this.#feerate(opener ?? villain)],
-    ])();
-  }
-
-  #add(block: number, deed: Deed): void {
-    const pauseMs = this.#random.chance(80) ? 500 : this.#random.between(0, 40);
-    this.moves.push({ block, pauseMs, ...deed });
-  }
-
-  #amounts(): Amounts {
-    const random = this.#random;
-    // Full channels are rare only because they take a hundred times as long to play.
-    return weighted(random, [
-      [500, { sat: scaled(random, 10_000, 1_000_000), count: 1 }],
-      [200, { sat: 4_000_000, count: 1 }],
-      [150, { sat: scaled(random, 100, 10_000), count: 1 }],
-      [80, { sat: scaled(random, 1_000, 200_000), count: random.between(2, 6) }],
-      [2, { sat: random.between(340, 353), count: 200 }],
-      [0.5, { sat: scaled(random, 400, 4_000), count: 483 }],
-    ]);
-  }
-
-  #answer(receiver: NeighbourName, expiry: number): Answer {
-    const random = this.#random;
-    if (!this.#circumstances.dishonest.includes(receiver))
-      return {
-        answer: random.chance(75) ? 'fulfill' : 'fail',
-        after: random.pick([0, 1, random.between(1, expiry - 6)]),
-      };
-    const claim = random.pick(['miner', 'miner', 'cycle', random.pick(PINS), 'large'] as const);
-    if (random.chance(60))
-      return {
-        answer: 'withhold',
-        after: random.pick([-1, 0, 2, 3, random.between(4, USUAL_DELTA), USUAL_DELTA]),
-        claim,
-      };
-    return { answer: random.chance(80) ? 'fulfill' : 'fail', after: random.pick([0, 0, expiry, expiry + 1]), claim };
-  }
-
-  /** Makes a peer stall or go offline, and sometimes come back. */
-  #silence(peer: NeighbourName, block: number, isAtOnce: boolean): void {
-    const random = this.#random;
-    const mayStall = this.#circumstances.dishonest.includes(peer) || isAtOnce;
-    // An honest peer that is cut off amid an exchange looks like one that stalls.
-    if (mayStall && random.chance(70)) {
-      const at = random.pick(isAtOnce ? MESSAGES.slice(0, 2) : MESSAGES);
-      // A stall waits for its message, so it comes before the other moves of its block.
-      this.moves.unshift({ kind: 'stall', peer, at, passed: random.pick([0, 1, 1, 2]), block, pauseMs: 0 });
-    } else this.#add(block, { kind: 'offline', peer });
-    if (random.chance(25)) this.#add(block + scaled(random, 1, 100), { kind: 'comeBack', peer });
-  }
-
-  #broadcast(peer: NeighbourName, block: number): void {
-    const random = this.#random;
-    if (!this.#circumstances.dishonest.includes(peer))
-      return this.#add(block, { kind: 'broadcast', peer, which: 'latest', minedAfter: random.between(0, 6) });
-    const which = random.pick([
-      'latest',
-      'latest',
-      'latest',
-      'previous',
-      'richest',
-      'dearest',
-      'dearest',
-      random.between(0, 99),
-    ] as const);
-    const pin = random.chance(60) ? random.pick(PINS) : undefined;
-    const minedAfter = pin === undefined ? random.pick([0, 0, 10]) : random.pick([20, 120, 120]);
-    this.#add(block, { kind: 'broadcast', peer, which, minedAfter, pin });
-  }
-
-  #feerate(peer: NeighbourName): void {
-    const random = this.#random;
-    const perKw = random.pick([FLOOR_FEERATE_PER_KW, scaled(random, 2_500, 250_000), 250_000]);
-    // It comes before the payments or among them, while the opener can still afford it.
-    const move: Move = {
-      kind: 'feerate',
-      peer,
-      perKw,
-      thenBack: random.chance(60),
-      block: random.between(0, 1),
-      pauseMs: 500,
-    };
-    this.#moments.push({ block: move.block + 4, peer });
-    this.moves.splice(random.between(0, this.moves.length), 0, move);
-  }
-}
+/** A move counts where its effect is seen, and not where it is tried, so that one which has stopped working shows as a zero. */
+export type Effect = Kind | (typeof AUTOMATIC)[number];
+export type Note = (effect: Effect) => void;
+export const noEffects = (): Record<Effect, number> =>
+  Object.fromEntries([...MOVES.map(({ kind }) => kind), ...AUTOMATIC].map((name) => [name, 0])) as Record<
+    Effect,
+    number
+  >;

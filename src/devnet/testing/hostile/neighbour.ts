@@ -5,6 +5,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import {
   channelAt,
+  createChannel,
   restoreChannel,
   type ChannelActor,
   type ChannelSnapshot,
@@ -13,13 +14,13 @@ import {
 import { affordableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext } from '../../../../machines/channel/context.ts';
-import type { CommitmentSignatures } from '../../../../machines/channel/data.ts';
+import type { ChannelData, CommitmentSignatures } from '../../../../machines/channel/data.ts';
 import type { ChannelEffect, HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
-import { onEachFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { onEachFunding, onFirstFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { inputsOf, type SpliceSigning } from '../../../../machines/channel/splice/transaction.ts';
 import { commitmentWeight } from '../../../../machines/commitment/fees.ts';
@@ -37,10 +38,10 @@ import type { Network } from '../../../lightning/network/network.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { signerOf } from '../simulated/signers.ts';
 import { Commitment } from './commitment.ts';
-import type { Note } from './effects.ts';
-import type { NeighbourName } from './layouts.ts';
 import type { FeeMarket } from './market.ts';
+import type { Action, Note } from './moves.ts';
 import { PURSE_SCRIPT } from './purse.ts';
+import { Valve } from './valve.ts';
 
 /** A neighbour has neither gossip nor storage, which cost time and hold no money. */
 const FEATURES = {
@@ -57,7 +58,7 @@ const FEATURES = {
 } as const;
 
 /** Only the victim's limits are tested, so a neighbour has none. */
-const POLICY: ChannelPolicy = {
+export const POLICY: ChannelPolicy = {
   ...defaultPolicy,
   edition: 2,
   maxFeeratePerKw: 2 ** 31,
@@ -65,25 +66,28 @@ const POLICY: ChannelPolicy = {
 };
 
 export class Neighbour {
-  readonly name: NeighbourName;
+  readonly name: string;
   readonly isHonest: boolean;
   readonly nodeId: NodeId;
   readonly signer: Signer;
   readonly keys: ChannelKeys;
-  readonly firstFunding: Outpoint;
   /** All commitments that either side has signed on any funding, the oldest first. */
   readonly commitments: Commitment[] = [];
   /** All attempts at a splice whose transaction was complete, by their txids. */
   readonly splices = new Map<string, Splice>();
   onNotice: (notice: HtlcNotice) => void = () => {};
-  /** Called with each splice for which the neighbour has all signatures. */
-  onSigned: (splice: Transaction) => void = () => {};
+  /** Called with each preimage that the victim sends, also if the neighbour pretends not to hear it. */
+  onPreimage: (preimage: Uint8Array) => void = () => {};
+  /** Called with the effects by which a new channel asks for its funding transaction, and for the broadcast of it. */
+  onFunding: (effect: Extract<ChannelEffect, { type: 'fundChannel' | 'broadcastFunding' }>) => void = () => {};
+  /** Called with each splice for which the neighbour has all signatures. It may have withheld its own. */
+  onSigned: (splice: Transaction, isWithheld: boolean) => void = () => {};
   /** Returns what the neighbour adds to a splice of the victim. */
   joins: (feeratePerKw: number) => SpliceRequest | undefined = () => undefined;
-  /** The neighbour sends no tx_signatures, and broadcasts no splice by itself. */
-  withholds = false;
-  /** The neighbour takes no warning for a refusal, so it sends the same feerate again on each connection. */
-  insists = false;
+  rewrites: (message: Message) => Message = (message) => message;
+  readonly #incoming = new Valve((message) => this.#hear(message));
+  readonly #outgoing = new Valve((message) => this.#send(message));
+  readonly #sent: Message[] = [];
   readonly #features: Uint8Array;
   readonly #mesh: Mesh;
   readonly #note: Note;
@@ -93,47 +97,48 @@ export class Neighbour {
   #actor: ChannelActor;
   #effects: ChannelEffect[] = [];
   #fault: unknown;
-  /** The neighbour falls silent in place of sending a message of this type. */
-  #stallsAt: string | undefined;
-  #passesLeft = 0;
   /** The neighbour sends tx_abort in place of its next message of this type in a splice. */
   #abortsAt: string | undefined;
   /** The chart has still to hear of such an abort, or the victim has still to answer it. */
   #abort: 'due' | 'sent' | undefined;
-  #isSilent = false;
   #isCut = false;
   #hasLeft = false;
 
-  constructor(name: NeighbourName, isHonest: boolean, snapshot: ChannelSnapshot, mesh: Mesh, note: Note) {
+  /** A neighbour that is given only data opens that channel as soon as it is connected. */
+  constructor(name: string, isHonest: boolean, channel: ChannelSnapshot | ChannelData, mesh: Mesh, note: Note) {
+    const data = 'value' in channel ? channel.data : channel;
     this.name = name;
     this.isHonest = isHonest;
     this.signer = signerOf(name);
     this.nodeId = hexOf(this.signer.node.nodeId);
     this.keys = {
       node: this.signer.node,
-      channel: this.signer.channel(snapshot.data.channelIndex),
+      channel: this.signer.channel(data.channelIndex),
       onchain: this.signer.onchain,
     };
-    const isZeroFee = formatOf(snapshot.data) === 'zero_fee';
+    const isZeroFee = formatOf(data) === 'zero_fee';
     this.#features = encodeFeatures({ ...FEATURES, ...(isZeroFee && { zero_fee_commitments: 'optional' }) });
     this.#mesh = mesh;
     this.#note = note;
-    this.#victimId = hexOf(snapshot.data.remoteNodeId);
+    this.#victimId = hexOf(data.remoteNodeId);
     this.#network = mesh.hub.network(this.nodeId);
-    this.#actor = restoreChannel(snapshot, {
+    const environment = {
       policy: POLICY,
-      localPoint: (number) => this.keys.channel.perCommitmentPoint(number),
-      emit: (effect) => void this.#effects.push(effect),
-    });
+      localPoint: (number: number) => this.keys.channel.perCommitmentPoint(number),
+      emit: (effect: ChannelEffect) => void this.#effects.push(effect),
+    };
+    this.#actor = 'value' in channel ? restoreChannel(channel, environment) : createChannel(data, environment);
     this.#actor.subscribe({ error: (error) => void (this.#fault = error) });
-    const { data, htlcs } = this.context;
-    this.firstFunding = fundingOf(negotiated(data));
-    this.commitments.push(new Commitment(remoteCommitment(negotiated(data), htlcs)));
-    this.#keepOwnCommitments();
-    this.tell({ type: 'restored' });
+    if ('value' in channel) {
+      this.commitments.push(new Commitment(remoteCommitment(negotiated(data), this.context.htlcs)));
+      this.tell({ type: 'restored' });
+    }
     void this.#network.start({
       onPeerConnected: () => this.#send({ type: 'init', globalfeatures: new Uint8Array(), features: this.#features }),
-      onPeerDisconnected: () => this.tell({ type: 'disconnected' }),
+      onPeerDisconnected: () => {
+        for (const valve of [this.#incoming, this.#outgoing]) valve.drop();
+        this.tell({ type: 'disconnected' });
+      },
       onMessage: (_from, bytes) => this.#receive(decodeMessage(bytes)),
       onPeerAddress: () => {},
       onGossip: async () => 'ignore',
@@ -147,6 +152,10 @@ export class Neighbour {
     return this.#actor.getSnapshot().context;
   }
 
+  get firstFunding(): Outpoint {
+    return fundingOf(negotiated(onFirstFunding(this.context.data)));
+  }
+
   /** Tells whether the neighbour can send updates now, be it that they are lost. */
   get isUsable(): boolean {
     const snapshot = this.#actor.getSnapshot();
@@ -155,7 +164,7 @@ export class Neighbour {
 
   /** Tells whether the neighbour is honest, is there, and keeps nothing back. */
   get answers(): boolean {
-    return this.isHonest && !this.#isSilent && !this.#hasLeft && !this.#isCut && this.#stallsAt === undefined;
+    return this.isHonest && !this.#hasLeft && !this.#isCut && this.#outgoing.isOpen;
   }
 
   get #isConnected(): boolean {
@@ -182,10 +191,27 @@ export class Neighbour {
     if (snapshot.matches({ remoteCommitment: 'readyToSign', connection: 'online' })) this.#step({ type: 'turnEnded' });
   }
 
-  /** The neighbour sends `passed` more messages of this type. From the next on it only listens. */
-  stallAt(type: string, passed: number): void {
-    this.#stallsAt = type;
-    this.#passesLeft = passed;
+  /** An honest neighbour only falls silent, as if its machine had failed. */
+  stall({ kind, way, only, ...stall }: Action<'stall' | 'withhold'>): void {
+    const isIncoming = way === 'in' && !this.isHonest;
+    (isIncoming ? this.#incoming : this.#outgoing).stall({ ...stall, only: only && !this.isHonest }, () => {
+      this.#note(kind);
+      const what = isIncoming ? `ignores ${stall.at}` : `keeps its ${stall.at} back`;
+      this.#mesh.trace(() => `${this.name} ${what}${only && !this.isHonest ? '' : ', and all after it'}`);
+    });
+  }
+
+  deliver({ count, isReversed }: Action<'deliver'>): void {
+    // An honest neighbour's messages do not outlast its failure.
+    if (this.isHonest) return this.comeBack();
+    if (this.#outgoing.deliver(count, isReversed) + this.#incoming.deliver(count) > 0) this.#note('deliver');
+  }
+
+  repeat(back: number): void {
+    const message = this.#sent.at(-back);
+    if (message === undefined || !this.#isConnected) return;
+    this.#send(message);
+    this.#note('repeat');
   }
 
   abortAt(type: string): void {
@@ -200,15 +226,12 @@ export class Neighbour {
       wantedPerKw,
       Math.max(data.feeratePerKw, Math.floor(Number(this.spendableMsat) / weight)),
     );
-    if (this.isUsable && data.isOpener) this.tell({ type: 'setFeerate', feeratePerKw });
+    if (!this.isUsable) return false;
+    // The chart sends none where BOLT 2 forbids it.
+    if (!this.isHonest && (formatOf(data) === 'zero_fee' || !data.isOpener))
+      this.#outgoing.pass({ type: 'update_fee', channelId: channelIdOf(data), feeratePerKw: wantedPerKw });
+    else if (data.isOpener) this.tell({ type: 'setFeerate', feeratePerKw });
     return feeratePerKw !== data.feeratePerKw && this.context.data.feeUpdates.length > data.feeUpdates.length;
-  }
-
-  /** Sends the update_fee that the chart of a zero-fee channel would not. */
-  forgeFeerate(feeratePerKw: number): void {
-    if (!this.isUsable || formatOf(this.context.data) !== 'zero_fee') return;
-    this.#send({ type: 'update_fee', channelId: channelIdOf(this.context.data), feeratePerKw });
-    this.#note('feerate');
   }
 
   /** Keeps the commitments of a channel that it opened above the mempool's floor, as lnd and eclair do. */
@@ -227,22 +250,25 @@ export class Neighbour {
   }
 
   goOffline(): void {
-    if (this.#isConnected && !this.#isSilent) this.#note('offline');
+    if (this.#isConnected) this.#note('offline');
     this.#isCut = true;
     this.#mesh.hub.cut(this.nodeId, this.#victimId);
   }
 
   /** Ends a stall or an absence with a new connection. */
   comeBack(): void {
-    const wasAway = this.#isSilent || !this.#isConnected;
-    if (this.#isSilent) this.goOffline();
+    const valves = [this.#incoming, this.#outgoing];
+    const wasAway = !this.#isConnected || this.commitments.length === 0 || valves.some(({ isOpen }) => !isOpen);
+    if (!wasAway && !this.#isCut) return;
+    this.#mesh.hub.cut(this.nodeId, this.#victimId);
     this.#isCut = false;
-    this.#mesh.hub.heal(this.nodeId, this.#victimId);
     this.#mesh.clock.setTimer(100, () => {
-      this.#stallsAt = undefined;
-      this.#isSilent = false;
+      if (this.#isCut) return;
+      this.#mesh.hub.heal(this.nodeId, this.#victimId);
+      for (const valve of valves) valve.drop();
+      for (const valve of valves) valve.deliver(undefined);
       this.#network.connect(this.#victimId).then(
-        () => wasAway && this.#note('comeBack'),
+        () => wasAway && this.commitments.length > 0 && this.#note('comeBack'),
         () => {},
       );
     });
@@ -254,13 +280,21 @@ export class Neighbour {
   }
 
   #receive(message: Message): void {
-    if (message.type === 'init')
-      this.tell({ type: 'connected', features: negotiatedFeatures(this.#features, message.features) });
-    else if (message.type === 'ping') this.#send({ type: 'pong', ignored: new Uint8Array(message.numPongBytes) });
-    else if (message.type === 'tx_abort' && this.#abort === 'sent') this.#abort = undefined;
-    else if (message.type === 'warning' && this.insists) return;
+    if (message.type === 'update_fulfill_htlc') this.onPreimage(message.paymentPreimage);
+    if (message.type === 'init') {
+      const features = negotiatedFeatures(this.#features, message.features);
+      this.tell({ type: 'connected', features });
+      if (this.context.data.toLocalMsat === 0n && this.commitments.length === 0)
+        this.tell({ type: 'open', pushMsat: 0n });
+    } else if (message.type === 'ping') this.#send({ type: 'pong', ignored: new Uint8Array(message.numPongBytes) });
     // The chart would go on chain for an error. Here `Tactics` decides about that.
-    else if ('channelId' in message && message.type !== 'error') this.tell({ type: 'message', message });
+    else if (message.type === 'accept_channel' || ('channelId' in message && message.type !== 'error'))
+      this.#incoming.pass(message);
+  }
+
+  #hear(message: Message): void {
+    if (message.type === 'tx_abort' && this.#abort === 'sent') this.#abort = undefined;
+    else this.tell({ type: 'message', message });
     if (message.type === 'splice_init' || message.type === 'tx_init_rbf') this.#join();
   }
 
@@ -287,10 +321,12 @@ export class Neighbour {
   #step(event: ExternalChannelEvent): void {
     this.#actor.send(event);
     if (this.#fault !== undefined) throw new Error(`the chart of ${this.name} threw`, { cause: this.#fault });
-    this.#keepOwnCommitments();
+    if (this.context.data.localSignatures !== undefined) this.#keepOwnCommitments();
     for (const splice of splicesOf(this.context.data)) this.splices.set(displayTxid(splice.funding.txid), splice);
     const notices = this.#effects.splice(0).filter((effect) => this.#perform(effect));
-    for (const notice of notices) this.onNotice(notice as HtlcNotice);
+    for (const notice of notices)
+      if (notice.type === 'fundChannel' || notice.type === 'broadcastFunding') this.onFunding(notice);
+      else this.onNotice(notice as HtlcNotice);
     if (this.#abort !== 'due') return;
     // The chart gives up the attempt for a tx_abort, and its answer is the one that the victim gets.
     this.#abort = 'sent';
@@ -304,14 +340,10 @@ export class Neighbour {
   #perform(effect: ChannelEffect): boolean {
     if (effect.type === 'sendSigned') this.commitments.push(new Commitment(effect.commitment));
     if (effect.type === 'disconnect') void this.#network.disconnect(this.#victimId, effect.reason);
-    if (effect.type === 'broadcastSplice') this.onSigned(this.#signed(effect.signing));
+    if (effect.type === 'broadcastSplice')
+      this.onSigned(this.#signed(effect.signing), this.#outgoing.singlesOut('tx_signatures'));
     const message = wireMessage(effect, this.context.data, this.keys);
-    if (message === undefined) return effect.type.startsWith('htlc');
-    if (message.type === this.#stallsAt && !this.#isSilent && this.#passesLeft-- === 0) {
-      this.#isSilent = true;
-      this.#note('stall');
-      this.#mesh.trace(() => `${this.name} keeps its ${message.type} back, and falls silent`);
-    }
+    if (message === undefined) return /^(htlc|fundChannel|broadcastFunding)/.test(effect.type);
     const isOfPayment =
       message.type === 'commitment_signed' && !this.#actor.getSnapshot().matches({ funding: 'signing' });
     if (message.type === this.#abortsAt && !isOfPayment) {
@@ -319,18 +351,12 @@ export class Neighbour {
       this.#note('abort');
       this.#mesh.trace(() => `${this.name} aborts in place of its ${message.type}`);
     }
-    if (this.#isSilent || this.#abort === 'due') return false;
+    if (this.#abort === 'due') return false;
     // The serial ids of the side that has not begun a splice are odd (BOLT 2, "The tx_add_input Message").
     if (message.type === 'tx_add_input' && message.serialId % 2n === 1n) this.#note('join');
-    if (message.type !== 'tx_signatures') this.#send(message);
-    else if (this.withholds) this.#withhold();
-    else this.#send({ ...message, witnesses: message.witnesses.map(() => encodeWitness([PURSE_SCRIPT])) });
+    if (message.type !== 'tx_signatures') this.#outgoing.pass(message);
+    else this.#outgoing.pass({ ...message, witnesses: message.witnesses.map(() => encodeWitness([PURSE_SCRIPT])) });
     return false;
-  }
-
-  #withhold(): void {
-    this.#note('withhold');
-    this.#mesh.trace(() => `${this.name} keeps its tx_signatures back`);
   }
 
   /** The neighbour's inputs are coins of the purse, or pass for such. */
@@ -343,7 +369,8 @@ export class Neighbour {
 
   #send(message: Message): void {
     this.#mesh.trace(() => `${this.name} sends ${message.type}`);
-    this.#network.send(this.#victimId, [encodeMessage(message)]);
+    if ('channelId' in message) this.#sent.push(message);
+    this.#network.send(this.#victimId, [encodeMessage(this.rewrites(message))]);
   }
 
   #keepOwnCommitments(): void {

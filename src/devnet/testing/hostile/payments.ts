@@ -1,4 +1,5 @@
 /** Makes the payments of a life, lets the neighbours answer them, and notes what each neighbour has seen of them. */
+import { equals } from 'uint8arrays';
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
 import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { forwardingFeeMsat } from '../../../../machines/forwarding/rules.ts';
@@ -14,8 +15,7 @@ import { minOf, type Msat } from '../../../../protocols/units.ts';
 import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
-import type { Note } from './effects.ts';
-import type { Answer } from './moves.ts';
+import type { Answer, Note } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 
 /** One HTLC of a payment, into the victim or out of it. */
@@ -42,6 +42,16 @@ export interface Payment {
 
 /** A payer adds so many blocks to the expiry that an invoice demands. */
 const SPARE_BLOCKS = 6;
+/** Junk HTLCs have this payment hash, whose preimage nobody knows, and expire so late that no run waits for them. */
+const [JUNK_HASH, JUNK_BLOCKS] = [new Uint8Array(32).fill(1), 1_000];
+
+export const isJunk = ({ paymentHash }: Pick<HtlcDetails, 'paymentHash'>): boolean => equals(paymentHash, JUNK_HASH);
+
+/** An honest payee withholds nothing, and answers well before the expiry. */
+export const answerOf = ({ isHonest }: Neighbour, { answer, after }: Answer, blocks = 14): Answer =>
+  isHonest
+    ? { answer: answer === 'fail' ? answer : 'fulfill', after: Math.min(after, Math.max(blocks - 6, 0)) }
+    : { answer, after };
 
 export class Payments {
   readonly #byHash = new Map<string, Payment>();
@@ -67,7 +77,27 @@ export class Payments {
 
   /** Tells whether neighbours see all HTLCs of the payment with this hash. */
   isSeenWhole(paymentHash: string): boolean {
-    return (this.#byHash.get(paymentHash)?.kind ?? 'onward') !== 'onward';
+    return paymentHash === hexOf(JUNK_HASH) || (this.#byHash.get(paymentHash)?.kind ?? 'onward') !== 'onward';
+  }
+
+  /** Offers HTLCs with an onion that nobody can read. */
+  junk(from: Neighbour, amountMsat: Msat, count: number): void {
+    const terms = { type: 'addHtlc', reference: 'junk', paymentHash: JUNK_HASH, amountMsat } as const;
+    const offer = {
+      ...terms,
+      cltvExpiry: this.#mesh.chain.height + JUNK_BLOCKS,
+      onionRoutingPacket: new Uint8Array(1_366),
+    };
+    const { size } = from.context.htlcs;
+    if (from.isUsable) from.tell(...Array.from({ length: count }, () => offer));
+    if (from.context.htlcs.size > size) this.#noteEffect('junk');
+  }
+
+  /** Must be called with each preimage that the victim sends to a neighbour. */
+  reveal(preimage: Uint8Array): void {
+    const { kind, incoming } = this.of({ paymentHash: sha256(preimage) }) ?? {};
+    if (kind === 'receive' && incoming?.removal !== 'fulfilled') this.#noteEffect('receive');
+    if (incoming !== undefined) incoming.removal = 'fulfilled';
   }
 
   forward(from: Neighbour, to: Neighbour, wantedMsat: Msat, count: number, blocks: number, answer: Answer): void {
@@ -82,9 +112,10 @@ export class Payments {
       amountMsat: amountMsat + forwardingFeeMsat(amountMsat, policy),
       expiry: expiry + policy.cltvExpiryDelta,
     };
-    const offers = Array.from({ length: count }, () => {
+    const length = amountMsat > 0n ? Math.min(count, Number(from.spendableMsat / amountMsat)) : 0;
+    const offers = Array.from({ length }, () => {
       const preimage = this.#random.bytes(32);
-      const payment = this.#note('forward', sha256(preimage), answer);
+      const payment = this.#note('forward', sha256(preimage), answerOf(to, answer, blocks));
       payment.preimage = preimage;
       return this.#offer(payment, incoming, [this.#victim, { shortChannelId, ...payload }], [to, payload]);
     });
@@ -95,9 +126,10 @@ export class Payments {
     const amountMsat = minOf(wantedMsat, from.spendableMsat);
     if (!from.isUsable || amountMsat <= 0n) return;
     const { payments } = this.#victim.node;
-    const made = Array.from({ length: count }, () => payments.createInvoice({ amountMsat, description: 'goods' }));
+    const length = Math.min(count, Number(from.spendableMsat / amountMsat));
+    const made = Array.from({ length }, () => payments.createInvoice({ amountMsat, description: 'goods' }));
     const expiry = this.#mesh.chain.height + blocks;
-    const offers = (await this.#mesh.outcome(Promise.all(made))).map(({ invoice = '' }) => {
+    const offers = ((await this.#whileUp(Promise.all(made))) ?? []).map(({ invoice = '' }) => {
       const { paymentHash, paymentSecret = new Uint8Array() } = decodeInvoice(invoice);
       const paymentData = { paymentSecret, totalMsat: amountMsat };
       const payload = { amtToForwardMsat: amountMsat, outgoingCltvValue: expiry, paymentData };
@@ -158,7 +190,13 @@ export class Payments {
     const amountMsat = minOf(wantedMsat, (this.#sendableMsat(to) * 99n) / 100n);
     if (amountMsat <= 0n) return;
     const begun = this.#victim.node.payments.keysend({ nodeId: to.nodeId, amountMsat });
-    this.#note('send', (await this.#mesh.outcome(begun)).paymentHash, answer);
+    const { paymentHash } = (await this.#whileUp(begun)) ?? {};
+    if (paymentHash !== undefined) this.#note('send', paymentHash, answerOf(to, answer));
+  }
+
+  #whileUp<Result>(work: Promise<Result>): Promise<Result | undefined> {
+    const ended = new Promise<undefined>((resolve) => this.#victim.endListeners.add(() => resolve(undefined)));
+    return this.#mesh.outcome(Promise.race([work, ended]));
   }
 
   /** Must be called with each notice of a neighbour's chart. */
@@ -166,8 +204,6 @@ export class Payments {
     if (notice.type === 'htlcReceived') return peer.tell(...this.#answerTo(peer, notice.htlc));
     const payment = 'htlc' in notice ? this.of(notice.htlc) : undefined;
     const leg = payment?.incoming;
-    if (payment?.kind === 'receive' && notice.type === 'htlcFulfilled') this.#noteEffect('receive');
-    if (leg !== undefined && notice.type === 'htlcFulfilled') leg.removal = 'fulfilled';
     if (leg !== undefined && notice.type === 'htlcFailed') leg.removal ??= 'failed';
   }
 

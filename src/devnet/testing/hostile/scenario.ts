@@ -1,32 +1,52 @@
-import type { ScenarioInput } from '../scenarios/scenario.ts';
+import type { ScenarioInput, World } from '../scenarios/scenario.ts';
 import { NEIGHBOURS, VICTIM } from './layouts.ts';
 import { playLife, stepsOfLife } from './life.ts';
-import { lifeOf, type LifePlan } from './moves.ts';
-import { wholeLifeOf } from './owners/moves.ts';
-import { sellingLifeOf } from './owners/sale-moves.ts';
-import { splicingLifeOf } from './splice-moves.ts';
+import { FEATURES, type Feature } from './owners/members.ts';
+import { sequenceOf, sequenceSchema, sequenceText, simplerThan, variationOf, type Sequence } from './sequence.ts';
 
-const scenarioOf = (description: string, planOf: (seed: number) => LifePlan): ScenarioInput => ({
-  description,
-  topology: { channels: NEIGHBOURS.map((name) => [name, VICTIM] as const) },
-  world: { stepsOf: (seed) => stepsOfLife(planOf(seed)), play: (seed, options) => playLife(planOf(seed), options) },
-});
+function scenarioOf(
+  description: string,
+  planOf: (seed: number) => Sequence,
+  features: readonly Feature[],
+  isOneRun = false,
+): ScenarioInput {
+  const world: World<Sequence> = {
+    isOneRun,
+    stepsOf: (seed) => stepsOfLife(planOf(seed)),
+    play: (seed, options) => playLife(planOf(seed), options),
+    space: {
+      ...{ schema: sequenceSchema, draw: planOf, play: playLife, simplerThan, textOf: sequenceText },
+      vary: (sequence, other, moments, random) => variationOf(sequence, other, moments, features, random),
+    },
+  };
+  return {
+    description,
+    topology: { channels: NEIGHBOURS.map((name) => [name, VICTIM] as const) },
+    world: world as World,
+  };
+}
+
+const drawn = (description: string, others: readonly Feature[], ...fixed: Feature[]): ScenarioInput =>
+  scenarioOf(description, (seed) => sequenceOf(seed, others, fixed), [...others, ...fixed]);
+
+/** Every seed of this scenario plays the same sequence. */
+export const scenarioOfSequence = (sequence: Sequence): ScenarioInput =>
+  scenarioOf('One sequence', () => sequence, FEATURES, true);
 
 export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
-  hostile: scenarioOf(
-    'Honest nodes with any features on lose no more than they show as at risk, whoever cheats',
-    wholeLifeOf,
-  ),
-  'hostile-sales': scenarioOf(
+  hostile: drawn('Honest nodes with any features on lose no more than they show as at risk, whoever cheats', FEATURES),
+  'hostile-sales': drawn(
     'The same, with sales of the least and the most that the nodes say they can receive',
-    sellingLifeOf,
+    FEATURES,
+    'sales',
   ),
-  'hostile-channels': scenarioOf(
-    'One node without features among dishonest peers, with fee spikes and a poor wallet',
-    lifeOf,
-  ),
-  'hostile-splices': scenarioOf(
+  'hostile-channels': drawn('One node without features among dishonest peers, with fee spikes and a poor wallet', [
+    'crowd',
+    'old database',
+  ]),
+  'hostile-splices': drawn(
     'The same, with splices that peers stall, withhold and double-spend, amid reorgs and kills',
-    splicingLifeOf,
+    [],
+    'splices',
   ),
 };

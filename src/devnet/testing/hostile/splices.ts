@@ -1,11 +1,11 @@
 /** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import { Transaction } from 'bitcoinjs-lib';
-import { equals } from 'uint8arrays';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
+import { fundingOutput } from '../../../../machines/commitment/funding.ts';
 import { anchorScript, p2wpkh, p2wsh } from '../../../../machines/commitment/scripts.ts';
 import { totalSat, type Output } from '../../../../machines/interactive/construction.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
@@ -14,11 +14,13 @@ import { minOf, type Sat } from '../../../../protocols/units.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { leastFeerateAfter, replacementOf, weightOf } from '../../../lightning/channels/splicing/splice-plans.ts';
 import type { Blocks, Mined } from './blocks.ts';
-import type { Note } from './effects.ts';
 import type { FeeMarket } from './market.ts';
+import type { Action, Note } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
-import { PURSE_OUTPUT, restOf, spend, type Coin, type Purse, type ShownCoin } from './purse.ts';
-import type { Input, SpliceDeed } from './splice-moves.ts';
+import { PURSE_OUTPUT, restOf, spend, type Purse, type ShownCoin } from './purse.ts';
+
+/** A neighbour brings a confirmed or an unconfirmed UTXO into a splice, an output that does not exist, or one of the victim. */
+type Input = Action<'join'>['input'];
 
 export interface SpliceArena {
   readonly blocks: Blocks;
@@ -39,8 +41,6 @@ export interface MinedSplice {
 /** No peer refuses an output of this amount as dust. */
 const LEAST_OUTPUT_SAT = 1_000n;
 const MADE_UP_SAT = 50_000_000n;
-/** An output of this amount can pay for the largest pin. */
-const PINNING_SAT = 10_000_000n;
 const DOUBLE_SPEND_FEE_SAT = 1_000n;
 /** The parent of an unconfirmed coin has so many outputs that only make it large. */
 const PARENT_BALLAST = 200;
@@ -49,8 +49,6 @@ const PATH = { chain: 0, index: 0 } as const;
 export class Splices {
   /** The victim's owner has agreed to this fee at most, by the previews of its splices. */
   agreedFeeSat = 0n;
-  /** The neighbour has given a splice in the mempool many descendants, or a large one. */
-  hasPinned = false;
   readonly #peer: Neighbour;
   readonly #arena: SpliceArena;
   /** The neighbour has all signatures for these, the oldest first. */
@@ -62,14 +60,14 @@ export class Splices {
   constructor(peer: Neighbour, arena: SpliceArena) {
     this.#peer = peer;
     this.#arena = arena;
-    peer.onSigned = (transaction) => {
+    peer.onSigned = (transaction, isWithheld) => {
       this.#signed.set(transaction.getId(), transaction);
       this.#tell(`has all signatures for the splice ${transaction.getId()}`);
       const splice = peer.splices.get(transaction.getId());
       const isFirst = peer.context.data.splices?.length === 1;
       if (splice?.isInitiator === true) arena.note(isFirst ? 'peerSplice' : 'peerBumpSplice');
       else arena.note(isFirst ? 'splice' : 'bumpSplice');
-      if (!peer.withholds) arena.blocks.offer(transaction);
+      if (!isWithheld) arena.blocks.offer(transaction);
     };
   }
 
@@ -110,6 +108,13 @@ export class Splices {
       const txid = displayTxid(row.funding.txid);
       if (blocks.find(txid) === undefined) this.#unlocked.add(txid);
     }
+    const { data } = this.#peer.context;
+    const opened = !data.localReady && blocks.find(displayTxid(this.#peer.firstFunding.txid));
+    if (opened) {
+      const script = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey).scriptPubkey;
+      const place = { blockHeight: opened.height, transactionIndex: 1, depth: blocks.height - opened.height + 1 };
+      this.#peer.tell({ type: 'fundingDepth', ...place, amountSat: data.fundingSatoshis, script });
+    }
     for (const { funding, confirmation } of splicesOf(this.#peer.context.data)) {
       const blockHeight = blocks.find(displayTxid(funding.txid))?.height ?? 0;
       const depth = blockHeight === 0 ? 0 : blocks.height - blockHeight + 1;
@@ -118,9 +123,10 @@ export class Splices {
     }
   }
 
-  begin(move: Extract<SpliceDeed, { kind: 'peerSplice' }>, feeratePerKw: number): void {
-    const { sat, input, decoy, payouts = 0, lockBlocks } = move;
+  begin(move: Action<'peerSplice'>, feeratePerKw: number): void {
     const peer = this.#peer;
+    const { input = 'coin', decoy, payouts = 0, lockBlocks }: Partial<typeof move> = peer.isHonest ? {} : move;
+    const sat = move.isOut ? -move.sat : move.sat;
     if (!peer.isUsable || peer.context.data.splices !== undefined) return;
     const script = p2wsh(anchorScript(negotiated(peer.context.data).remote.fundingPubkey));
     const others = Array.from({ length: payouts }, () => ({ script: PURSE_OUTPUT, amountSat: LEAST_OUTPUT_SAT }));
@@ -155,7 +161,7 @@ export class Splices {
   }
 
   /** Gives an attempt that can still confirm to a miner or to the mempool. */
-  release({ attempt, to }: Extract<SpliceDeed, { kind: 'release' }>): void {
+  release({ attempt, to }: Action<'release'>): void {
     const { blocks } = this.#arena;
     const transaction = [...this.#signed.values()]
       .filter((each) => blocks.isMinable(each))
@@ -174,13 +180,6 @@ export class Splices {
     if (transaction === undefined || !this.#arena.blocks.favourIfValid(transaction)) return;
     this.#arena.note('doubleSpend');
     this.#tell('spends its input of the splice otherwise');
-  }
-
-  /** Returns the neighbour's output of a splice in the mempool, if that has no child yet and can pay for some. */
-  changeOf(splice: Transaction): Coin | undefined {
-    const outputIndex = splice.outs.findIndex(({ script }) => equals(script, PURSE_OUTPUT));
-    const coin = { txid: splice.getHash(), outputIndex, amountSat: splice.outs[outputIndex]?.value ?? 0n };
-    return coin.amountSat >= PINNING_SAT && this.#arena.blocks.waiting(coin) === undefined ? coin : undefined;
   }
 
   #bringing(input: Input, wantedSat: Sat, others: readonly Output[], feeratePerKw: number): SpliceRequest | undefined {

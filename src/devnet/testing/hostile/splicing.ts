@@ -10,12 +10,13 @@ import { ProcessEnded } from '../simulated/process.ts';
 import { replacementOrder, spliceOrder } from '../simulated/splices.ts';
 import type { Blocks } from './blocks.ts';
 import type { FeeMarket } from './market.ts';
+import type { Action } from './moves.ts';
 import type { ShownCoin } from './purse.ts';
-import type { SpliceDeed } from './splice-moves.ts';
 import type { Tactics } from './tactics.ts';
 
-/** An attempt is over after this time, unless somebody stalls. */
-const ATTEMPT_MS = 1_000;
+type SpliceAction = Action<
+  'splice' | 'bumpSplice' | 'peerSplice' | 'peerBumpSplice' | 'join' | 'abort' | 'doubleSpend' | 'release'
+>;
 
 export class Splicing {
   readonly #mesh: Mesh;
@@ -38,36 +39,29 @@ export class Splicing {
     );
   }
 
-  async do(move: Exclude<SpliceDeed, { kind: 'reorg' }>, tactics: Tactics): Promise<void> {
+  do(move: SpliceAction, tactics: Tactics): void {
     const { peer, splices } = tactics;
     const feeratePerKw = this.#market.percentPerKw('percent' in move ? move.percent : 0);
     switch (move.kind) {
       case 'splice':
-        this.#order(tactics, (channel) =>
+        return this.#order(tactics, (channel) =>
           spliceOrder(this.#victim.node, channel, move.way, BigInt(move.sat), feeratePerKw),
         );
-        break;
       case 'bumpSplice':
-        this.#order(tactics, (channel) => replacementOrder(channel, feeratePerKw));
-        break;
+        return this.#order(tactics, (channel) => replacementOrder(channel, feeratePerKw));
       case 'peerSplice':
-        splices.begin(move, feeratePerKw);
-        break;
+        return splices.begin(move, feeratePerKw);
       case 'peerBumpSplice':
-        splices.replace(feeratePerKw);
-        break;
+        return splices.replace(feeratePerKw);
       case 'join':
         return splices.join(move.input);
       case 'abort':
         return peer.abortAt(move.at);
-      case 'withhold':
-        return void (peer.withholds = true);
       case 'doubleSpend':
         return splices.doubleSpend();
       case 'release':
         return splices.release(move);
     }
-    if (move.killAt !== undefined) await this.#kill(move.killAt);
   }
 
   /** The owner looks at the preview, and does not wait for the outcome. */
@@ -81,14 +75,5 @@ export class Splicing {
       if (error instanceof RunnelError || error instanceof ProcessEnded) this.#mesh.trace(() => String(error));
       else this.#mesh.world.problem(`a splice threw ${String(error)}`);
     });
-  }
-
-  async #kill(effect: number): Promise<void> {
-    const victim = this.#victim;
-    victim.crashAfter(effect);
-    await this.#mesh.runFor(ATTEMPT_MS);
-    victim.spare();
-    victim.start();
-    await this.#mesh.until('the victim is up', () => victim.isReady);
   }
 }

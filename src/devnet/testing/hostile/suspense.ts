@@ -151,7 +151,7 @@ export class Suspense {
 
   /** Tells whether either end of the channel still has the HTLC, or an unspent output stands for it. */
   #isPending(payment: Payment, leg: Leg): boolean {
-    if (this.#of(leg).closing !== undefined) {
+    if (this.#of(leg).isClosed) {
       const outpoint = this.#outpointOf(payment, leg);
       return outpoint !== undefined && this.#blocks.spender(outpoint) === undefined;
     }

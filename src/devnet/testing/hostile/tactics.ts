@@ -1,37 +1,38 @@
-/** Plays a neighbour of the victim on chain. An honest one takes what is due to it; a dishonest one all that it can. */
+/**
+ * Plays a neighbour of the victim on chain. Its moves broadcast what it can sign. Whatever they leave, it takes through
+ * a miner at the last moment: an honest neighbour what is due to it, and a dishonest one all that it can.
+ */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { GRACE_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
 import type { HtlcOutput } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
-import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
-import { maxOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, type Sat } from '../../../../protocols/units.ts';
 import { claimSignerOf, type ClaimSigner } from '../../../bitcoin/sweep/claim-signer.ts';
-import type { Mined, Waiting } from './blocks.ts';
+import type { Mined } from './blocks.ts';
 import { chosen, type Commitment } from './commitment.ts';
-import type { Choice, Deed, Pin } from './moves.ts';
+import type { Action, Weight } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
-import type { Payment, Payments } from './payments.ts';
-import { childTerms, DESCENDANTS, MAX_HEAVY_PINS, pinningPerKw } from './pins.ts';
+import { isJunk, type Payment, type Payments } from './payments.ts';
 import { restOf, spend, type Coin, type Spending } from './purse.ts';
 import { Splices, type SpliceArena } from './splices.ts';
+import type { Row } from './verdict/rows.ts';
 
-/** A peer that cycles gives up when it has paid this multiple of the HTLCs at stake. */
-const SPITE = 2n;
 /** A peer waits this long for the victim to take back one of its own payments. */
 const PATIENCE_BLOCKS = 80;
+/** A move claims so many HTLC outputs at most, since each needs a UTXO for its fee. */
+const MAX_CLAIMS = 4;
 
 export interface Arena extends SpliceArena {
   readonly payments: Payments;
+  readonly isVictimLight: boolean;
   readonly isVictims: (txid: string) => boolean;
-  /** Returns how many of its commitments a neighbour has revoked, as far as the victim has heard. */
-  readonly numRevoked: (peer: Neighbour) => number;
   readonly victimsHtlcs: (peer: Neighbour) => Iterable<HtlcRow>;
 }
 
-/** A block holds this commitment. */
+/** This commitment is confirmed. */
 export interface Closing {
   readonly commitment: Commitment;
   readonly mined: Mined;
@@ -49,22 +50,15 @@ export class Tactics {
   readonly peer: Neighbour;
   readonly splices: Splices;
   closing: Closing | undefined;
-  /** The neighbour has offered these fees to push the victim's transactions out of the mempool. */
-  cyclingSat = 0n;
-  /** The neighbour has kept a claim by a preimage in the mempool. */
-  hasPinnedClaim = false;
-  /** The neighbour has pinned this revoked commitment. */
-  pinnedRevoked: Commitment | undefined;
+  cooperativeClose: Mined | undefined;
+  /** Before the block of each of these heights, the mempool kept the victim's transactions out in a way that this row names. */
+  readonly obstacles = new Map<number, Row>();
   /** To replace what the neighbour had in the mempool on the funding has cost so much at most. */
   rivalsFeeSat = 0n;
-  /** The neighbour pins any commitment or splice in the mempool so. */
-  pin: Pin | undefined;
-  /** The neighbour pushes the victim's commitment out of the mempool whenever a block might take it. */
-  cyclesCommitments = false;
   readonly #arena: Arena;
   readonly #sign: ClaimSigner;
-  #numPins = 0;
-  #published: { readonly commitment: Commitment; readonly which: Choice; readonly minedHeight: number } | undefined;
+  /** These UTXOs pay the fees of the neighbour's transactions, and some of those have replaced one of the victim. */
+  #feeInputs: { readonly coin: Coin; readonly hasReplaced: boolean }[] = [];
 
   constructor(peer: Neighbour, arena: Arena) {
     this.peer = peer;
@@ -73,31 +67,26 @@ export class Tactics {
     this.#sign = claimSignerOf(peer.signer);
   }
 
-  /** Tells whether a block holds a revoked commitment of which the neighbour can still take something. */
+  get isClosed(): boolean {
+    return (this.closing ?? this.cooperativeClose) !== undefined;
+  }
+
+  /** Tells whether a revoked commitment is confirmed, of which the neighbour can still take something. */
   get isCheating(): boolean {
-    return this.closing?.isRevoked === true && this.loot.length + this.#unspentHtlcs(this.closing).length > 0;
+    return this.closing?.isRevoked === true && this.loot.length + this.#unspentHtlcs().length > 0;
   }
 
-  /** Tells whether the neighbour has broadcast a commitment, and no block has ended the channel yet. */
-  get hasPublished(): boolean {
-    return this.#published !== undefined && this.closing === undefined;
-  }
-
-  /** Tells whether a block has ended the channel, and either side can take one of its HTLCs now. */
+  /** Tells whether a commitment is confirmed, and either side can take one of its HTLCs now. */
   get isBusy(): boolean {
     const { closing } = this;
-    if (closing === undefined) return false;
-    return this.#unspentHtlcs(closing).some(({ htlc }) => closing.isRevoked || this.#isLive(closing, htlc));
+    return (
+      closing !== undefined && this.#unspentHtlcs().some(({ htlc }) => closing.isRevoked || this.#isLive(closing, htlc))
+    );
   }
 
   /** Tells whether the neighbour would take the HTLC of this payment that the victim offered. */
   wouldClaim({ hash }: Payment): boolean {
     return this.#preimageOf({ paymentHash: hash }) !== undefined;
-  }
-
-  /** Gives the commitment that the neighbour has broadcast to the next miner. */
-  hurry(): void {
-    this.#published &&= { ...this.#published, minedHeight: 0 };
   }
 
   /** Lists the unspent outputs that a revoked commitment and its HTLC transactions pay to the cheater after a delay. */
@@ -118,47 +107,99 @@ export class Tactics {
     return all.filter(({ outpoint }) => blocks.spender(outpoint) === undefined);
   }
 
-  broadcast({ which, minedAfter, pin }: Extract<Deed, { kind: 'broadcast' }>): void {
+  /** A commitment that the mempool refuses is offered again with a CPFP transaction, which outbids any rival. */
+  broadcast({ which, to, ...weight }: Omit<Action<'broadcast'>, 'kind' | 'peer'>): void {
+    const { blocks, note } = this.#arena;
     const { peer } = this;
-    if (this.closing !== undefined || this.#published !== undefined) return;
-    const commitment = this.#chosen(which);
-    this.#published = { commitment, which, minedHeight: this.#arena.blocks.height + minedAfter };
-    this.pin = pin ?? this.pin;
+    if (this.isClosed) return;
+    const commitment = chosen(peer.ownCommitments(this.splices.funding), peer.isHonest ? 'latest' : which);
+    const [transaction, anchor] = [commitment.signed(peer.keys), commitment.anchorClaim()];
     if (peer.isHonest) peer.leave();
-    if (minedAfter > 0) this.#offerCommitment(commitment);
+    if (to === 'miner' || peer.isHonest) {
+      if (!blocks.favourIfValid(transaction)) return;
+    } else if (blocks.waiting(this.splices.funding)?.transaction.txid === transaction.getId()) return;
+    else if (!blocks.offer(transaction) && !(anchor && this.#offer(anchor, weight, transaction))) return;
+    note('broadcast');
+    this.#tell(`gives its commitment ${commitment.number} to the ${peer.isHonest ? 'miner' : to}`);
   }
 
-  /** Must be called when a reorg has removed blocks. A neighbour that is behind it has this commitment mined next. */
-  blocksRemoved(which: Choice | undefined): void {
-    if ((this.closing?.mined.height ?? 0) > this.#arena.blocks.height) this.closing = undefined;
-    this.splices.follow();
-    if (which !== undefined) this.#published = { commitment: this.#chosen(which), which, minedHeight: 0 };
+  claim({ to, ...weight }: Action<'claim'>): void {
+    const { blocks, isVictims, note } = this.#arena;
+    for (const claim of this.#claims().slice(0, MAX_CLAIMS)) {
+      const rival = blocks.waiting(claim.outpoint)?.transaction.txid;
+      if (to === 'mempool' && rival !== undefined && !isVictims(rival)) continue;
+      if (!(to === 'miner' ? blocks.favourIfValid(this.#spend(claim)) : this.#offer(claim, weight))) continue;
+      note('claim');
+      this.#tell(`gives its claim of ${claim.amountSat} sat to the ${to}`);
+    }
   }
 
-  /** Must be called after each block, before the victim sees it. */
-  blockMined(): void {
-    const { blocks, payments } = this.#arena;
-    const { peer } = this;
-    payments.readOnions(peer);
+  /** Gives descendants to each transaction of the channel in the mempool of which the neighbour can spend an output. */
+  pin({ count, ...weight }: Action<'pin'>): void {
+    const { blocks, purse, isVictims, note } = this.#arena;
+    const first = blocks.waiting(this.splices.funding)?.transaction;
+    const anchor = first && this.#commitmentOf(first.txid)?.anchorClaim();
+    const child = anchor && blocks.waiting(anchor.outpoint)?.transaction.txid;
+    const isFree = anchor !== undefined && (child === undefined || isVictims(child));
+    const isLast = count === 1 || anchor?.witness.kind === 'shared_anchor';
+    let numAdded = Number(
+      isFree && this.#offer(anchor, isLast ? weight : { percent: weight.percent }, first?.transaction),
+    );
+    for (const { outpoint } of anchor ? [anchor] : this.#claims().slice(0, MAX_CLAIMS)) {
+      const own = blocks.waiting(outpoint)?.transaction;
+      if (own && !isVictims(own.txid))
+        numAdded += purse.descend(restOf(own.transaction), count - Number(Boolean(anchor)), weight);
+    }
+    const change = first && this.peer.splices.has(first.txid) && purse.outputOf(first.transaction);
+    if (change) numAdded += purse.descend(change, count, weight);
+    if (numAdded === 0) return;
+    note('pin');
+    this.#tell(`attaches ${numAdded} descendants`);
+  }
+
+  /** Evicts the neighbour's own transactions by spending their fee inputs otherwise (CVE-2023-40231). */
+  cycle(): void {
+    const { blocks, note } = this.#arena;
+    for (const { coin, hasReplaced } of this.#feeInputs.splice(0)) {
+      const own = blocks.waiting(coin);
+      if (own === undefined || !blocks.offer(spend({ coin, leastFeeSat: own.feeSat + 200n }))) continue;
+      if (hasReplaced) this.obstacles.set(blocks.height + 1, 'cycled');
+      note('cycle');
+      this.#tell(`evicts its own ${own.transaction.txid} from the mempool`);
+    }
+  }
+
+  /** Must be called after each block, before the victim sees it, and when a reorg has removed blocks. */
+  followChain(): void {
+    const { blocks, payments, victimsRow } = this.#arena;
+    payments.readOnions(this.peer);
     this.splices.follow();
     const mined = blocks.spender(this.splices.funding);
-    if (this.closing === undefined && mined !== undefined) {
-      const commitment = this.#commitmentOf(mined.txid);
-      this.closing = { commitment, mined, isRevoked: this.#isRevoked(commitment) };
-      if (commitment === this.#published?.commitment) this.#arena.note('broadcast');
-      peer.leave();
-    }
-    // A pin must be in the mempool before the victim's own transaction.
-    if (this.closing?.isRevoked === false) this.#pinClaims(this.closing);
+    if (mined !== undefined && mined === (this.closing?.mined ?? this.cooperativeClose)) return;
+    const commitment = mined && this.#commitmentOf(mined.txid);
+    const numRevoked = victimsRow(this.peer)?.remoteRevocations ?? 0;
+    this.closing = commitment && {
+      commitment,
+      mined,
+      isRevoked: !commitment.isVictims && commitment.number < numRevoked,
+    };
+    this.cooperativeClose = commitment ? undefined : mined;
+    if (mined !== undefined) this.peer.leave();
+    if (this.cooperativeClose !== undefined) this.#arena.note('shutdown');
   }
 
   /** Must be called before each block, when the victim has done all that it wants to. */
   beforeBlock(): void {
+    const { blocks } = this.#arena;
     this.noteRivals();
-    if (this.closing === undefined) this.#getCommitmentMined();
-    else if (this.closing.isRevoked) this.#cheat(this.closing);
-    else for (const output of this.#unspentHtlcs(this.closing)) this.#takeHtlc(this.closing.commitment, output);
-    this.noteRivals();
+    const obstacle = this.#obstacle();
+    if (obstacle !== undefined) this.obstacles.set(blocks.height + 1, obstacle);
+    if (this.closing?.isRevoked === true) this.#cheat(this.closing);
+    else if (this.closing !== undefined) for (const claim of this.#claims(true)) blocks.favour(this.#spend(claim));
+    else if (!this.isClosed && this.#needsChain()) {
+      if (this.peer.isHonest) this.peer.leave();
+      blocks.favour(this.#bestCommitment().signed(this.peer.keys));
+    }
   }
 
   /** Must be called whenever the neighbour may have changed the mempool. */
@@ -167,25 +208,20 @@ export class Tactics {
     this.rivalsFeeSat = maxOf(this.rivalsFeeSat, rival?.feeSatBeside(this.#arena.isVictims) ?? 0n);
   }
 
-  #getCommitmentMined(): void {
-    const { blocks, isVictims } = this.#arena;
-    const { peer } = this;
-    // A splice or a reorg may have changed the funding since the neighbour chose its commitment.
-    if (this.#published?.commitment.spends(this.splices.funding) === false)
-      this.#published = { ...this.#published, commitment: this.#chosen(this.#published.which) };
-    const published = this.#published;
-    const isDue = published !== undefined && blocks.height >= published.minedHeight;
-    if (isDue || this.#needsChain()) {
-      if (peer.isHonest) peer.leave();
-      return blocks.favour((isDue ? published.commitment : this.#chosen('latest')).signed(peer.keys));
+  /** security.md, "Pinning" and "Splices". */
+  #obstacle(): Row | undefined {
+    const { blocks, isVictimLight, isVictims, victimsRow } = this.#arena;
+    const txid = blocks.waiting(this.splices.funding)?.transaction.txid ?? '';
+    if (this.peer.splices.has(txid)) return 'pinned splice';
+    const commitment = txid === '' ? undefined : this.#commitmentOf(txid);
+    if (commitment?.isVictims === false && commitment.number < (victimsRow(this.peer)?.remoteRevocations ?? 0)) {
+      const hasAnchor = commitment.built.outputs.some(
+        ({ kind }) => kind === 'remote_anchor' || kind === 'shared_anchor',
+      );
+      if (isVictimLight || !hasAnchor) return 'pinned revoked commitment';
     }
-    const rival = blocks.waiting(this.splices.funding);
-    if (rival === undefined && published !== undefined) this.#offerCommitment(published.commitment);
-    if (rival !== undefined && this.cyclesCommitments && isVictims(rival.transaction.txid)) {
-      const own = published?.commitment ?? this.#chosen('latest');
-      this.#cycle(rival, own.anchorClaim(), own.signed(peer.keys));
-    }
-    this.#pinCommitment();
+    const rivals = isVictimLight ? this.#claims().map(({ outpoint }) => blocks.waiting(outpoint)) : [];
+    return rivals.some((each) => each && !isVictims(each.transaction.txid)) ? 'unseen preimage' : undefined;
   }
 
   /** Tells whether an HTLC makes it worth the neighbour's while to have a commitment in the next block. */
@@ -204,145 +240,49 @@ export class Tactics {
     });
   }
 
-  #offerCommitment(commitment: Commitment): void {
-    const { blocks } = this.#arena;
-    const transaction = commitment.signed(this.peer.keys);
-    if (!blocks.offer(transaction)) {
-      const child = blocks.waiting(this.splices.funding) ? undefined : this.#childOf(commitment, transaction);
-      if (child === undefined || !blocks.offer(transaction, child)) return;
-    }
-    this.#tell(`puts its commitment ${commitment.number} into the mempool`);
-    this.#pinCommitment();
-  }
-
-  /** A zero-fee commitment has room for one child only, so that has to be the pin too. */
-  #childOf(commitment: Commitment, transaction: Transaction, rivalSat?: Sat): Transaction | undefined {
-    const [claim, coin] = [commitment.anchorClaim(), this.#arena.purse.coin()];
-    const isLarge = commitment.isZeroFee && (this.pin ?? 'two') !== 'two';
-    return (
-      claim && coin && this.#spend(claim, { coin, ...childTerms(transaction, this.#arena.market, isLarge, rivalSat) })
+  /** Until the victim has its revocation, a dishonest neighbour may still use the commitment before its latest. */
+  #bestCommitment(): Commitment {
+    const own = this.peer.ownCommitments(this.splices.funding);
+    const numRevoked = this.peer.isHonest ? Infinity : (this.#arena.victimsRow(this.peer)?.remoteRevocations ?? 0);
+    const valid = own.filter((each) => each === own.at(-1) || each.number >= numRevoked);
+    return valid.reduce((best, each) =>
+      each.request.spec.toRemoteMsat <= best.request.spec.toRemoteMsat ? each : best,
     );
   }
 
-  #pinCommitment(): void {
-    const { blocks, isVictims, note } = this.#arena;
-    const waiting = this.pin && blocks.waiting(this.splices.funding);
-    if (waiting && this.peer.splices.has(waiting.transaction.txid)) return this.#pinSplice(waiting);
-    const commitment = waiting && this.#commitmentOf(waiting.transaction.txid);
-    const anchor = commitment?.anchorClaim();
-    if (this.pin === undefined || waiting === undefined || commitment === undefined || anchor === undefined) return;
-    if (this.#isRevoked(commitment)) this.pinnedRevoked = commitment;
-    const child = blocks.waiting(anchor.outpoint)?.transaction.transaction;
-    if (commitment.isZeroFee) {
-      if (child !== undefined && !isVictims(child.getId())) return;
-      const own = this.#childOf(commitment, waiting.transaction.transaction, waiting.feeSat);
-      if (own === undefined || !blocks.offer(own)) return;
-      note('pin');
-      this.#tell('takes the shared anchor');
-    } else if (child === undefined) this.#pinned(anchor, this.#descendants(this.pin), 'the commitment');
-    else if (blocks.waiting(restOf(child)) === undefined && child.outs.length === 1)
-      this.#descend(restOf(child), this.#descendants(this.pin));
-  }
-
-  #pinSplice({ transaction }: Waiting): void {
-    const change = this.splices.changeOf(transaction.transaction);
-    if (change === undefined || this.pin === undefined) return;
-    this.splices.hasPinned ||= this.pin !== 'two';
-    this.#tell('pins the splice');
-    this.#descend(change, this.#descendants(this.pin));
-  }
-
-  #pinClaims({ commitment }: Closing): void {
+  /** Lists the HTLC outputs that the neighbour can spend in the next block, or only those for which it waits no longer. */
+  #claims(onlyDue = false): Claim[] {
     const { blocks, payments } = this.#arena;
-    if (this.peer.isHonest || this.closing === undefined) return;
-    for (const output of this.#unspentHtlcs(this.closing)) {
-      const claim = commitment.isOutgoing(output.htlc) ? payments.of(output.htlc)?.answer?.claim : undefined;
-      const preimage = this.#preimageOf(output.htlc);
-      if (claim === undefined || claim === 'miner' || claim === 'cycle' || preimage === undefined) continue;
-      if (blocks.height < output.htlc.cltvExpiry || blocks.waiting(commitment.outpoint(output)) !== undefined) continue;
-      const what = `its claim by the preimage of payment ${payments.of(output.htlc)?.number}`;
-      this.hasPinnedClaim = true;
-      this.#pinned(commitment.htlcClaim(output, preimage), [0, ...this.#descendants(claim)], what);
-    }
+    const { commitment } = this.closing ?? {};
+    return this.#unspentHtlcs().flatMap((output) => {
+      const { htlc } = output;
+      if (commitment === undefined) return [];
+      if (!commitment.isOutgoing(htlc))
+        return blocks.height >= htlc.cltvExpiry ? commitment.htlcClaim(output, undefined) : [];
+      const [payment, preimage] = [payments.outgoing(this.peer, htlc), this.#preimageOf(htlc)];
+      if (payment?.answer === undefined || preimage === undefined) return [];
+      const { answer, after } = payment.answer;
+      const isDue = blocks.height >= (answer === 'withhold' ? htlc.cltvExpiry : payment.height) + after;
+      return !onlyDue || isDue || this.#isLastMoment(payment) ? commitment.htlcClaim(output, preimage) : [];
+    });
   }
 
-  #descendants(pin: Pin): readonly number[] {
-    return DESCENDANTS[(this.#numPins += 1) > MAX_HEAVY_PINS ? 'two' : pin];
-  }
-
-  /** Spends an output at the lowest feerate that the mempool takes, with a line of descendants. */
-  #pinned(claim: Claim, [ballast = 0, ...others]: readonly number[], what: string): void {
-    const coin = this.#arena.purse.coin();
-    if (coin === undefined) return;
-    const first = this.#spend(claim, { coin, ballast, feeratePerKw: this.#arena.market.lowestPerKw });
-    if (!this.#arena.blocks.offer(first)) return;
-    const size = Math.max(ballast, ...others) > 0 ? 'large' : 'small';
-    this.#tell(`pins ${what} with ${size} descendants`);
-    this.#descend(restOf(first), others);
-  }
-
-  #descend(coin: Coin, [ballast, ...others]: readonly number[]): void {
-    if (ballast === undefined) return;
-    const child = spend({ coin, ballast, feeratePerKw: pinningPerKw(this.#arena.market, ballast) });
-    if (!this.#arena.blocks.offer(child)) return;
-    this.#arena.note('pin');
-    this.#descend(restOf(child), others);
-  }
-
-  #takeHtlc(commitment: Commitment, output: HtlcOutput): void {
-    const { blocks, payments, isVictims } = this.#arena;
-    const { htlc } = output;
-    if (!commitment.isOutgoing(htlc)) {
-      if (blocks.height >= htlc.cltvExpiry) blocks.favour(this.#spend(commitment.htlcClaim(output, undefined)));
-      return;
-    }
-    const payment = payments.outgoing(this.peer, htlc);
-    const preimage = this.#preimageOf(htlc);
-    if (payment?.answer === undefined || preimage === undefined) return;
-    const { answer, after, claim: way = 'miner' } = payment.answer;
-    const dueHeight = (answer === 'withhold' ? htlc.cltvExpiry : payment.height) + after;
-    const claim = commitment.htlcClaim(output, preimage);
-    if ((way === 'miner' && blocks.height >= dueHeight) || this.#isLastMoment(payment))
-      return blocks.favour(this.#spend(claim));
-    const rival = way === 'cycle' ? blocks.waiting(claim.outpoint) : undefined;
-    if (rival !== undefined && isVictims(rival.transaction.txid)) this.#cycle(rival, claim);
-  }
-
-  /**
-   * Replaces the victim's transaction by one that spends a coin too, and that by one that spends only the coin. Neither
-   * is in the mempool then (CVE-2023-40231).
-   */
-  #cycle(rival: Waiting, claim: Claim | undefined, parent?: Transaction): void {
-    const { blocks, market, purse, payments } = this.#arena;
+  /** Offers a spend of an output to the mempool, with a fee that lifts its parent and replaces any rival. */
+  #offer(claim: Claim, weight: Weight, parent?: Transaction): boolean {
+    const { blocks, purse, isVictims } = this.#arena;
     const coin = purse.coin();
-    const stakeMsat = payments.all.reduce((sum, { outgoing, incoming }) => {
-      const leg = [outgoing, incoming].find((each) => each?.peer === this.peer);
-      return sum + (leg?.amountMsat ?? 0n);
-    }, 0n);
-    const isSafe = rival.feeratePerKw < 0.8 * market.askedPerKw();
-    if (claim === undefined || coin === undefined || isSafe || this.cyclingSat > SPITE * toSatFloor(stakeMsat)) return;
-    const feeratePerKw = rival.feeratePerKw + FLOOR_FEERATE_PER_KW;
-    const parentSat = BigInt(Math.ceil(((parent?.weight() ?? 0) * FLOOR_FEERATE_PER_KW) / 1_000));
-    const first = this.#spend(claim, { coin, feeratePerKw, leastFeeSat: rival.feeSat + parentSat + 600n });
-    if (!blocks.offer(...(parent ? [parent] : []), first)) return;
-    const leastFeeSat = (blocks.waiting(coin)?.feeSat ?? 0n) + 200n;
-    if (!blocks.offer(spend({ coin, leastFeeSat }))) return;
-    this.cyclingSat += leastFeeSat;
-    if (parent !== undefined) this.#arena.note('cycle');
-    this.#tell(`cycles ${rival.transaction.txid.slice(0, 8)} out of the mempool, for ${leastFeeSat} sat`);
+    const isPackage = parent !== undefined && !blocks.isWaiting(parent);
+    const rival = blocks.waiting(isPackage ? this.splices.funding : claim.outpoint);
+    const terms = purse.termsOf(weight, claim.version, isPackage || claim.version === 3 ? parent : undefined, rival);
+    if (!coin || !blocks.offer(...(isPackage ? [parent] : []), this.#spend(claim, { coin, ...terms }))) return false;
+    this.#feeInputs.push({ coin, hasReplaced: rival !== undefined && isVictims(rival.transaction.txid) });
+    return true;
   }
 
   /** Spends one HTLC of a revoked commitment in each block, which breaks a penalty that takes several. */
-  #cheat(closing: Closing): void {
+  #cheat({ commitment }: Closing): void {
     const { blocks } = this.#arena;
-    const { commitment } = closing;
-    const claims = this.#unspentHtlcs(closing).flatMap((output) => {
-      const isOutgoing = commitment.isOutgoing(output.htlc);
-      const preimage = isOutgoing ? this.#preimageOf(output.htlc) : undefined;
-      const isReady = isOutgoing ? preimage !== undefined : blocks.height >= output.htlc.cltvExpiry;
-      return isReady ? [commitment.htlcClaim(output, preimage)] : [];
-    });
-    for (const claim of claims.slice(0, 1)) blocks.favour(this.#spend(claim));
+    for (const claim of this.#claims().slice(0, 1)) blocks.favour(this.#spend(claim));
     for (const { outpoint, amountSat, height } of this.loot) {
       if (blocks.height + 1 >= height) blocks.favour(this.#spend(commitment.delayedClaim(outpoint, amountSat)));
     }
@@ -368,23 +308,19 @@ export class Tactics {
     return payment?.kind === 'receive' || payment?.outgoing?.removal === 'fulfilled';
   }
 
-  #unspentHtlcs({ commitment }: Closing): HtlcOutput[] {
-    return commitment.built.htlcs.filter((each) => this.#arena.blocks.spender(commitment.outpoint(each)) === undefined);
+  /** The neighbour leaves its junk alone, since nobody can take that from it. */
+  #unspentHtlcs(): HtlcOutput[] {
+    const { blocks } = this.#arena;
+    const { commitment } = this.closing ?? {};
+    const outputs = commitment?.built.htlcs.filter(({ htlc }) => !isJunk(htlc)) ?? [];
+    return outputs.filter((each) => commitment && blocks.spender(commitment.outpoint(each)) === undefined);
   }
 
-  #isRevoked({ isVictims, number }: Commitment): boolean {
-    return !isVictims && number < this.#arena.numRevoked(this.peer);
-  }
-
-  #chosen(which: Choice): Commitment {
-    return chosen(this.peer.ownCommitments(this.splices.funding), which);
-  }
-
-  #commitmentOf(txid: string): Commitment {
+  #commitmentOf(txid: string): Commitment | undefined {
     const wanted = txidOf(txid);
-    const found = this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
-    if (found === undefined) throw new Error(`${txid} spends the funding of ${this.peer.name}, and is no commitment`);
-    return found;
+    return this.peer.splices.has(txid)
+      ? undefined
+      : this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
   }
 
   #spend(claim: Claim, terms: Omit<Spending, 'claim'> = {}): Transaction {

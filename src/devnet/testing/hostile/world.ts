@@ -1,13 +1,12 @@
 /** Holds the parties of a life, its chain and its fee market, and lets blocks come. */
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import { sumOf } from '../../../../protocols/units.ts';
+import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { Blocks } from './blocks.ts';
 import { Chronicle } from './chronicle.ts';
-import { noEffects, type Effects, type Note } from './effects.ts';
-import { NEIGHBOURS, type NeighbourName, type Opening } from './layouts.ts';
+import type { Opening } from './layouts.ts';
 import { FeeMarket } from './market.ts';
-import type { LifePlan } from './moves.ts';
+import { CROWD, noEffects, type Action, type Effect, type Note } from './moves.ts';
 import { Neighbour } from './neighbour.ts';
 import type { Member, OwnerName } from './owners/members.ts';
 import { Owner } from './owners/owner.ts';
@@ -15,10 +14,12 @@ import { Owners } from './owners/owners.ts';
 import type { Stage } from './owners/stage.ts';
 import { Payments } from './payments.ts';
 import { Purse } from './purse.ts';
-import type { SpliceDeed } from './splice-moves.ts';
+import { Rollback } from './rollback.ts';
+import type { Sequence } from './sequence.ts';
+import { Signals } from './signals.ts';
 import { Splicing } from './splicing.ts';
 import { Suspense } from './suspense.ts';
-import { Tactics } from './tactics.ts';
+import { Tactics, type Arena } from './tactics.ts';
 import { Weathers } from './verdict/weather.ts';
 
 /** Blocks come this often. Ten minutes would only add pings and polls. */
@@ -31,102 +32,128 @@ export class World implements Stage {
   readonly payments: Payments;
   readonly owners: readonly Owner[];
   readonly victim: Owner;
-  readonly neighbours: readonly Neighbour[];
-  readonly tactics: readonly Tactics[];
+  readonly purse: Purse;
+  readonly neighbours: Neighbour[] = [];
+  readonly tactics: Tactics[] = [];
   readonly deeds: Owners;
   readonly splicing: Splicing;
   readonly suspense: Suspense;
   readonly chronicle: Chronicle;
+  readonly rollback: Rollback;
   readonly weather: Weathers = new Weathers();
-  readonly effects: Effects = noEffects();
-  readonly #purse: Purse;
+  readonly signals: Signals = new Signals();
+  readonly effects: Record<Effect, number> = noEffects();
+  readonly #arena: Arena;
+  readonly #repeated: { readonly act: () => void; readonly lastHeight: number; readonly isEarly: boolean }[] = [];
+  #script: Uint8Array = new Uint8Array();
 
-  constructor(plan: LifePlan, members: readonly Member[], opening: Opening, mesh: Mesh) {
+  constructor(plan: Sequence, members: readonly Member[], opening: Opening, mesh: Mesh) {
     this.mesh = mesh;
     this.owners = members.map((member) => new Owner(member, mesh, members));
-    const { self: victim } = (this.victim = this.owners[0] as Owner);
+    const { self: victim, member } = (this.victim = this.owners[0] as Owner);
     victim.database = mesh.world.databases.take(opening.database);
     const { note } = this;
     const market = (this.market = new FeeMarket(plan.climate, mesh.random.fork('market'), note));
     mesh.chain.estimator = (target) => market.answerPerKw(target);
     const blocks = (this.blocks = new Blocks(mesh.chain));
-    const purse = (this.#purse = new Purse(blocks));
+    const purse = (this.purse = new Purse(blocks, market));
     purse.refill(mesh.chain.confirmed);
     const splicing = (this.splicing = new Splicing(mesh, victim, market));
     const payments = (this.payments = new Payments(mesh, victim, note));
-    const arena = {
-      blocks,
-      market,
-      purse,
-      payments,
-      note,
-      isVictims: (txid: string) => victim.broadcasts.has(txid),
-      numRevoked: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data.remoteRevocations ?? 0,
-      victimsHtlcs: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.htlcs.rows() ?? [],
-      victimsRow: ({ nodeId }: Neighbour) => victim.node.channels.ofPeer(nodeId)[0]?.data,
+    this.#arena = {
+      ...{ blocks, market, purse, payments, note, isVictimLight: member.isLight === true },
+      isVictims: (txid) => victim.broadcasts.has(txid),
+      victimsHtlcs: ({ nodeId }) => victim.node.channels.ofPeer(nodeId)[0]?.htlcs.rows() ?? [],
+      victimsRow: ({ nodeId }) => victim.node.channels.ofPeer(nodeId)[0]?.data,
       victimsCoin: () => splicing.victimsCoin(blocks),
-      tell: (line: string) => mesh.trace(() => line),
+      tell: (line) => mesh.trace(() => line),
     };
-    this.tactics = [...opening.channels].map(([name, snapshot]) => {
-      const peer = new Neighbour(name, !plan.dishonest.includes(name), snapshot, mesh, note);
-      peer.onNotice = (notice) => payments.notice(peer, notice);
-      return new Tactics(peer, arena);
-    });
-    this.neighbours = this.tactics.map(({ peer }) => peer);
+    for (const [name, snapshot] of opening.channels)
+      this.add(new Neighbour(name, !plan.dishonest.includes(name), snapshot, mesh, note));
     this.deeds = new Owners(this);
     this.suspense = new Suspense(this.owners, blocks, payments, this.tactics);
     this.chronicle = new Chronicle(mesh, this.tactics);
+    this.rollback = new Rollback(
+      this,
+      plan.moves.some(({ kind }) => kind === 'rollback'),
+    );
   }
 
   readonly note: Note = (effect) => void (this.effects[effect] += 1);
 
   readonly owner = (name: OwnerName): Owner => this.owners.find((each) => each.name === name) as Owner;
 
-  of(name: NeighbourName): Tactics {
-    return this.tactics[NEIGHBOURS.indexOf(name)] as Tactics;
+  add(peer: Neighbour): void {
+    peer.onNotice = (notice) => this.payments.notice(peer, notice);
+    peer.onPreimage = (preimage) => this.payments.reveal(preimage);
+    this.neighbours.push(peer);
+    this.tactics.push(new Tactics(peer, this.#arena));
+  }
+
+  named(name: string): Tactics[] {
+    return this.tactics.filter(({ peer }) => (name === CROWD ? peer.name.startsWith('sybil') : peer.name === name));
   }
 
   /** Fills the wallets and starts the nodes. */
-  async begin(plan: LifePlan, { scripts }: Opening): Promise<void> {
+  async begin(plan: Sequence, { scripts }: Opening): Promise<void> {
     const { mesh, victim, market } = this;
-    const coinsSat = plan.coinsSat.map(BigInt);
-    mesh.chain.fund(coinsSat.map((amountSat, index) => ({ script: scripts[index] as Uint8Array, amountSat })));
+    const { count = 0, sat = 0 } = plan.smallCoins ?? {};
+    const coinsSat = [...plan.coinsSat, ...Array<number>(count).fill(sat)].map(BigInt);
+    const script = (this.#script = scripts[0] as Uint8Array);
+    mesh.chain.fund(coinsSat.map((amountSat, index) => ({ script: scripts[index] ?? script, amountSat })));
     this.blocks.noteTip();
     if (this.owners.length === 1) this.#noteWeather(market.askedPerKw());
     victim.startSat = sumOf(coinsSat);
     await this.deeds.begin();
     this.#noteWeather(market.askedPerKw());
-    this.chronicle.begin(
-      plan,
-      this.owners.map(({ member }) => member),
-    );
-    await mesh.runFor(1_000);
+    this.chronicle.begin(plan);
+    await this.runFor(1_000);
   }
 
   /** Lets time pass, and then as much more as the machines need that have failed meanwhile. */
   async runFor(durationMs: number): Promise<void> {
     await this.mesh.runFor(durationMs);
     await this.deeds.recover();
-    for (const { member, locks, self } of this.owners)
-      if (member.isHonest && member.dualFunding && self.isReady) locks.watch(this.blocks);
+    for (const owner of this.owners.filter(({ member }) => member.isHonest)) {
+      this.signals.watch(owner);
+      if (owner.member.dualFunding) owner.locks.watch(this.blocks, this.signals);
+    }
   }
 
-  /** Mines so many blocks, or fewer if one holds a transaction. Returns their number. */
+  /** Makes a move on chain now, and again before each of the blocks for which it repeats. */
+  repeat({ repeats = 0, isEarly }: Pick<Action<'pin'>, 'repeats' | 'isEarly'>, act: () => void): void {
+    act();
+    this.#repeated.push({ act, lastHeight: this.blocks.height + repeats, isEarly: isEarly === true });
+  }
+
+  /** The attacker pays many small UTXOs to an address that it has seen on chain. */
+  deposit(count: number, amountSat: Sat): void {
+    const transaction = this.purse.payment(Array.from({ length: count }, () => ({ script: this.#script, amountSat })));
+    if (transaction === undefined || !this.blocks.favourIfValid(transaction)) return;
+    this.victim.deposits.set(transaction.getId(), BigInt(count) * amountSat);
+    this.note('deposit');
+  }
+
+  /** Mines so many blocks, or fewer if one has a transaction. Returns their number. */
   async nextBlocks(most: number): Promise<number> {
-    const numMined = this.blocks.mined.length;
+    const { blocks, market } = this;
+    const numMined = blocks.mined.length;
     let count = 0;
     this.deeds.watch();
-    for (; count < most && this.blocks.mined.length === numMined; count++) this.#mine(() => this.market.next());
+    for (const owner of this.owners)
+      if (owner.member.isHonest) this.signals.measure(owner, blocks.height, market.askedPerKw());
+    for (; count < most && blocks.mined.length === numMined; count++) this.#mine(() => market.next());
     await this.runFor(200);
     for (const peer of this.neighbours) {
       this.payments.answer(peer);
-      if (peer.isHonest) peer.followFeerate(this.market);
+      if (peer.isHonest) peer.followFeerate(market);
     }
     return count;
   }
 
-  /** Mines one block that takes all that waits, so that the node pays each fee that it has offered. */
+  /** Ends all repeated moves, and mines one block that takes all that waits, so that the node pays each fee that it has offered. */
   async emptyMempool(): Promise<void> {
+    this.#repeated.length = 0;
     if (this.blocks.isMempoolEmpty) return;
     this.deeds.watch();
     this.#mine(() => 0);
@@ -140,36 +167,43 @@ export class World implements Stage {
     for (let left = count; left > 0; left--) {
       this.deeds.beforeBlock();
       this.chronicle.block(FLOOR_FEERATE_PER_KW, 0, this.blocks.mine(0));
-      for (const each of this.tactics) each.blockMined();
+      for (const each of this.tactics) each.followChain();
     }
     this.mesh.chain.embedded.setFloor(0n);
     await this.runFor(BLOCK_MS);
   }
 
-  /** Replaces the last blocks of the life by as many and one more, which hold only what neighbours have paid for. */
-  async reorg({ depth, peer, which }: Extract<SpliceDeed, { kind: 'reorg' }>): Promise<void> {
+  /** Replaces the last blocks by as many and one more. They have only what neighbours pay for, such as one commitment. */
+  async reorg({ depth, peer, which }: Action<'reorg'>): Promise<void> {
     const { height } = this.blocks;
     const forkHeight = Math.max(height - depth, this.weather.firstHeight);
     this.deeds.watch();
     this.blocks.revertTo(forkHeight);
     if (forkHeight < height) this.note('reorg');
-    this.#purse.refill(this.mesh.chain.confirmed);
-    for (const each of this.tactics) each.blocksRemoved(each.peer.name === peer ? which : undefined);
+    this.purse.refill(this.mesh.chain.confirmed);
+    for (const each of this.tactics) each.followChain();
+    if (which !== undefined) for (const each of this.named(peer)) each.broadcast({ which, to: 'miner' });
     while (this.blocks.height <= height) this.#mine(() => undefined);
     await this.mesh.everybodySees();
   }
 
   /** The neighbours and the cheaters act before the market moves on. */
   #mine(ask: () => number | undefined): void {
+    const { blocks } = this;
+    const repeat = (isEarly: boolean): void => {
+      for (const each of this.#repeated) if (each.isEarly === isEarly && blocks.height < each.lastHeight) each.act();
+    };
     this.deeds.beforeBlock();
+    repeat(false);
     for (const each of this.tactics) each.beforeBlock();
     const askedPerKw = ask();
-    const mined = this.blocks.mine(askedPerKw);
-    for (const { transaction } of mined) this.#purse.collect(transaction);
-    for (const each of this.owners) each.noteBlock(mined);
+    const mined = blocks.mine(askedPerKw);
+    for (const { transaction } of mined) this.purse.collect(transaction);
     this.#noteWeather(askedPerKw ?? Infinity);
     this.chronicle.block(askedPerKw, this.market.floorPerKw, mined);
-    for (const each of this.tactics) each.blockMined();
+    if (mined.length > 0) this.signals.moments.push(blocks.height - this.weather.firstHeight);
+    for (const each of this.tactics) each.followChain();
+    repeat(true);
   }
 
   #noteWeather(askedPerKw: number): void {

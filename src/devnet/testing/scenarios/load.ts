@@ -2,10 +2,13 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { z } from 'zod';
 import { readDataFile } from '../../../adapters/files/data-file.ts';
 import { userPath } from '../../../adapters/files/paths.ts';
 import { InputError } from '../../../common/input/errors.ts';
 import { fieldProblems } from '../../../common/input/field-problems.ts';
+import { scenarioOfSequence } from '../hostile/scenario.ts';
+import { sequenceSchema } from '../hostile/sequence.ts';
 import { scenarioSchema } from './plan.ts';
 import type { Scenario } from './scenario.ts';
 import { shippedScenarios } from './shipped.ts';
@@ -23,12 +26,19 @@ export function scenarioOf(input: unknown, name = 'the scenario'): Scenario {
   );
 }
 
+/** A file with `moves` is one sequence of the hostile world. */
+async function readScenario(path: string): Promise<Scenario> {
+  const data = await readDataFile(path, z.unknown());
+  if (typeof data !== 'object' || data === null || !('moves' in data)) return readDataFile(path, scenarioSchema);
+  return scenarioOf(scenarioOfSequence(await readDataFile(path, sequenceSchema)));
+}
+
 export async function loadScenario(name: string): Promise<Scenario> {
   if (Object.hasOwn(shippedScenarios, name)) return scenarioOf(shippedScenarios[name], name);
   const path = userPath(name);
   if (!existsSync(path))
     throw refusal(`${name} is no file, and none of the scenarios ${Object.keys(shippedScenarios).join(', ')}`);
-  if (!/\.[cm]?[jt]s$/.test(path)) return readDataFile(path, scenarioSchema);
+  if (!/\.[cm]?[jt]s$/.test(path)) return readScenario(path);
   const module = (await import(pathToFileURL(resolve(path)).href).catch((error: NodeJS.ErrnoException) => {
     const isTypeScript = error.code === 'ERR_UNKNOWN_FILE_EXTENSION';
     const why = isTypeScript ? 'this Node.js runs no TypeScript: use 22.18 or later, or a .mjs file' : error.message;

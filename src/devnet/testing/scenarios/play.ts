@@ -5,6 +5,7 @@ import { MeshError } from '../mesh-error.ts';
 import { journalFaults, journalHashes } from '../simulated/invariants.ts';
 import { ProcessEnded } from '../simulated/process.ts';
 import { closeAlone, lastingBalanceFaults } from './aftermath.ts';
+import type { Guidance } from './guided.ts';
 import { kindOf, type Plan } from './plan.ts';
 import type { Scenario } from './scenario.ts';
 import { stageInProcess, stageOnProcesses, type RunningStage } from './stages.ts';
@@ -20,6 +21,8 @@ export interface PlayOptions {
   readonly chainBackend?: ChainBackend | undefined;
   /** A run that passes has a story only if this is set. */
   readonly tellsStory?: boolean;
+  /** A world of its own then gives the audit files of its channels. */
+  readonly givesAudits?: boolean;
   /** Called with the mesh before the first step. */
   readonly prepare?: (stage: RunningStage) => void;
   /** Called with the settled mesh, before it stops. */
@@ -43,6 +46,9 @@ export interface Outcome {
   readonly tolerated?: readonly string[];
   /** How often each kind of move took effect, in a world that counts them. */
   readonly effects?: Readonly<Record<string, number>>;
+  readonly guidance?: Guidance;
+  /** The texts of audit files, by a name for each. */
+  readonly audits?: Readonly<Record<string, string>>;
   readonly story: string;
 }
 

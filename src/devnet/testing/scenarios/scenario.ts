@@ -6,6 +6,7 @@ import { asWritten, fields, shortOrLong } from '../../topology/fields.ts';
 import { topologySchema, type TopologyInput } from '../../topology/topology.ts';
 import type { Seeded } from '../seeded.ts';
 import type { TestMesh } from '../test-mesh.ts';
+import type { Playable, Space } from './guided.ts';
 import type { Outcome, PlayOptions } from './play.ts';
 import type { Dice, Fields, Step, StepKind } from './step.ts';
 import { shortFields } from './written-step.ts';
@@ -17,9 +18,13 @@ const MAX_PAUSE_MS = 3_600_000;
 export type Check = (mesh: TestMesh) => Promise<readonly string[] | void> | readonly string[] | void;
 
 /** A scenario with a world of its own draws, plays and judges its seeds by itself, without a test mesh. */
-export interface World {
+export interface World<Sequence extends Playable = Playable> {
   stepsOf(seed: number): readonly Step[];
   play(seed: number, options: PlayOptions): Promise<Outcome>;
+  /** All seeds play the same. */
+  readonly isOneRun?: boolean;
+  /** With this, `--search` can steer the world. */
+  readonly space?: Space<Sequence>;
 }
 
 const isFunction = (input: unknown): boolean => typeof input === 'function';

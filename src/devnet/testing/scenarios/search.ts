@@ -2,14 +2,15 @@
 import { fork } from 'node:child_process';
 import type { ChainBackend } from '../../cluster/choices.ts';
 import { programPath } from '../../cluster/programs.ts';
+import type { Playable, Space } from './guided.ts';
 import { planOf } from './plan.ts';
-import { play, type Outcome } from './play.ts';
+import { play, type Outcome, type PlayOptions } from './play.ts';
 import type { Scenario } from './scenario.ts';
 import { stepText } from './step.ts';
 
-/** A player plays one seed at a time. */
+/** A player plays one seed at a time, or one sequence of a world that can be searched. */
 export interface Player {
-  play(seed: number): Promise<Outcome>;
+  play(seed: number | Playable): Promise<Outcome>;
   close?(): void;
 }
 
@@ -36,13 +37,20 @@ export interface Failure {
   readonly story: string;
 }
 
+export const localPlayer = (scenario: Scenario, options: PlayOptions): Player => ({
+  play: (what) =>
+    typeof what === 'number'
+      ? play(scenario, planOf(scenario, what), options)
+      : (scenario.world?.space as Space).play(what, options),
+});
+
 /** Returns a player in a process of its own, which loads the scenario by its name. */
 export function forkedPlayer(name: string, chainBackend: ChainBackend = 'bitcoind'): Player {
   const child = fork(programPath('simulator'), [name, chainBackend], { stdio: ['ignore', 2, 2, 'ipc'] });
   return {
     play: (seed) =>
       new Promise((resolve, reject) => {
-        const ended = (): void => reject(new Error(`the process that played seed ${seed} has ended`));
+        const ended = (): void => reject(new Error(`the process that played seed ${JSON.stringify(seed)} has ended`));
         child.once('exit', ended).once('message', (outcome) => {
           child.off('exit', ended);
           resolve(outcome as Outcome);

@@ -5,8 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Addition } from '../../../../machines/interactive/construction.ts';
 import { encodeWitness } from '../../../../machines/interactive/witnesses.ts';
 import type { Message } from '../../../../protocols/wire/messages.ts';
-import { playLife } from '../../../../src/devnet/testing/hostile/life.ts';
-import type { Deed } from '../../../../src/devnet/testing/hostile/moves.ts';
+import type { Action } from '../../../../src/devnet/testing/hostile/moves.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { nameOf } from '../../../../src/lightning/chain/endings.ts';
@@ -17,6 +16,7 @@ import { coldPayments, nameCold, RULE } from '../../../harness/cold/cold-wallet.
 import { madeUp, pairOf, payouts, peerSplices, rewrite, say, type Pair } from '../../../harness/dishonest/splicing.ts';
 import { channelOf, isClosed, quiet, tell } from '../../../harness/endings/endings.ts';
 import { lock, REPLACEMENT, splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
+import { pin, played } from '../../../harness/hostile.ts';
 import { mineAbove, mineOnly, spendElsewhere } from '../../../harness/mesh/adversity.ts';
 import { alarmsOf, apiOf, pays } from '../../../harness/opening/trio.ts';
 
@@ -30,28 +30,23 @@ function rivalOf({ peer }: Pair, made: Transaction): Transaction {
 describe('a node with default settings', { timeout: 240_000 }, () => {
   const peer = 'alice';
   const held = { kind: 'forward', from: 'carol', to: peer, sat: 240_000, count: 1, expiry: 14 } as const;
-  const forward: Deed = { ...held, answer: 'withhold', after: 80, claim: 'miner' };
-  const spliceIn: Deed = { kind: 'peerSplice', peer, sat: 500_000, input: 'coin', decoy: false, percent: 20 };
+  const forward: Action = { ...held, answer: 'withhold', after: 80 };
+  const spliceIn: Action = { kind: 'peerSplice', peer, sat: 500_000, input: 'coin', decoy: false, percent: 20 };
 
   it.each([
     ['no splice', []],
     ['a splice at a fifth of the estimate', [spliceIn]],
   ])('loses no forward to a peer that pins (%s)', async (_, first) => {
-    const deeds: Deed[] = [...first, { kind: 'pin', peer, pin: 'many' }, forward];
-    const { faults, tolerated, story } = await playLife(
+    const { tolerated, story } = await played(
+      [...first, pin(peer, 'many'), forward].map((action) => [0, action]),
       {
-        seed: 1,
         layout: 1,
         dishonest: [peer],
         coinsSat: [400_000, 300_000, 200_000],
-        isChangeUnconfirmed: false,
         climate: { usualPerKw: 2_000, floorPercent: 0 },
-        isPlayedOut: false,
-        moves: deeds.map((deed) => ({ block: 0, pauseMs: 1_000, ...deed })),
       },
-      { tellsStory: true },
     );
-    expect([...faults, ...(tolerated ?? [])], story.split('\n').slice(-4).join('\n')).toEqual([]);
+    expect(tolerated, story).toEqual([]);
   });
 });
 

@@ -7,7 +7,7 @@ import { maxOf, minOf, toMsat, type Sat } from '../../../../../protocols/units.t
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { draftOf, finished, signed } from '../../simulated/outside-wallet.ts';
 import { inputsOf } from '../blocks.ts';
-import type { CommandDeed } from './deeds.ts';
+import type { Action } from '../moves.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
 
@@ -15,7 +15,14 @@ import type { Stage } from './stage.ts';
 const FUNDING_WEIGHT = 612;
 
 type Ordered = { readonly rawTransaction: string; readonly feeSat: Sat };
-type Of<Kind> = CommandDeed & { readonly kind: Kind };
+type CommandDeed = Action<
+  | `open${'' | 'ZeroConf' | 'ByPsbt'}`
+  | `${'open' | 'pay' | 'close'}Stream`
+  | 'close'
+  | 'spliceWith'
+  | 'bumpfee'
+  | 'consolidate'
+>;
 
 export class Commands {
   /** The first output of this transaction is the coin of the outside wallet. */
@@ -30,7 +37,8 @@ export class Commands {
 
   async do(move: CommandDeed): Promise<void> {
     const { owner, market, note } = this.#stage;
-    const feeratePerKw = move.percent === undefined ? undefined : market.percentPerKw(move.percent);
+    const feeratePerKw =
+      'percent' in move && move.percent !== undefined ? market.percentPerKw(move.percent) : undefined;
     if ((await this.#give(owner(move.owner), move, feeratePerKw)) !== undefined) note(move.kind);
   }
 
@@ -45,7 +53,11 @@ export class Commands {
     switch (move.kind) {
       case 'open':
       case 'openZeroConf': {
-        const terms = { amountSat: BigInt(move.sat), pushMsat: toMsat(BigInt(move.pushSat)), private: true };
+        const terms = {
+          amountSat: BigInt(move.sat),
+          pushMsat: toMsat(BigInt(Math.min(move.pushSat, move.sat >> 1))),
+          private: true,
+        };
         return owner.ask((api) => api.open({ nodeId, zeroConf: move.kind === 'openZeroConf', feeratePerKw, ...terms }));
       }
       case 'openByPsbt':
@@ -93,7 +105,7 @@ export class Commands {
     });
   }
 
-  async #openByPsbt(owner: Owner, peer: Owner, move: Of<'openByPsbt'>, feeratePerKw = 1_000): Promise<unknown> {
+  async #openByPsbt(owner: Owner, peer: Owner, move: Action<'openByPsbt'>, feeratePerKw = 1_000): Promise<unknown> {
     const { outsideCoin } = this;
     if (outsideCoin === undefined || !owner.self.isUp) return undefined;
     const amountSat = BigInt(move.sat);
@@ -109,7 +121,7 @@ export class Commands {
     return opening;
   }
 
-  async #payStream(owner: Owner, { sat, count }: Of<'payStream'>): Promise<unknown> {
+  async #payStream(owner: Owner, { sat, count }: Action<'payStream'>): Promise<unknown> {
     const listed = await owner.ask((api) => api.streams({}));
     const stream = listed?.streams.find(({ role, leftMsat }) => role === 'payer' && leftMsat > 0n);
     if (stream === undefined) return undefined;

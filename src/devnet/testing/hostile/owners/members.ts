@@ -1,139 +1,113 @@
-/** Draws which features are on in a life, and the whole nodes that have them. */
-import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
-import { scaled, type Seeded } from '../../seeded.ts';
-import { NEIGHBOURS, VICTIM, type NeighbourName } from '../layouts.ts';
-import type { Climate } from '../market.ts';
+/** Describes the whole nodes of a sequence, and draws their settings for the features that are on. */
+import { z } from 'zod';
+import { draw, drawnBy, flag, maybe, oneOf, whole, type Dice } from '../fields.ts';
+import { NEIGHBOURS, VICTIM } from '../layouts.ts';
 
 /** This node begins without a channel. It buys channels, and others open channels and stream channels to it. */
 export const SHOP = 'erin';
 /** This node has a channel with the victim, and sells channels. */
 export const PROVIDER = 'frank';
-export type OwnerName = typeof VICTIM | typeof SHOP | typeof PROVIDER;
+export const OWNERS = [VICTIM, SHOP, PROVIDER] as const;
+export type OwnerName = (typeof OWNERS)[number];
 
-const FEATURES = [
-  'splices',
-  'selling',
-  'buying',
-  'zeroConf',
-  'cold',
-  'psbt',
-  'streams',
-  'tower',
-  'orders',
-  'apps',
-  'light',
-] as const;
-/** Each of these is drawn from a fork of its own, so the lives without them are as if they did not exist. */
-const FORKED_FEATURES = ['zeroFee', 'dual funding'] as const;
-export type Feature = (typeof FEATURES | typeof FORKED_FEATURES)[number];
+/** These features need a second whole node, which makes a run several times as slow. */
+const WITH_SHOP = ['selling', 'buying', 'zeroConf', 'psbt', 'streams', 'dual funding', 'offers'] as const;
+export const FEATURES = [
+  ...WITH_SHOP,
+  ...(['splices', 'crowd', 'old database', 'cold', 'tower', 'orders', 'sales', 'apps', 'light'] as const),
+];
+export type Feature = (typeof FEATURES)[number];
 
-/** A whole node has a daemon's default settings, but for these. Amounts are in sat. */
-export interface Member {
-  readonly name: OwnerName;
-  readonly isHonest: boolean;
-  readonly isLight?: boolean;
-  /** The victim has these coins beside those of its circumstances. */
-  readonly coinsSat: readonly number[];
-  readonly dustLimitSat?: number;
-  readonly selling?: { readonly unpaidBudgetSat: number; readonly jitChannelSat: number };
-  readonly buying?: {
-    readonly maxPriceSat: number;
-    readonly monthlyBudgetSat: number;
-    readonly keepInboundSat: number;
-  };
+const coinSat = whole(20_000, 8_000_000, 3_000_000, 8_000_000);
+
+/** A whole node has a daemon's default settings, but for these. */
+export const member = z.strictObject({
+  name: oneOf(...OWNERS),
+  isHonest: oneOf(true, false),
+  isLight: flag(45),
+  /** The victim has these UTXOs beside those of its circumstances. */
+  coinsSat: drawnBy(z.array(coinSat).max(12).readonly(), (dice) =>
+    Array.from({ length: dice.random.between(1, 3) }, () => draw(coinSat, dice)),
+  ),
+  dustLimitSat: oneOf(354, 546, 1_000, 1_000).optional(),
+  selling: z
+    .strictObject({
+      unpaidBudgetSat: whole(5_000, 500_000, 100_000),
+      jitChannelSat: whole(100_000, 2_000_000, 500_000),
+    })
+    .optional(),
+  buying: z
+    .strictObject({
+      maxPriceSat: whole(5_000, 100_000, 100_000),
+      monthlyBudgetSat: whole(5_000, 200_000, 50_000),
+      keepInboundSat: whole(0, 6_000_000, 0, 500_000, 5_000_000),
+    })
+    .optional(),
   /** The node takes zero-conf channels from the other whole nodes. */
-  readonly takesZeroConf?: boolean;
+  takesZeroConf: flag(50),
   /** The node takes splices from the other whole nodes and from these neighbours alone. */
-  readonly splicePeers?: readonly NeighbourName[];
-  readonly cold?: { readonly keepHotSat: number; readonly maxFeeratePerKw: number };
-  /** Stream channels that pay the node last so many blocks at most, so that they expire within a life. */
-  readonly streamBlocks?: number;
-  /** A stranger's tower takes the node as a guest, and may be dishonest. */
-  readonly tower?: 'own' | 'guest';
-  /** The node opens channels with zero-fee commitments. */
-  readonly opensZeroFee?: boolean;
+  splicePeers: maybe(
+    drawnBy(z.array(oneOf(...NEIGHBOURS)).readonly(), () => NEIGHBOURS.slice(0, 1)),
+    20,
+  ),
+  cold: z.strictObject({ keepHotSat: whole(100_000, 20_000_000), maxFeeratePerKw: whole(253, 50_000) }).optional(),
+  /** Stream channels that pay the node last so many blocks at most, so that they expire within a run. */
+  streamBlocks: whole(70, 140).optional(),
+  /** Another party's tower takes the node as a client, and may be dishonest. */
+  tower: oneOf('own', 'own', 'guest').optional(),
+  opensZeroFee: flag(35),
   /** The node offers dual funding, and adds up to this amount to the channels of any peer. */
-  readonly dualFunding?: { readonly contributionSat: number };
+  dualFunding: z.strictObject({ contributionSat: whole(0, 1_000_000, 20_000, 300_000) }).optional(),
   /** A wallet app may spend this much in all. */
-  readonly appBudgetSat?: number;
+  appBudgetSat: whole(1_000, 1_000_000).optional(),
+});
+export type Member = Readonly<z.output<typeof member>>;
+
+/** Returns the victim, and the other whole nodes that the features need. */
+export function membersOf(features: ReadonlySet<Feature>, dice: Dice): Member[] {
+  const has = (...some: readonly Feature[]): boolean => some.some((feature) => features.has(feature));
+  const names = OWNERS.filter((name) => name === VICTIM || (name === SHOP ? has(...WITH_SHOP) : has('buying')));
+  const opensZeroFee = names.length > 1 && dice.random.chance(35);
+  return names.map((name) => {
+    const [isVictim, isHonest] = [name === VICTIM, name === VICTIM || dice.random.chance(40)];
+    const isOn: Partial<Record<keyof Member, boolean>> = {
+      isLight: has('light') && isHonest,
+      dustLimitSat: !isHonest,
+      selling: name === PROVIDER || (isVictim && has('selling')),
+      buying: name === SHOP ? has('selling', 'buying') : isVictim && has('buying'),
+      splicePeers: isVictim && has('splices'),
+      cold: has('cold') && name !== PROVIDER,
+      streamBlocks: has('streams'),
+      tower: isVictim && has('tower'),
+      dualFunding: has('dual funding'),
+      appBudgetSat: isVictim && has('apps'),
+    };
+    const shape: Readonly<Record<string, z.ZodType>> = member.shape;
+    const settings = Object.entries(isOn).flatMap(([key, on]) =>
+      on ? [[key, draw(shape[key] as z.ZodType, dice)]] : [],
+    );
+    const coinsSat = name === PROVIDER ? [8_000_000, 8_000_000] : draw(member.shape.coinsSat, dice);
+    return {
+      ...{ name, isHonest, coinsSat: names.length > 1 ? coinsSat : [] },
+      ...Object.fromEntries(settings),
+      ...(has('zeroConf') && { takesZeroConf: true }),
+      ...(opensZeroFee && { opensZeroFee }),
+    };
+  });
 }
 
-/** Four lives in ten have most features, and as many have some. */
-export function featuresOf(random: Seeded): ReadonlySet<Feature> {
-  const percent = random.pick([85, 85, 35, 35, 10]);
-  // Most channels keep the type and the protocol that a node has by default.
-  const forked = FORKED_FEATURES.filter((feature) => random.fork(`draw ${feature}?`).chance(Math.min(percent, 35)));
-  return new Set([...FEATURES.filter(() => random.chance(percent)), ...forked]);
-}
-
-export function membersOf(random: Seeded, features: ReadonlySet<Feature>, climate: Climate): Member[] {
-  const has = (...some: Feature[]): boolean => some.some((feature) => features.has(feature));
-  const coins = (numCoins: number, leastSat: number): number[] =>
-    Array.from({ length: numCoins }, () => scaled(random, leastSat, 8_000_000));
-  const selling = (): Pick<Member, 'selling'> => ({
-    selling: {
-      unpaidBudgetSat: random.pick([100_000, scaled(random, 5_000, 500_000)]),
-      jitChannelSat: random.pick([500_000, scaled(random, 100_000, 2_000_000)]),
-    },
-  });
-  const buying = (leastSat: number, mostSat: number): Pick<Member, 'buying'> => ({
-    buying: {
-      maxPriceSat: scaled(random, 5_000, 100_000),
-      monthlyBudgetSat: random.pick([50_000, scaled(random, 5_000, 200_000)]),
-      keepInboundSat: random.chance(60) ? scaled(random, leastSat, mostSat) : 0,
-    },
-  });
-  // A rule that takes nearly all leaves the other features nothing to do, and the provider needs coins for its channel.
-  const keepHotSat = (name: OwnerName, coinsSat: readonly number[]): number =>
-    name !== PROVIDER && random.chance(35)
-      ? scaled(random, 100_000, 3_000_000)
-      : Math.round(coinsSat.reduce((sum, sat) => sum + sat, 1_000_000) * (0.5 + 0.5 * random.next()));
-  const streamBlocks = random.between(70, 140);
-  const member = (name: OwnerName, isHonest: boolean, coinsSat: number[]): Member => ({
-    name,
-    isHonest,
-    coinsSat,
-    isLight: has('light') && isHonest && random.chance(45),
-    takesZeroConf: has('zeroConf'),
-    streamBlocks,
-    ...(!isHonest && { dustLimitSat: random.pick([354, 546, 1_000, 1_000]) }),
-    ...(has('cold') &&
-      random.chance(60) && {
-        cold: {
-          keepHotSat: keepHotSat(name, coinsSat),
-          maxFeeratePerKw: Math.max(FLOOR_FEERATE_PER_KW, scaled(random, climate.usualPerKw, 5 * climate.usualPerKw)),
-        },
-      }),
-  });
-  const spends = has('selling', 'zeroConf', 'streams') && random.chance(90);
-  const victim: Member = {
-    ...member(VICTIM, true, spends ? coins(random.between(1, 3), 1_000_000) : []),
-    ...(has('selling') && selling()),
-    ...(has('buying') && buying(2_000_000, 6_000_000)),
-    ...(has('splices') && random.fork('splice peers').chance(20) && { splicePeers: NEIGHBOURS.slice(0, 1) }),
-    ...(has('tower') && { tower: random.pick(['own', 'own', 'guest'] as const) }),
-    ...(has('apps') && { appBudgetSat: scaled(random, 1_000, 1_000_000) }),
+/** Tells whether these nodes have what the moves of a feature need. */
+export function supports([victim, shop, provider]: readonly Member[], feature: Feature): boolean {
+  const settings: Partial<Record<Feature, unknown>> = {
+    selling: shop && victim?.selling,
+    buying: provider,
+    zeroConf: shop?.takesZeroConf,
+    streams: shop?.streamBlocks,
+    'dual funding': shop?.dualFunding,
+    psbt: shop,
+    offers: shop,
+    tower: victim?.tower,
+    apps: victim?.appBudgetSat,
   };
-  const isShopHonest = random.chance(55);
-  const shop: Member = {
-    ...member(SHOP, isShopHonest, coins(isShopHonest ? random.pick([0, 1, 2, 3]) : 3, isShopHonest ? 20_000 : 500_000)),
-    ...(has('selling', 'buying') && buying(100_000, 2_000_000)),
-  };
-  const provider: Member = { ...member(PROVIDER, random.chance(55), coins(3, 3_000_000)), ...selling() };
-  return [
-    victim,
-    ...(has('selling', 'buying', 'zeroConf', 'psbt', 'streams', 'dual funding') ? [shop] : []),
-    ...(has('buying') ? [provider] : []),
-  ].map((each) => ({
-    ...each,
-    ...(has('zeroFee') && { opensZeroFee: true }),
-    ...(has('dual funding') && dualFunder(random.fork(`dual funder ${each.name}`), each)),
-  }));
-}
-
-function dualFunder(random: Seeded, { coinsSat }: Member): Pick<Member, 'dualFunding' | 'coinsSat'> {
-  return {
-    coinsSat: [...coinsSat, ...Array.from({ length: random.between(2, 3) }, () => scaled(random, 500_000, 8_000_000))],
-    dualFunding: { contributionSat: random.chance(15) ? 0 : scaled(random, 20_000, 1_000_000) },
-  };
+  return !(feature in settings) || settings[feature] !== undefined;
 }

@@ -1,9 +1,9 @@
 /** Holds a whole node of a life: its settings, its owner's way to its API, and what an observer has seen of it. */
-import { networks } from 'bitcoinjs-lib';
+import { networks, type Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
-import { confirmedSplice } from '../../../../../machines/channel/splice/fundings.ts';
-import { totalSat } from '../../../../../machines/interactive/construction.ts';
+import { attemptsOf } from '../../../../../machines/channel/splice/attempts.ts';
+import type { HtlcRow } from '../../../../../machines/htlc/htlc-table.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../../../protocols/errors.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
@@ -16,45 +16,42 @@ import { defaultBuying } from '../../../../features/buying/settings.ts';
 import { defaultSelling } from '../../../../features/selling/settings.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import { optionsOf } from '../../in-process/node-options.ts';
-import { isOfFunding } from '../../simulated/conduct.ts';
 import type { Mesh } from '../../simulated/mesh.ts';
-import type { MeshNode } from '../../simulated/node.ts';
+import { typeOf, type MeshNode } from '../../simulated/node.ts';
 import { account } from '../../simulated/outside-wallet.ts';
 import { ProcessEnded } from '../../simulated/process.ts';
 import { signerOf } from '../../simulated/signers.ts';
 import { ELSEWHERE } from '../../simulated/splices.ts';
-import { keyOf, type Mined } from '../blocks.ts';
-import { VICTIM } from '../layouts.ts';
+import { inputsOf, keyOf, type Mined } from '../blocks.ts';
 import { CoinLocks } from '../verdict/coin-locks.ts';
-import { PROVIDER, SHOP, type Member, type OwnerName } from './members.ts';
+import { OWNERS, type Member, type OwnerName } from './members.ts';
 
 /** An owner waits this long for an answer, and then goes on while the command is still under way. */
 const PATIENCE_MS = 12_000;
 const CAPITAL_SAT = 20_000_000n;
 /** No life pays to more addresses of cold storage than the node may leave unused. */
 const COLD_ADDRESSES = 20;
-const KEY_BYTES = 33;
-const NAMES: readonly OwnerName[] = [VICTIM, SHOP, PROVIDER];
+const DUST_LIMIT_MSAT = 354_000n;
+const IS_COMMITTED = /ADD_ACK_REVOCATION|REMOVE/;
 
-/** The wallet had this at one height. */
-export interface Coins {
-  /** The confirmed coins that the owner has left in the wallet, before any fee of a force close. */
-  readonly coinsSat: Sat;
-  /** So much of these coins is in splices that no block holds. */
-  readonly heldSat: Sat;
-  /** The wallet's transactions that wait for a block spend so much of these coins. */
-  readonly waitingSat: Sat;
-}
-
-/** The node has received an HTLC at this height. */
+/** The node had an HTLC irrevocably committed, and so could have refused it, before the block after this height. */
 export interface Arrival {
   readonly height: number;
   readonly expiry: number;
   readonly amountSat: Sat;
+  /** The highest sum that the node showed as at risk until that block, and the payment hashes of all its HTLCs then. */
+  readonly shown: { sat: Sat; readonly hashes: Set<string> };
+}
+
+/** A channel has had at most so many HTLC outputs, of which the node had to claim so many, with this sum. */
+export interface Load {
+  readonly numOutputs: number;
+  readonly numClaims: number;
+  readonly stakeSat: Sat;
 }
 
 const descriptorOf = (name: OwnerName): string =>
-  `wpkh(${account.deriveChild(10 + NAMES.indexOf(name)).publicExtendedKey}/<0;1>/*)`;
+  `wpkh(${account.deriveChild(10 + OWNERS.indexOf(name)).publicExtendedKey}/<0;1>/*)`;
 
 const coldScripts = new Map<OwnerName, ReadonlySet<string>>();
 
@@ -81,16 +78,22 @@ export class Owner {
   readonly touchedPeers = new Set<string>();
   /** The highest sum that the node has shown as at risk. */
   shownSat: Sat = 0n;
-  /** The HTLCs that the node had received when a block came, by their payment hashes. */
+  /** The HTLCs that the node has received, by their payment hashes. */
   readonly arrivals = new Map<string, Arrival>();
+  readonly loads = new Map<number, Load>();
   /** The node had first broadcast each transaction at this height. */
   readonly offeredAt = new Map<string, number>();
-  /** The node has said that it withholds its commitment of these channels, which have these capacities. */
-  readonly withheldSat = new Map<number, Sat>();
+  /** The node has raised an alarm about these channels, whose peers it had not heard since its machine crashed. */
+  readonly unverified = new Set<number>();
+  /** Others have sent so much to the wallet, by txid. */
+  readonly deposits = new Map<string, Sat>();
   readonly locks: CoinLocks;
   readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
-  readonly #coins = new Map<number, Coins>();
+  readonly #shown = new Map<number, Arrival['shown']>();
+  readonly #committed = new Map<number, ReadonlySet<string>>();
+  /** The node had crashed so often when each peer last sent `channel_reestablish`. */
+  readonly #heard = new Map<NodeId, number>();
   readonly #elsewhere: Uint8Array;
   #api: { readonly node: Node; readonly api: NodeApi } | undefined;
 
@@ -99,8 +102,12 @@ export class Owner {
     this.self = mesh.named(member.name);
     this.#mesh = mesh;
     this.locks = new CoinLocks(this.self, mesh);
+    mesh.hub.overhear((from, to, bytes) => {
+      if (to === this.nodeId && this.self.isUp && typeOf(bytes) === 'channel_reestablish')
+        this.#heard.set(from, this.self.mishaps.crashes);
+    });
     this.self.isFullNode = member.isLight !== true;
-    this.#elsewhere = ELSEWHERE.with(2, 2 + NAMES.indexOf(member.name));
+    this.#elsewhere = ELSEWHERE.with(2, 2 + OWNERS.indexOf(member.name));
     const others = members.filter((each) => each !== member);
     const idsOf = (some: readonly Member[]): NodeId[] => some.map(({ name }) => mesh.named(name).nodeId);
     this.self.options = settingsOf(member, idsOf(others), idsOf(others.filter(({ selling }) => selling)));
@@ -154,7 +161,7 @@ export class Owner {
   }
 
   /** Tells whether the owner has chosen a transaction's feerate, so that no budget of the node bounds its fee. */
-  hasOrdered({ spends }: Mined): boolean {
+  hasOrdered({ spends }: Pick<Mined, 'spends'>): boolean {
     return spends.some((key) => this.#orderedInputs.has(key));
   }
 
@@ -184,57 +191,54 @@ export class Owner {
     return outcome?.answer;
   }
 
-  /** Notes what the node shows as at risk, what it has broadcast, and its HTLCs. Must be called before each block. */
+  /** Notes what the node shows as at risk, what it has broadcast, and its HTLCs. Must be called after moves and before blocks. */
   watch(): void {
-    const { risk, channels } = this.node;
-    this.shownSat = maxOf(this.shownSat, risk.totalSat());
+    const { risk, channels, wallet, alarms } = this.node;
     const { height } = this.#mesh.chain;
+    const shown = this.#shown.get(height) ?? { sat: 0n, hashes: new Set<string>() };
+    this.#shown.set(height, shown);
+    shown.sat = maxOf(shown.sat, risk.totalSat());
+    this.shownSat = maxOf(this.shownSat, shown.sat);
     for (const txid of this.self.broadcasts) if (!this.offeredAt.has(txid)) this.offeredAt.set(txid, height);
-    for (const { code, channelIndex = -1 } of this.node.alarms.list()) {
-      const channel = code === 'state_unconfirmed' ? channels.get(channelIndex) : undefined;
-      if (channel !== undefined) this.withheldSat.set(channelIndex, channel.data.fundingSatoshis);
+    for (const { code, channelIndex = -1 } of alarms.list()) {
+      const peer = code === 'state_unconfirmed' ? channels.get(channelIndex)?.nodeId : undefined;
+      if (peer !== undefined && this.#heard.get(peer) !== this.self.mishaps.crashes) this.unverified.add(channelIndex);
     }
-    for (const { htlcs } of channels.all()) {
-      for (const { details } of htlcs.rows()) {
-        const hash = hexOf(details.paymentHash);
-        if (details.direction === 'received' && !this.arrivals.has(hash))
-          this.arrivals.set(hash, { height, expiry: details.cltvExpiry, amountSat: toSatFloor(details.amountMsat) });
-      }
+    const open = [...channels.all()].filter(({ data }) => data.fundingSpend === undefined);
+    for (const { details, state } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
+      const hash = hexOf(details.paymentHash);
+      shown.hashes.add(hash);
+      if (details.direction === 'received' && IS_COMMITTED.test(state) && !this.arrivals.has(hash))
+        this.arrivals.set(hash, {
+          height,
+          expiry: details.cltvExpiry,
+          amountSat: toSatFloor(details.amountMsat),
+          shown,
+        });
     }
+    for (const { index, htlcs } of open) this.#noteLoad(index, [...htlcs.rows()]);
+    const isSent = (each: Transaction): boolean =>
+      wallet.coinsSpentBy(each).every(Boolean) &&
+      (each.outs.some(({ script }) => !wallet.owns(script)) || this.hasOrdered({ spends: inputsOf(each).map(keyOf) }));
+    const sent = wallet.unconfirmedTransactions().filter(isSent);
+    const contributed = open.flatMap(({ data }) => attemptsOf(data)).flatMap(({ contribution }) => contribution.inputs);
+    this.#committed.set(height, new Set([...sent.flatMap(inputsOf), ...contributed].map(keyOf)));
   }
 
-  /** Notes the coins after the last block, which holds these transactions. */
-  noteBlock(mined: readonly Mined[], givenSat: Sat = 0n): void {
-    const { height } = this.#mesh.chain;
-    const rows = [...this.node.channels.all()].map(({ data }) => data);
-    const waiting = rows.filter((row) => confirmedSplice(row) === undefined && row.fundingSpend === undefined);
-    const { wallet } = this.node;
-    const spent = wallet.unconfirmedTransactions().flatMap((transaction) => wallet.coinsSpentBy(transaction));
-    this.#coins.set(height, {
-      waitingSat: sumOf(spent.map((coin) => coin?.amountSat ?? 0n)),
-      coinsSat:
-        (this.#coins.get(height - 1)?.coinsSat ?? 0n) + givenSat + sumOf(mined.map((each) => this.#gainSat(each))),
-      heldSat: sumOf(waiting.map(({ splices }) => totalSat(splices?.at(-1)?.contribution.inputs ?? []))),
+  #noteLoad(index: number, rows: readonly HtlcRow[]): void {
+    const outputs = rows.filter(({ details }) => details.amountMsat >= DUST_LIMIT_MSAT);
+    const claims = outputs.filter(({ details, state }) => details.direction === 'offered' || IS_COMMITTED.test(state));
+    const { numOutputs = 0, numClaims = 0, stakeSat = 0n } = this.loads.get(index) ?? {};
+    this.loads.set(index, {
+      numOutputs: Math.max(numOutputs, outputs.length),
+      numClaims: Math.max(numClaims, claims.length),
+      stakeSat: maxOf(stakeSat, toSatFloor(sumOf(claims.map(({ details }) => details.amountMsat)))),
     });
   }
 
-  /** The wallet is taken to stay as it was after the last block that was noted. */
-  coinsAt(height: number): Coins {
-    const heights = [...this.#coins.keys()];
-    return this.#coins.get(Math.min(Math.max(height, heights[0] ?? 0), heights.at(-1) ?? 0)) as Coins;
-  }
-
-  /** Returns what a withdrawal, a funding, a splice or a cooperative close has brought to the wallet, or taken from it. */
-  #gainSat({ transaction }: Mined): Sat {
-    const { wallet } = this.node;
-    const own = (outputs: typeof transaction.outs): typeof outputs =>
-      outputs.filter(({ script }) => wallet.owns(script));
-    const [spent, made] = [own(this.#mesh.chain.spentBy(transaction)), own(transaction.outs)];
-    // A dual funding has the peer's coins too. Only a coin's witness has two items, of which the last is a key.
-    const isOfCoins = transaction.ins.every(({ witness }) => witness.length === 2 && witness[1]?.length === KEY_BYTES);
-    const paysOthers = isOfCoins && spent.length > 0 && made.length < transaction.outs.length;
-    if (!paysOthers && !transaction.ins.some(({ witness }) => isOfFunding(witness))) return 0n;
-    return sumOf(made.map(({ value }) => value)) - sumOf(spent.map(({ value }) => value));
+  /** Tells whether the node had signed a UTXO away for something other than a force close, at this height. */
+  hadCommitted(coin: Outpoint, height: number): boolean {
+    return [...this.#committed].findLast(([each]) => each <= height)?.[1].has(keyOf(coin)) === true;
   }
 }
 

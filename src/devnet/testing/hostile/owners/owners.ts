@@ -3,9 +3,9 @@ import { sumOf, toSatFloor } from '../../../../../protocols/units.ts';
 import { OUTSIDE_SCRIPT } from '../../simulated/outside-wallet.ts';
 import { MeshTower } from '../../simulated/tower.ts';
 import { VICTIM } from '../layouts.ts';
+import type { Action } from '../moves.ts';
 import { isZeroFee } from '../verdict/zero-fee.ts';
 import { Commands } from './commands.ts';
-import type { OwnerDeed } from './deeds.ts';
 import { PROVIDER } from './members.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
@@ -45,11 +45,10 @@ export class Owners {
     const victim = owner(VICTIM);
     for (const each of owners) {
       await each.start();
-      each.noteBlock([], each.startSat);
       each.startSat += toSatFloor(sumOf([...each.node.channels.all()].map(({ data }) => data.toLocalMsat)));
       if (each.node.options.chain.light !== undefined) note('lightNode');
     }
-    if (owners.length > 1) await this.#fund();
+    if (owners.length > 1 || victim.member.coinsSat.length > 0) await this.#fund();
     if (owners.some(({ name }) => name === PROVIDER)) {
       const provider = owner(PROVIDER);
       const terms = { amountSat: CAPACITY_SAT, pushMsat: CAPACITY_SAT * 500n, private: true };
@@ -63,7 +62,7 @@ export class Owners {
     if (appBudgetSat !== undefined) await this.app.connect(victim, appBudgetSat);
   }
 
-  async do(move: OwnerDeed): Promise<void> {
+  async do(move: Extract<Action, { owner: string }> | Action<'appPay' | 'replay' | 'garble'>): Promise<void> {
     switch (move.kind) {
       case 'order':
       case 'invoice':
@@ -74,6 +73,7 @@ export class Owners {
       case 'cart':
       case 'saleByCart':
       case 'probe':
+      case 'offer':
       case 'decide':
       case 'buy':
         return this.trade.do(move);
@@ -85,6 +85,7 @@ export class Owners {
       case 'outage':
       case 'fallSilent':
       case 'skim':
+      case 'attach':
       case 'resume':
       case 'bribe':
       case 'hideFunding':
@@ -100,12 +101,14 @@ export class Owners {
 
   /** Lets time pass until each machine that has failed is back. No block comes meanwhile. */
   async recover(): Promise<void> {
-    const { mesh } = this.#stage;
-    for (let down; (down = this.#tricks.find(({ downMinutes }) => downMinutes > 0));) {
+    const { mesh, note } = this.#stage;
+    for (let down; (down = this.#tricks.find(({ downMinutes, owner }) => downMinutes > 0 || !owner.self.isUp));) {
+      const isOutage = down.downMinutes > 0;
       await mesh.runFor(down.downMinutes * 60_000);
       down.downMinutes = 0;
       await down.owner.start();
-      await mesh.runFor(RECONNECT_MS);
+      if (isOutage) await mesh.runFor(RECONNECT_MS);
+      else note('restart');
     }
     for (const each of this.#tricks) each.keepCommitments();
   }
@@ -155,19 +158,14 @@ export class Owners {
     this.commands.outsideCoin = mined.find(
       ({ transaction }) => transaction.outs[0]?.value === OUTSIDE_COIN_SAT,
     )?.transaction;
-    for (const each of owners) {
-      const givenSat = sumOf(each.member.coinsSat.map(BigInt));
-      each.startSat += givenSat;
-      each.noteBlock(mined, givenSat);
-    }
+    for (const each of owners) each.startSat += sumOf(each.member.coinsSat.map(BigInt));
     await mesh.everybodySees();
   }
 
   async #mineAll(): Promise<void> {
-    const { mesh, owners, blocks } = this.#stage;
+    const { mesh, blocks } = this.#stage;
     await mesh.runFor(200);
-    const mined = blocks.mine(0);
-    for (const each of owners) each.noteBlock(mined);
+    blocks.mine(0);
     await mesh.everybodySees();
   }
 

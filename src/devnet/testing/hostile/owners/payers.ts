@@ -4,7 +4,7 @@ import { negotiated } from '../../../../../machines/channel/context.ts';
 import { maxOf, type Msat, type NodeId } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import { VICTIM } from '../layouts.ts';
-import type { Party } from './deeds.ts';
+import type { Party } from '../moves.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
 

@@ -3,7 +3,8 @@ import { hexOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import { maxOf, minOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
 import type { NodeApi } from '../../../../features/all/contract.ts';
-import type { Party, TradeDeed } from './deeds.ts';
+import { NEIGHBOURS } from '../layouts.ts';
+import type { Action, Party } from '../moves.ts';
 import type { Owner } from './owner.ts';
 import { meansMsat } from './payers.ts';
 import type { Stage } from './stage.ts';
@@ -12,9 +13,11 @@ import { Witness, type Handout, type Trial } from './witness.ts';
 
 /** A payment that nobody holds has ended after this time, also if a channel is opened for it. */
 const PAYMENT_MS = 2_000;
+/** More payments of whole nodes at once would only take long. This many make more dust than a channel allows. */
+const MAX_REQUESTS = 60;
 
-type Request = Extract<TradeDeed, { count: number }>;
-type Sale = Extract<TradeDeed, { kind: `sale${string}` }>;
+type Request = Action<'order' | 'invoice' | 'holdInvoice' | 'probe' | 'offer'>;
+type Sale = Action<`saleBy${'Invoice' | 'Order' | 'App' | 'Cart'}`>;
 
 export class Trade {
   /** The payment hashes of the orders, by their labels. */
@@ -29,17 +32,18 @@ export class Trade {
     this.#app = app;
   }
 
-  do(move: TradeDeed): Promise<void> {
+  do(move: Request | Sale | Action<'decide' | 'buy' | 'cart'>): Promise<void> {
     const owner = this.#stage.owner(move.owner);
     if (move.kind === 'decide') return this.#decide(owner, move.settle);
     if (move.kind === 'buy') return this.#buy(owner, move);
     if (move.kind === 'cart') return this.#fillCart(owner, move);
+    if (move.kind === 'offer') return this.#offer(owner, move);
     return 'count' in move ? this.#sell(owner, move) : this.#sellOne(owner, move);
   }
 
   async #sell(shop: Owner, move: Request): Promise<void> {
     const { kind, payer, sat, count, again } = move;
-    const labels = Array.from({ length: count }, () => `${kind} ${(this.#numRequests += 1)}`);
+    const labels = Array.from({ length: Math.min(count, MAX_REQUESTS) }, () => `${kind} ${(this.#numRequests += 1)}`);
     for (let round = again === true ? 2 : 1; round > 0; round--) {
       const amountMsat = toMsat(BigInt(sat));
       const ask = () =>
@@ -52,7 +56,22 @@ export class Trade {
     }
   }
 
-  async #fillCart(shop: Owner, { cart, sat }: Extract<TradeDeed, { kind: 'cart' }>): Promise<void> {
+  /** Only a whole node can ask for the invoice of an offer. */
+  async #offer(shop: Owner, { payer, sat, count }: Request): Promise<void> {
+    const { owners, mesh, note } = this.#stage;
+    const buyer = owners.find(({ name }) => name === payer) ?? owners.find((each) => each !== shop);
+    const made = await shop.ask((api) =>
+      api.offer({ amountMsat: toMsat(BigInt(sat)), description: `item ${(this.#numRequests += 1)}` }),
+    );
+    if (made === undefined || buyer === undefined) return;
+    const length = Math.min(count, MAX_REQUESTS);
+    const paid = await buyer.ask((api) => Promise.all(Array.from({ length }, () => api.pay({ invoice: made.offer }))));
+    await mesh.runFor(PAYMENT_MS);
+    const listed = paid && (await shop.ask((api) => api.invoices({ paymentHash: paid[0]?.paymentHash })));
+    if (listed?.invoices[0]?.status === 'paid') note('offer');
+  }
+
+  async #fillCart(shop: Owner, { cart, sat }: Action<'cart'>): Promise<void> {
     const made = await shop.ask((api) => this.#request(api, 'order', toMsat(BigInt(sat)), `cart ${cart}`));
     if (made !== undefined) this.#stage.note('cart');
   }
@@ -79,9 +98,9 @@ export class Trade {
 
   /** Another party buys if the one that was drawn cannot pay. */
   #payerOf(shop: Owner, { payer, sat }: Sale): Party {
-    const { neighbours, owners } = this.#stage;
+    const { owners } = this.#stage;
     const wantedMsat = toMsat(typeof sat === 'number' ? BigInt(sat) : 1n);
-    const parties = [payer, ...[...neighbours, ...owners].map(({ name }) => name)];
+    const parties = [payer, ...NEIGHBOURS, ...owners.map(({ name }) => name)];
     return parties.find((name) => name !== shop.name && meansMsat(this.#stage, name, shop) >= wantedMsat) ?? payer;
   }
 
@@ -153,7 +172,7 @@ export class Trade {
     if (decided?.[0] !== undefined) this.#stage.note('decide');
   }
 
-  async #buy(buyer: Owner, { provider, sat, payer }: Extract<TradeDeed, { kind: 'buy' }>): Promise<void> {
+  async #buy(buyer: Owner, { provider, sat, payer }: Action<'buy'>): Promise<void> {
     const { mesh, note, owner } = this.#stage;
     const terms = { amountSat: BigInt(sat), provider: owner(provider).nodeId, maxPriceSat: BigInt(sat) / 2n };
     const purchase = await buyer.ask((api) => api.liquidityBuy(terms));

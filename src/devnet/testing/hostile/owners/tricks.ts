@@ -7,20 +7,25 @@ import { negotiated } from '../../../../../machines/channel/context.ts';
 import { attemptWithTxid, isOpeningTogether } from '../../../../../machines/channel/splice/attempts.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { minOf, sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
+import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../../../bitcoin/wallet/transaction-builder.ts';
 import { signedCommitment } from '../../../../lightning/channels/channel-wire.ts';
 import { isOfFunding, OF_CHANNEL } from '../../simulated/conduct.ts';
 import { firstInputOf } from '../blocks.ts';
-import { PURSE_OUTPUT } from '../purse.ts';
-import type { TrickDeed } from './deeds.ts';
+import type { Action } from '../moves.ts';
+import { PURSE_OUTPUT, restOf } from '../purse.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
 
 const DOUBLE_SPEND_FEE_SAT = 1_000n;
+const CHILD_WEIGHT = 490;
 /** A payee goes on chain 18 blocks before its HTLC expires, and the HTLC upstream expires 80 blocks after that. */
 const LATE_BLOCKS = 102;
 /** These messages move money too, beside those of a funded channel. */
 const OPENING = /^(open_channel|accept_channel|funding_created|tx_complete|lsps|stream_)/;
+
+type Funding = `${'hide' | 'spend' | 'abort' | 'release'}Funding`;
+type TrickDeed = Action<Funding | 'outage' | 'fallSilent' | 'resume' | 'bribe' | 'attach' | 'publishRevoked' | 'skim'>;
 
 /** A cheater has signed this commitment of its own while it was the latest. */
 interface Kept {
@@ -77,6 +82,8 @@ export class Tricks {
         return this.#releaseFunding();
       case 'publishRevoked':
         return this.#publishRevoked();
+      case 'attach':
+        return this.#stage.repeat(move, () => this.#attach(move));
       case 'skim':
         return this.#skim(toMsat(BigInt(move.sat)));
     }
@@ -84,6 +91,7 @@ export class Tricks {
 
   spare(): void {
     this.#outage = undefined;
+    this.owner.self.spare();
   }
 
   /** Must be called after each move. A cheater keeps its commitments, since its signer refuses to sign a revoked one. */
@@ -145,15 +153,35 @@ export class Tricks {
     const event = { type: 'abortSplice', reason: 'it has seen enough' } as const;
     dispatcher.submit({ to: 'channel', channelIndex: channel.index, event });
     this.#tell(`aborts in place of its ${type}`);
-    this.#stage.note('abort');
+    this.#stage.note('abortFunding');
     return true;
+  }
+
+  /** Gives descendants to each transaction in the mempool that pays the node. The first one moves that output to the purse. */
+  #attach({ count, ...weight }: Action<'attach'>): void {
+    const { blocks, purse, note } = this.#stage;
+    const { wallet } = this.owner.node;
+    for (const parent of blocks.mempool) {
+      const outputIndex = parent.outs.findIndex(({ script }) => wallet.owns(script));
+      if (outputIndex < 0 || blocks.waiting({ txid: parent.getHash(), outputIndex }) !== undefined) continue;
+      if (!wallet.expects(parent.getId())) wallet.recordTransaction(parent);
+      const { feeratePerKw = 0 } = purse.termsOf({ percent: weight.percent });
+      const amountSat = (parent.outs[outputIndex]?.value ?? 0n) - feeOf(CHILD_WEIGHT, feeratePerKw);
+      if (amountSat < DOUBLE_SPEND_FEE_SAT) continue;
+      const input = { txid: parent.getId(), outputIndex, sequence: REPLACEABLE };
+      const child = unsignedTransaction([input], [{ script: PURSE_OUTPUT, amountSat }], 0);
+      wallet.signInputs(child);
+      if (!blocks.offer(child)) continue;
+      this.#tell(`attaches ${1 + purse.descend(restOf(child), count - 1, weight)} descendants to ${input.txid}`);
+      note('attach');
+    }
   }
 
   #releaseFunding(): void {
     const funding = this.#fundings.find((each) => this.#stage.blocks.favourIfValid(each));
     if (funding === undefined) return;
     this.#tell(`gives its funding ${funding.getId()} to a miner`);
-    this.#stage.note('release');
+    this.#stage.note('releaseFunding');
   }
 
   #resume(): void {

@@ -8,8 +8,9 @@ import type { Clock } from '../../../../common/runtime/clock.ts';
 import { KINDS, secondsOf } from '../../../../features/nwc/envelope.ts';
 import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../../features/nwc/transport.ts';
 import type { Seeded } from '../../seeded.ts';
-import type { Payment } from '../payments.ts';
-import type { AppDeed } from './deeds.ts';
+import type { Action } from '../moves.ts';
+import type { Neighbour } from '../neighbour.ts';
+import { answerOf, type Payment } from '../payments.ts';
 import type { Owner } from './owner.ts';
 import type { Stage } from './stage.ts';
 import type { Handout } from './witness.ts';
@@ -66,7 +67,7 @@ export class WalletApp implements NostrTransport {
     this.#keys = { secret, wallet, conversation: nip44.getConversationKey(secret, wallet) };
   }
 
-  async do(move: AppDeed): Promise<void> {
+  async do(move: Action<'appPay' | 'replay'>): Promise<void> {
     const { mesh, note } = this.#stage;
     const numBefore = this.#answers.length;
     const asked = move.kind === 'appPay' ? Array.from({ length: move.count }, () => this.#keysend(move)) : [];
@@ -90,12 +91,12 @@ export class WalletApp implements NostrTransport {
     return result ? { invoice: result.invoice, inboundWarning: result.warning } : undefined;
   }
 
-  #keysend(move: Extract<AppDeed, { kind: 'appPay' }>): Payment {
+  #keysend(move: Action<'appPay'>): Payment {
     const { payments, neighbours } = this.#stage;
     const preimage = this.#random.bytes(32);
-    const pubkey = neighbours.find(({ name }) => name === move.to)?.nodeId;
-    this.#request('pay_keysend', { pubkey, amount: 1_000 * move.sat, preimage: hexOf(preimage) });
-    const payment = payments.expectSend(sha256(preimage), move);
+    const payee = neighbours.find(({ name }) => name === move.to) ?? (neighbours.at(-1) as Neighbour);
+    this.#request('pay_keysend', { pubkey: payee.nodeId, amount: 1_000 * move.sat, preimage: hexOf(preimage) });
+    const payment = payments.expectSend(sha256(preimage), answerOf(payee, move));
     this.payments.push(payment);
     return payment;
   }

@@ -8,7 +8,7 @@ import { decodeMessage } from '../../../../../protocols/wire/messages.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import { typeOf } from '../../simulated/node.ts';
-import type { Party } from './deeds.ts';
+import type { Party } from '../moves.ts';
 import type { Owner } from './owner.ts';
 import { directMsat, isOpenWith, sendableOver } from './payers.ts';
 import type { Stage } from './stage.ts';

@@ -1,22 +1,24 @@
 /** Checks that the budgets which an owner has set have held: for a wallet app, for buying, for selling and for cold storage. */
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
-import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
 import type { Mined } from '../blocks.ts';
 import type { Payment } from '../payments.ts';
 import * as bounds from './bounds.ts';
-import { accountOf, netMsat, type Evidence, type Loss } from './evidence.ts';
+import { accountOf, netMsat, type Evidence, type Limit, type Loss } from './evidence.ts';
+import type { Row } from './rows.ts';
 
 /** The budget of a provider may count a sale at this share of what it has cost, since it does not know each fee exactly. */
 const COUNTED_PERCENT = 90n;
 const CHANGE_WEIGHT = 124;
 
-export function budgetFaults(
+type Bound = [name: string, amountSat: Sat, maxSat: Sat, row?: Row];
+
+export function budgetLimits(
   evidence: Evidence,
   losses: readonly Loss[],
   isPaid: (payment: Payment) => boolean,
-): string[] {
+): Limit[] {
   const { owner, deeds, statement } = evidence;
   const { appBudgetSat, buying } = owner.member;
   const appSat = toSatFloor(
@@ -30,22 +32,25 @@ export function budgetFaults(
   const pricesSat = automatic.map(({ amountMsat }) => toSatFloor(-amountMsat));
   const trustedSat = owner.member.takesZeroConf
     ? 0n
-    : sumOf(losses.flatMap(({ excuse, amountSat }) => (excuse === 'unconfirmed funding' ? amountSat : [])));
-  const limits: [what: string, spentSat: Sat, mostSat: Sat][] = [
+    : sumOf(losses.flatMap(({ row, amountSat }) => (row === 'unconfirmed funding' ? amountSat : [])));
+  const limits: Bound[] = [
     ['the budget of its wallet app', appSat, BigInt(appBudgetSat ?? 0)],
-    ['its monthly budget for channels', sumOf(pricesSat), BigInt(buying?.monthlyBudgetSat ?? 0)],
-    ['its highest price for a channel', pricesSat.reduce(maxOf, 0n), BigInt(buying?.maxPriceSat ?? 0)],
-    ['its limit of trust in providers', trustedSat, bounds.TRUSTED_SAT],
+    ['its monthly budget for channels', sumOf(pricesSat), BigInt(buying?.monthlyBudgetSat ?? 0), 'lease'],
+    [
+      'its highest price for a channel',
+      pricesSat.reduce(maxOf, 0n),
+      BigInt(buying?.maxPriceSat ?? 0),
+      'purchase on trust',
+    ],
+    ['its limit of trust in providers', trustedSat, bounds.TRUSTED_SAT, 'unconfirmed funding'],
     ...saleLimits(evidence),
     ...coldLimits(evidence),
   ];
-  return limits.flatMap(([what, spentSat, mostSat]) =>
-    spentSat > mostSat ? `${owner.name} exceeded ${what}: ${spentSat} sat, for ${mostSat} at most` : [],
-  );
+  return limits.map(([name, amountSat, maxSat, row]) => ({ name, amountSat, maxSat, row }));
 }
 
 /** A provider's budget counts what its sold channels have cost beyond their prices, and bounds what buyers can burn in them. */
-function saleLimits({ owner, statement }: Evidence): [string, Sat, Sat][] {
+function saleLimits({ owner, statement }: Evidence): Bound[] {
   const { selling } = owner.member;
   if (selling === undefined) return [];
   const { sales } = owner.node.features.selling.provider;
@@ -71,13 +76,23 @@ function saleLimits({ owner, statement }: Evidence): [string, Sat, Sat][] {
     };
   });
   return [
-    ['what its budget for sales has counted', sumOf(sold.map(({ costSat }) => costSat)), statement.budgetUsedSat],
-    ['its budget for sales by dust', sumOf(sold.map(({ burntSat }) => burntSat)), BigInt(selling.unpaidBudgetSat)],
+    [
+      'what its budget for sales has counted',
+      sumOf(sold.map(({ costSat }) => costSat)),
+      statement.budgetUsedSat,
+      'sold channels',
+    ],
+    [
+      'its budget for sales by dust',
+      sumOf(sold.map(({ burntSat }) => burntSat)),
+      BigInt(selling.unpaidBudgetSat),
+      'dust',
+    ],
   ];
 }
 
 /** The rule's withdrawals and splices keep to its feerate. A close that pays to cold storage is not the rule's. */
-function coldLimits({ owner, blocks, holdings, chain, statement }: Evidence): [string, Sat, Sat][] {
+function coldLimits({ owner, blocks, holdings, chain, statement }: Evidence): Bound[] {
   const { cold } = owner.member;
   if (cold === undefined) return [];
   const closes = new Set(statement.channels.map(({ data }) => holdings.closingOf(data)));
@@ -89,7 +104,7 @@ function coldLimits({ owner, blocks, holdings, chain, statement }: Evidence): [s
   });
   // Signatures may be shorter than was reckoned, and change that would be dust goes to the fee with its output's cost.
   const mostSat = (weight: number): Sat =>
-    feeOf(Math.ceil(1.02 * weight) + CHANGE_WEIGHT, cold.maxFeeratePerKw) + bounds.LEAST_OUTPUT_SAT;
+    bounds.feeSat(Math.ceil(1.02 * weight) + CHANGE_WEIGHT, cold.maxFeeratePerKw) + bounds.LEAST_OUTPUT_SAT;
   // A move that spends unconfirmed change pays for the transactions that made it.
   const packageWeight = ({ transaction, height, weight }: Mined): number =>
     [...new Set(transaction.ins.map(({ hash }) => blocks.find(displayTxid(hash))))].reduce(

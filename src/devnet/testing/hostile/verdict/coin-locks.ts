@@ -2,13 +2,20 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
 import { totalSat } from '../../../../../machines/interactive/construction.ts';
+import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
+import { maxOf } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { Mesh } from '../../simulated/mesh.ts';
 import type { MeshNode } from '../../simulated/node.ts';
 import { keyOf, type Blocks } from '../blocks.ts';
-import { LOCK, type Contributed } from './bounds.ts';
+import type { Signals } from '../signals.ts';
+import { feeSat, LOCK, outbiddingSat, type Contributed } from './bounds.ts';
 
+/** A light node hears no refusal, and outbids a pin in steps. */
+const LIGHT_BLOCKS = 144;
+/** The transaction that takes a UTXO back has to pay this much more than all that it replaces. */
+const RELAY_SAT = feeSat(450, 253);
 const RESERVATION = /^splice-([0-9]+)$/;
 
 export class CoinLocks {
@@ -28,8 +35,9 @@ export class CoinLocks {
   }
 
   /** Must be called whenever time has passed. A start of the node begins its minutes anew. */
-  watch(blocks: Blocks): void {
+  watch(blocks: Blocks, signals: Signals): void {
     const { name, node, isChainAway, mishaps } = this.#self;
+    const { options } = node;
     const before = this.#since;
     const note = (what: string, now: number, patience: number): void => {
       const key = `${what} ${mishaps.crashes}`;
@@ -52,16 +60,17 @@ export class CoinLocks {
       } else {
         const waited = this.#blocksToWait(channel, blocks);
         if (waited === undefined) continue;
+        signals.approach(`blocks with locked UTXOs, of ${waited}`, blocks.height - channel.data.openedAtHeight);
         const dueHeight = channel.data.openedAtHeight + waited;
         this.dueHeights = [...this.dueHeights, dueHeight];
         // The node may not have seen the last block yet.
         if (blocks.height >= dueHeight && !isChainAway)
-          note(`for over ${waited} blocks in channel ${index}`, blocks.height, 0);
+          note(`for over ${waited} blocks in channel ${index}`, blocks.height, options.chain.light ? LIGHT_BLOCKS : 0);
       }
     }
   }
 
-  /** Returns for how many blocks a signed funding may lock the coins, unless they are spent or it has none of the peer. */
+  /** Returns for how many blocks a signed funding may lock the coins, unless they are spent, it has none of the peer, or its pin is too expensive. */
   #blocksToWait({ data }: LiveChannel, blocks: Blocks): number | undefined {
     const { wallet, options } = this.#self.node;
     const attempts = signedOpenings(data);
@@ -70,10 +79,17 @@ export class CoinLocks {
       const contributed = { addedSat, lockedSat: totalSat(inputs), height: data.openedAtHeight };
       for (const coin of inputs) this.contributed.set(keyOf(coin), contributed);
     }
-    const isSpent = coins.some(
-      (coin) => blocks.spender(coin) ?? wallet.history.spenderOf({ ...coin, txid: displayTxid(coin.txid) }),
-    );
-    if (isSpent || coins.length === 0) return undefined;
+    const isSettled = (coin: Outpoint): boolean => {
+      const [rival, contributed] = [blocks.waiting(coin), this.contributed.get(keyOf(coin))];
+      if (blocks.spender(coin) !== undefined) return true;
+      // A full mempool may refuse the node's transaction.
+      if (rival === undefined) return wallet.history.spenderOf({ ...coin, txid: displayTxid(coin.txid) }) !== undefined;
+      const isFunding = attempts.some(({ funding }) => displayTxid(funding.txid) === rival.transaction.txid);
+      const dueHeight = Math.max(blocks.height, data.openedAtHeight + LOCK.unconfirmedBlocks);
+      const priceSat = maxOf(rival.feeSat, feeSat(450, rival.feeratePerKw)) + RELAY_SAT;
+      return !isFunding || contributed === undefined || priceSat > outbiddingSat(contributed, dueHeight);
+    };
+    if (coins.some(isSettled) || coins.length === 0) return undefined;
     const hasPeerCoins = attempts.some(
       ({ transaction, contribution }) => Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length,
     );

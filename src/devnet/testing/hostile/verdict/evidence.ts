@@ -15,6 +15,8 @@ import type { Owners } from '../owners/owners.ts';
 import type { Payment } from '../payments.ts';
 import type { Tactics } from '../tactics.ts';
 import type { Holdings } from './holdings.ts';
+import type { LostHtlc } from './lost-htlcs.ts';
+import type { Row } from './rows.ts';
 import type { Weathers } from './weather.ts';
 
 /** One honest node is judged by these facts of a life. */
@@ -34,43 +36,21 @@ export interface Evidence {
   readonly isPlayedOut: boolean;
 }
 
-/** A loss is within a documented bound for one of these reasons. */
-export type Excuse =
-  /** The HTLC had no output, up to 50,000 sat in a commitment. */
-  | 'dust'
-  /** In 7 of the last 18 blocks, the claim, its share of the commitment or a split of coins exceeded its budget. */
-  | 'over budget'
-  /** The node had the reserve when the HTLC came, and as many blocks asked more than all its coins could pay. */
-  | 'over reserve'
-  /** The node received a payment that its coins could not enforce, up to 250,000 sat. */
-  | 'without coins'
-  /** The node was killed, had not heard the peer since, and the HTLC was below a tenth of the channel's capacity. */
-  | 'in doubt'
-  /** The attacker offered more in fees than the HTLC was worth. */
-  | 'cycled'
-  /** A light node could not see the claim that its forward's payee kept in the mempool. */
-  | 'unseen preimage'
-  /** It is the fee of a revoked commitment, within the limits for its feerate and its sum. */
-  | 'fee exposure'
-  /** It is the dust of a revoked zero-fee commitment, which has no other fee. */
-  | 'revoked dust'
-  /** The pinned commitment has no anchor of the node and no shared one, or the node is a light node. */
-  | 'pinned revoked commitment'
-  /** Descendants kept the channel's splice in the mempool, up to 250,000 sat of HTLCs in all. */
-  | 'pinned splice'
-  /** In 7 of the last 18 blocks, the coins for enforcing the HTLC were in the node's unconfirmed splice. */
-  | 'coins in a splice'
-  /** A reorg removed a locked splice for good, up to the amount that the neighbour had added by it. */
-  | 'deep reorg'
-  /** A dishonest opener's zero-conf funding never confirmed, or came too late for the claim of an HTLC. */
-  | 'unconfirmed funding'
-  /** A dishonest provider has not delivered the channel that was paid for. */
-  | 'purchase on trust';
-
 export interface Loss {
   readonly what: string;
   readonly amountSat: Sat;
-  readonly excuse: Excuse | undefined;
+  /** This row of security.md allows the loss. */
+  readonly row: Row | undefined;
+  readonly htlc?: LostHtlc;
+}
+
+/** An amount must not exceed this bound, which a row of security.md or the owner has set. */
+export interface Limit {
+  readonly name: string;
+  readonly row?: Row | undefined;
+  readonly amountSat: Sat;
+  readonly maxSat: Sat;
+  readonly txid?: string;
 }
 
 // Asks a node what it says of itself at the end of a life: its books, its feed and its channels.

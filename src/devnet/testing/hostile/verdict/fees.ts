@@ -5,10 +5,9 @@ import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
-import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
-import { DAILY_SUBSIDY, LEAST_CHILD_BUDGET_SAT, outbiddingSat, paddingSat } from './bounds.ts';
-import type { Evidence } from './evidence.ts';
+import { DAILY_SUBSIDY, feeSat as feeOf, LEAST_CHILD_BUDGET_SAT, outbiddingSat, paddingSat } from './bounds.ts';
+import type { Evidence, Limit } from './evidence.ts';
 import type { Stake } from './holdings.ts';
 
 /** Without a deadline a node pays an estimate. A replacement of its own transaction may cost so many times that. */
@@ -16,11 +15,11 @@ const REPLACEMENT_FACTOR = 2;
 /** No node of a life has a higher dust limit. */
 const DUST_CHANGE_SAT = 1_000n;
 
-export function feeFaults(evidence: Evidence): string[] {
+export function feeLimits(evidence: Evidence): Limit[] {
   const { holdings, owner, chain } = evidence;
   const budgets = claimBudgets(evidence);
   const made = holdings.own.filter((mined) => !owner.hasOrdered(mined));
-  const ofOwn = made.flatMap((mined) => {
+  const ofOwn = made.flatMap((mined): Limit[] => {
     const { transaction, txid, weight, spends } = mined;
     const claims = spends.flatMap((key) => budgets.get(key) ?? []);
     const paysOthers =
@@ -29,32 +28,27 @@ export function feeFaults(evidence: Evidence): string[] {
     const feeSat = holdings.feeSat(mined);
     // At the lowest feerate a node takes even the smallest output, so that its channel can end.
     if (paysOthers || feeSat <= feeOf(weight + 40, 2 * FLOOR_FEERATE_PER_KW)) return [];
-    const budgetSat =
-      claims.length > 0
-        ? sumOf(claims)
-        : maxOf(unclaimingBudgetSat(evidence, mined), reclaimingBudgetSat(evidence, mined));
-    const mostSat = ownPartSat(evidence, mined);
-    const paid = `${feeSat} sat in ${txid.slice(0, 8)}`;
+    const reclaimingSat = reclaimingBudgetSat(evidence, mined);
+    const maxSat = claims.length > 0 ? sumOf(claims) : maxOf(unclaimingBudgetSat(evidence, mined), reclaimingSat);
+    const isPadded = (holdings.stakes.get(spends[0] ?? '')?.closing.commitment.built.htlcs.length ?? 0) > 1;
+    const row = reclaimingSat > 0n ? 'taking back' : isPadded ? 'padding fee' : 'force close';
+    const paid = { amountSat: feeSat, txid };
     return [
-      ...(feeSat > budgetSat ? [`${owner.name} paid more than its budget: ${paid}, for ${budgetSat} at most`] : []),
-      ...(feeSat > mostSat
-        ? [`${owner.name} paid for a transaction of its peer: ${paid}, where ${mostSat} pay for its own`]
-        : []),
+      { name: `the budget of a transaction (${row})`, row, maxSat, ...paid },
+      {
+        name: "the fee for its own transactions, by paying for its peer's",
+        row: 'force close',
+        maxSat: ownPartSat(evidence, mined),
+        ...paid,
+      },
     ];
   });
   // Change that would be dust goes to the fee.
-  const overpaid = holdings.dualFundings.filter(
-    ({ mined, feeSat, weight }) =>
-      feeSat > (holdings.feeSat(mined) * BigInt(weight)) / BigInt(mined.weight) + DUST_CHANGE_SAT,
-  );
-  return [
-    ...ofOwn,
-    ...subsidyFaults(evidence, made),
-    ...overpaid.map(
-      ({ mined, feeSat }) =>
-        `${owner.name} paid for its peer's part of a funding: ${feeSat} sat in ${mined.txid.slice(0, 8)}`,
-    ),
-  ];
+  const ofFundings = holdings.dualFundings.map(({ mined, feeSat: amountSat, weight }): Limit => {
+    const maxSat = (holdings.feeSat(mined) * BigInt(weight)) / BigInt(mined.weight) + DUST_CHANGE_SAT;
+    return { name: 'the fee for its own part of a dual funding', amountSat, maxSat, txid: mined.txid };
+  });
+  return [...ofOwn, ...subsidyLimits(evidence, made), ...ofFundings];
 }
 
 /** A transaction that takes a coin back from a dual funding pays an estimate, or outbids the funding within a limit. */
@@ -99,7 +93,7 @@ const isSubsidised = ({ kind, closing: { commitment } }: Stake): boolean =>
   kind.endsWith('anchor') && commitment.isZeroFee && commitment.isVictims;
 
 /** Adds up, for each day, what the node has paid for its zero-fee commitments beyond half of its money in them. */
-function subsidyFaults({ holdings, owner, statement, weather }: Evidence, made: readonly Mined[]): string[] {
+function subsidyLimits({ holdings, statement, weather }: Evidence, made: readonly Mined[]): Limit[] {
   const ordered = statement.channels.flatMap(({ data }) =>
     data.failure?.code === FORCED ? (holdings.closingOf(data)?.txid ?? []) : [],
   );
@@ -109,12 +103,10 @@ function subsidyFaults({ holdings, owner, statement, weather }: Evidence, made: 
     const budgetSat = budgetOf(stake, weather.highestPerKw('nextPerKw', mined.height));
     return { height: mined.height, amountSat: maxOf(holdings.feeSat(mined) - budgetSat, 0n) };
   });
-  return subsidies.flatMap(({ height: last }) => {
+  return subsidies.map(({ height: last }) => {
     const ofDay = subsidies.filter(({ height }) => height <= last && height > last - DAILY_SUBSIDY.blocks);
-    const paidSat = sumOf(ofDay.map(({ amountSat }) => amountSat));
-    return paidSat > DAILY_SUBSIDY.sat
-      ? `${owner.name} paid ${paidSat} sat for empty channels in the day up to block ${last}`
-      : [];
+    const amountSat = sumOf(ofDay.map((each) => each.amountSat));
+    return { name: 'its daily limit for empty channels', row: 'empty channels', amountSat, maxSat: DAILY_SUBSIDY.sat };
   });
 }
 

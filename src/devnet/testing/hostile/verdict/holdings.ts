@@ -12,7 +12,7 @@ import { isOfFunding } from '../../simulated/conduct.ts';
 import { keyOf, type Blocks, type Mined } from '../blocks.ts';
 import type { Neighbour } from '../neighbour.ts';
 import type { Owner } from '../owners/owner.ts';
-import type { Leg, Payment } from '../payments.ts';
+import { isJunk, type Leg, type Payment } from '../payments.ts';
 import type { MinedSplice } from '../splices.ts';
 import type { Closing, Tactics } from '../tactics.ts';
 
@@ -45,6 +45,7 @@ export class Holdings {
   readonly #chain: MeshChain;
   readonly #blocks: Blocks;
   readonly #tactics: readonly Tactics[];
+  #received: readonly (Outpoint & { readonly amountSat: Sat; readonly height: number })[] | undefined;
 
   constructor(owner: Owner, chain: MeshChain, blocks: Blocks, tactics: readonly Tactics[]) {
     this.#owner = owner;
@@ -73,6 +74,19 @@ export class Holdings {
   /** Returns the transaction in a block that the node takes for the end of a channel. */
   closingOf({ fundingSpend }: ChannelData): Mined | undefined {
     return fundingSpend && this.#blocks.find(Transaction.fromBuffer(fundingSpend.transaction).getId());
+  }
+
+  /** Returns what each cooperative close with a neighbour has cost the victim. */
+  get cooperativeCloses(): { readonly mined: Mined; readonly costSat: Sat; readonly isOpener: boolean }[] {
+    return this.#tactics.flatMap(({ peer, cooperativeClose: mined }) => {
+      const { toRemoteMsat, isOpener } = peer.context.data;
+      const paid = mined?.transaction.outs.filter(
+        ({ script }) => this.#owner.node.wallet.owns(script) || this.#owner.isCold(script),
+      );
+      return mined && paid
+        ? { mined, costSat: toSatFloor(toRemoteMsat) - sumOf(paid.map(({ value }) => value)), isOpener: !isOpener }
+        : [];
+    });
   }
 
   get splices(): MinedSplice[] {
@@ -134,12 +148,20 @@ export class Holdings {
 
   /** The chain has these unspent outputs for the wallet. */
   get coins(): (Outpoint & { readonly amountSat: Sat })[] {
+    return this.coinsAt(this.#blocks.height);
+  }
+
+  coinsAt(last: number): (Outpoint & { readonly amountSat: Sat })[] {
     const { wallet } = this.#owner.self.node;
-    return this.#blocks.mined.flatMap(({ transaction, txid }) =>
-      transaction.outs.flatMap(({ script, value: amountSat }, outputIndex) => {
-        const coin = { txid: txidOf(txid), outputIndex, amountSat };
-        return script.length === P2WPKH_BYTES && wallet.owns(script) && !this.#blocks.spender(coin) ? coin : [];
-      }),
+    this.#received ??= this.#blocks.mined.flatMap(({ transaction, txid, height }) =>
+      transaction.outs.flatMap(({ script, value: amountSat }, outputIndex) =>
+        script.length === P2WPKH_BYTES && wallet.owns(script)
+          ? { txid: txidOf(txid), outputIndex, amountSat, height }
+          : [],
+      ),
+    );
+    return this.#received.filter(
+      (coin) => coin.height <= last && (this.#blocks.spender(coin)?.height ?? Infinity) > last,
     );
   }
 
@@ -149,7 +171,7 @@ export class Holdings {
 
   /** The victim's balances in the channels that no block has ended, on the fundings that the chain has. */
   get balancesSat(): Sat {
-    const open = this.#tactics.filter(({ closing }) => closing === undefined);
+    const open = this.#tactics.filter(({ isClosed }) => !isClosed);
     const channels = open.flatMap(({ peer }) => this.#owner.self.node.channels.ofPeer(peer.nodeId));
     // An HTLC leaves the balance only when both commitments have dropped it.
     const paid = channels
@@ -188,7 +210,9 @@ export class Holdings {
   #stakesOf(closing: Closing): Stake[] {
     const { commitment, isRevoked } = closing;
     const [balance, anchor] = commitment.isVictims ? ['to_local', 'local_anchor'] : ['to_remote', 'remote_anchor'];
+    const junk = new Set(commitment.built.htlcs.flatMap(({ htlc, index }) => (isJunk(htlc) ? index : [])));
     return commitment.built.outputs.flatMap(({ kind, index, amountSat }): Stake[] => {
+      if (junk.has(index) && !isRevoked) return [];
       const stake = { outpoint: commitment.outpoint({ index }), amountSat, kind, closing };
       if (kind !== 'htlc')
         return [balance, anchor, 'shared_anchor'].includes(kind) || (isRevoked && kind === 'to_local') ? [stake] : [];

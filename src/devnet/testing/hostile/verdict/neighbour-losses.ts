@@ -1,22 +1,23 @@
 /** Follows each payment that the victim's neighbours have seen, and each commitment that they have had mined. */
-import { displayTxid } from '../../../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { VICTIM } from '../layouts.ts';
 import type { Payment } from '../payments.ts';
 import type { Closing, Tactics } from '../tactics.ts';
 import * as bounds from './bounds.ts';
-import type { Evidence, Excuse, Loss } from './evidence.ts';
-import type { Excuses } from './excuses.ts';
+import type { Evidence, Limit, Loss } from './evidence.ts';
+import { lostHtlc } from './lost-htlcs.ts';
+
+/** No peer may have a higher dust limit. */
+const MAX_DUST_SAT = 1_000n;
 
 export class NeighbourLosses {
   readonly losses: readonly Loss[];
   readonly #evidence: Evidence;
-  readonly #excuses: Excuses;
   readonly #lossOf = new Map<Payment, Loss>();
 
-  constructor(evidence: Evidence, excuses: Excuses) {
+  constructor(evidence: Evidence) {
     this.#evidence = evidence;
-    this.#excuses = excuses;
     for (const payment of evidence.payments) {
       const loss = payment.kind === 'onward' ? undefined : this.#findLoss(payment);
       if (loss !== undefined) this.#lossOf.set(payment, loss);
@@ -30,11 +31,24 @@ export class NeighbourLosses {
   }
 
   get faults(): string[] {
-    const { holdings, tactics } = this.#evidence;
-    return [
-      ...holdings.closings.flatMap((closing) => this.#exposureFaults(closing)),
-      ...tactics.flatMap((each) => this.#spliceFaults(each)),
-    ];
+    return this.#evidence.tactics.flatMap((each) => this.#spliceFaults(each));
+  }
+
+  get limits(): Limit[] {
+    const { holdings, weather } = this.#evidence;
+    const ofCloses = holdings.cooperativeCloses.map(({ mined, costSat, isOpener }): Limit => {
+      const highestSat = bounds.feeSat(
+        mined.weight + 200,
+        bounds.highestFeeratePerKw(weather.highestPerKw('nextPerKw', mined.height)),
+      );
+      return {
+        name: 'the fee of a cooperative close',
+        row: 'cooperative close',
+        amountSat: costSat,
+        maxSat: MAX_DUST_SAT + (isOpener ? highestSat : 0n),
+      };
+    });
+    return [...holdings.closings.flatMap((closing) => this.#exposureLimits(closing)), ...ofCloses];
   }
 
   /** Tells whether the payee has given its preimage for the payment. */
@@ -70,22 +84,10 @@ export class NeighbourLosses {
       ...(incoming ? [`the HTLC from ${incoming.peer.name} went to the ${came}`] : []),
       ...(outgoing ? [`the HTLC to ${outgoing.peer.name} went to the ${went}`] : []),
     ];
-    const excuse = came === 'miner' || went === 'miner' ? 'dust' : this.#excuseOf(payment, amountSat);
-    return { what: `of a ${kind} (payment ${number}): ${fates.join(', and ')}`, amountSat, excuse };
-  }
-
-  #excuseOf({ incoming, outgoing, height, kind }: Payment, amountSat: Sat): Excuse | undefined {
-    if (incoming === undefined) return undefined;
-    const channelIndexes = [incoming, outgoing].flatMap(
-      (leg) => (leg && this.#evidence.holdings.rowOf(leg.peer)?.channelIndex) ?? [],
-    );
-    return this.#excuses.of({
-      amountSat,
-      height,
-      expiry: incoming.expiry,
-      isForward: kind !== 'receive',
-      channelIndexes,
-    });
+    const what = `of a ${kind} (payment ${number}): ${fates.join(', and ')}`;
+    if (came === 'miner' || went === 'miner') return { what, amountSat, row: 'dust' };
+    const indexes = [incoming, outgoing].flatMap((leg) => (leg && holdings.rowOf(leg.peer)?.channelIndex) ?? []);
+    return { what, ...lostHtlc(this.#evidence, hexOf(payment.hash), amountSat, indexes) };
   }
 
   /** Lists the outputs that a cheater got away with. No penalty takes one that costs more than it brings. */
@@ -93,16 +95,16 @@ export class NeighbourLosses {
     const { holdings, blocks, owner, weather } = this.#evidence;
     if (!closing.isRevoked) return [];
     return [...holdings.stakes.values()].flatMap(({ closing: its, kind, outpoint, amountSat }): Loss[] => {
-      const taker = its === closing && kind !== 'htlc' ? blocks.spender(outpoint) : undefined;
+      const taker = its === closing && !/htlc|anchor/.test(kind) ? blocks.spender(outpoint) : undefined;
       if (taker === undefined || owner.self.broadcasts.has(taker.txid)) return [];
       const isWorthIt = (height: number): boolean =>
         weather.priceSat(bounds.PENALTY_WEIGHT, height) + bounds.LEAST_OUTPUT_SAT <= amountSat;
-      const excuse = bounds.wasOutOfReach(taker.height - 1, isWorthIt) ? 'over budget' : undefined;
-      return [{ what: `of a revoked commitment: the cheater took its ${kind}`, amountSat, excuse }];
+      const row = bounds.wasOutOfReach(taker.height - 1, isWorthIt) ? 'revoked dust' : undefined;
+      return [{ what: `of a revoked commitment: the cheater took its ${kind}`, amountSat, row }];
     });
   }
 
-  #spliceFaults({ peer, splices, closing }: Tactics): string[] {
+  #spliceFaults({ peer, splices, isClosed }: Tactics): string[] {
     const { holdings, owner, isPlayedOut } = this.#evidence;
     const { wallet } = owner.node;
     // The rule for cold storage splices without a preview, and has a budget of its own.
@@ -116,8 +118,8 @@ export class NeighbourLosses {
         wallet.expects(txid) &&
         contribution.inputs.some((coin) => wallet.coinSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
     );
-    const isForbidden = owner.member.splicePeers?.includes(peer.name) === false && splices.hasOwnSigned;
-    const isStuck = isPlayedOut && peer.splices.size > 0 && closing === undefined && splices.lost.length === 0;
+    const isForbidden = owner.member.splicePeers?.every((name) => name !== peer.name) === true && splices.hasOwnSigned;
+    const isStuck = isPlayedOut && peer.splices.size > 0 && !isClosed && splices.lost.length === 0;
     return [
       ...(dearest > agreedSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${agreedSat}`] : []),
       ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
@@ -127,25 +129,35 @@ export class NeighbourLosses {
   }
 
   /** Checks what a commitment has left to the miner at the victim's expense. */
-  #exposureFaults({ commitment, isRevoked, mined }: Closing): string[] {
+  #exposureLimits({ commitment, isRevoked, mined }: Closing): Limit[] {
     const { built, request } = commitment;
     const estimatePerKw = this.#evidence.weather.highestPerKw('latePerKw', mined.height);
     const lostDust = this.#evidence.payments.filter(
       (payment) =>
         built.trimmedHtlcs.some(({ paymentHash }) => Buffer.compare(paymentHash, payment.hash) === 0) &&
-        this.#lossOf.get(payment)?.excuse === 'dust',
+        this.#lossOf.get(payment)?.row === 'dust',
     );
     const dustSat = sumOf(
       lostDust.map(({ incoming, outgoing }) => toSatFloor((outgoing ?? incoming)?.amountMsat ?? 0n)),
     );
-    const { feeratePerKw } = request.spec;
-    const isTooDear =
-      built.feeSatoshis > bounds.feeExposureSat(estimatePerKw) ||
-      (request.parameters.localIsOpener && feeratePerKw > bounds.highestFeeratePerKw(estimatePerKw));
-    const terms = `${built.feeSatoshis} sat at ${feeratePerKw} sat/kw, while no estimate was above ${estimatePerKw}`;
+    const feeratePerKw = request.parameters.localIsOpener ? request.spec.feeratePerKw : 0;
+    const ofRevoked: Limit[] = [
+      {
+        name: 'its fee exposure',
+        row: 'fee exposure',
+        amountSat: built.feeSatoshis,
+        maxSat: bounds.feeExposureSat(estimatePerKw),
+      },
+      {
+        name: 'its highest fee for 1,000 weight units',
+        row: 'fee exposure',
+        amountSat: BigInt(feeratePerKw),
+        maxSat: BigInt(bounds.highestFeeratePerKw(estimatePerKw)),
+      },
+    ];
     return [
-      ...(dustSat > bounds.DUST_EXPOSURE_SAT ? [`${VICTIM} lost more dust than its limit: ${dustSat} sat`] : []),
-      ...(isRevoked && isTooDear ? [`a revoked commitment burnt more than the fee exposure allows: ${terms}`] : []),
+      { name: 'its limit on dust', row: 'dust', amountSat: dustSat, maxSat: bounds.DUST_EXPOSURE_SAT },
+      ...(isRevoked ? ofRevoked : []),
     ];
   }
 }

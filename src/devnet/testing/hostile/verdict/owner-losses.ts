@@ -11,9 +11,10 @@ import type { FeedEvent } from '../../../../api/contract/feed.ts';
 import { WALLET } from '../../../../features/accounting/entry.ts';
 import type { Stream } from '../../../../lightning/streams/stream.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
+import { isJunk } from '../payments.ts';
 import * as bounds from './bounds.ts';
 import { accountOf, netMsat, type Evidence, type Loss } from './evidence.ts';
-import type { Excuses } from './excuses.ts';
+import { lostHtlc } from './lost-htlcs.ts';
 import { isZeroFee } from './zero-fee.ts';
 
 const OWN_OUTPUTS: ReadonlySet<OutputRow['kind']> = new Set([
@@ -27,15 +28,13 @@ const OWN_OUTPUTS: ReadonlySet<OutputRow['kind']> = new Set([
 
 export class OwnerLosses {
   readonly #evidence: Evidence;
-  readonly #excuses: Excuses;
   /** The channels with whole nodes. */
   readonly #channels: readonly ChannelSnapshot[];
   readonly #seenWhole: ReadonlySet<string>;
 
-  constructor(evidence: Evidence, excuses: Excuses) {
+  constructor(evidence: Evidence) {
     const { statement, everybody, payments } = evidence;
     this.#evidence = evidence;
-    this.#excuses = excuses;
     this.#channels = statement.channels.filter(({ data }) =>
       everybody.some(({ nodeId }) => nodeId === hexOf(data.remoteNodeId)),
     );
@@ -101,7 +100,7 @@ export class OwnerLosses {
         const isLost =
           kind === 'order' && feePaidMsat > 0n && this.#cheats(provider) && !(data && holdings.fundingOf(data));
         return isLost
-          ? [{ what: 'for a channel that never came', amountSat: toSatFloor(feePaidMsat), excuse: 'purchase on trust' }]
+          ? [{ what: 'for a channel that never came', amountSat: toSatFloor(feePaidMsat), row: 'purchase on trust' }]
           : [];
       });
     const streams = statement.streams.flatMap((stream): Loss[] => {
@@ -111,8 +110,8 @@ export class OwnerLosses {
           : 0n;
       const isWorthIt = (height: number): boolean =>
         weather.priceSat(bounds.STREAM_CLOSING_WEIGHT, height) + bounds.LEAST_OUTPUT_SAT <= amountSat;
-      const excuse = bounds.wasOutOfReach(stream.terms.expiryHeight, isWorthIt) ? 'over budget' : undefined;
-      return amountSat === 0n ? [] : [{ what: 'that a stream channel had earned', amountSat, excuse }];
+      const row = bounds.wasOutOfReach(stream.terms.expiryHeight, isWorthIt) ? 'stream' : undefined;
+      return amountSat === 0n ? [] : [{ what: 'that a stream channel had earned', amountSat, row }];
     });
     return [...orders, ...streams];
   }
@@ -127,13 +126,13 @@ export class OwnerLosses {
           {
             what: 'in a channel whose funding never came',
             amountSat: data.fundingSatoshis,
-            excuse: 'unconfirmed funding',
+            row: 'unconfirmed funding',
           },
         ];
       if (closing === undefined || !data.outputs.some(({ kind }) => kind.startsWith('revoked'))) return [];
       const amountSat = holdings.feeSat(closing);
-      if (isZeroFee(data)) return [{ what: 'as the dust of a revoked commitment', amountSat, excuse: 'revoked dust' }];
-      return [{ what: 'as the fee of a revoked commitment', amountSat, excuse: 'fee exposure' }];
+      if (isZeroFee(data)) return [{ what: 'as the dust of a revoked commitment', amountSat, row: 'revoked dust' }];
+      return [{ what: 'as the fee of a revoked commitment', amountSat, row: 'fee exposure' }];
     });
     return [...statement.channels.flatMap(({ data }) => this.#dustOf(data)), ...ofChannels, ...this.#takenHtlcs()];
   }
@@ -141,7 +140,7 @@ export class OwnerLosses {
   #dustOf({ outputs }: ChannelData): Loss {
     const dust = outputs.filter((row) => row.kind === 'no_output' && this.#isMine(row));
     const amountSat = minOf(sumOf(dust.map((row) => row.amountSat + 1n)), bounds.DUST_EXPOSURE_SAT);
-    return { what: 'in HTLCs that had no output', amountSat, excuse: 'dust' };
+    return { what: 'in HTLCs that had no output', amountSat, row: 'dust' };
   }
 
   /** Lists the HTLCs that the chain has given to a peer although the node was owed them, or had given back what paid for them. */
@@ -154,24 +153,25 @@ export class OwnerLosses {
         byHash.set(hash, [...(byHash.get(hash) ?? []), { row, channelIndex: data.channelIndex }]);
       }
     }
-    const paid = new Set(
-      statement.events.flatMap((event) => (event.type === 'invoice.paid' ? event.data.paymentHash : [])),
-    );
     return [...byHash].flatMap(([hash, legs]): Loss[] => {
       const isTaken = ({ row: { outpoint, paymentPreimage } }: (typeof legs)[number]): boolean =>
         paymentPreimage !== undefined && !owner.self.broadcasts.has((outpoint && blocks.spender(outpoint))?.txid ?? '');
       const arrival = owner.arrivals.get(hash);
       if (arrival === undefined || !legs.some(isTaken)) return [];
       const channelIndexes = legs.map(({ channelIndex }) => channelIndex);
-      const excuse = this.#excuses.of({ ...arrival, isForward: !paid.has(hash), channelIndexes });
       const amountSat = maxOf(arrival.amountSat, sumOf(legs.filter(isTaken).map(({ row }) => row.amountSat)));
-      return [{ what: `of the payment ${hash.slice(0, 8)}, whose HTLC a peer took on chain`, amountSat, excuse }];
+      return [
+        {
+          what: `of the payment ${hash.slice(0, 8)}, whose HTLC a peer took on chain`,
+          ...lostHtlc(this.#evidence, hash, amountSat, channelIndexes),
+        },
+      ];
     });
   }
 
   /** Tells whether an output stands for an HTLC of which no neighbour's view accounts for the whole payment. */
   #isMine({ htlc }: OutputRow): boolean {
-    return htlc !== undefined && !this.#seenWhole.has(hexOf(htlc.paymentHash));
+    return htlc !== undefined && !this.#seenWhole.has(hexOf(htlc.paymentHash)) && !isJunk(htlc);
   }
 
   /** Tells whether a dishonest node has opened this channel, and has had no block take its funding. A dual funding has no such excuse. */

@@ -3,20 +3,23 @@ import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
+import { VICTIM } from '../layouts.ts';
 import type { Trial } from '../owners/witness.ts';
 import type { Closing } from '../tactics.ts';
-import { budgetFaults } from './budgets.ts';
-import type { Evidence, Excuse, Loss } from './evidence.ts';
-import { Excuses } from './excuses.ts';
-import { feeFaults } from './fees.ts';
+import { budgetLimits } from './budgets.ts';
+import type { Evidence, Limit, Loss } from './evidence.ts';
+import { feeLimits } from './fees.ts';
+import { htlcLimits } from './lost-htlcs.ts';
 import { NeighbourLosses } from './neighbour-losses.ts';
 import { OwnerLosses } from './owner-losses.ts';
 import { recordFaults } from './records.ts';
+import { BESIDE_THE_SUM, ROWS } from './rows.ts';
 import { zeroFeeFaults } from './zero-fee.ts';
 
 export interface Verdict {
   readonly faults: readonly string[];
   readonly losses: readonly Loss[];
+  readonly limits: readonly Limit[];
   readonly numPaid: number;
   readonly summary: string;
 }
@@ -24,25 +27,23 @@ export interface Verdict {
 /** An output below this is not worth a transaction at any feerate. */
 const SWEEPABLE_SAT = 1_000n;
 
-/** The figure of money at risk leaves out fees, and what is no peer's doing. */
-const BESIDE_THE_FIGURE: ReadonlySet<Excuse> = new Set(['over budget', 'fee exposure', 'revoked dust', 'deep reorg']);
-
 const totalSat = (all: readonly { readonly amountSat: Sat }[]): Sat => sumOf(all.map(({ amountSat }) => amountSat));
 
 export function judge(evidence: Evidence): Verdict {
   const { owner, holdings, payments, statement, isPlayedOut } = evidence;
   const { name, shownSat } = owner;
-  const excuses = new Excuses(evidence);
-  const [near, far] = [new NeighbourLosses(evidence, excuses), new OwnerLosses(evidence, excuses)];
+  const [near, far] = [new NeighbourLosses(evidence), new OwnerLosses(evidence)];
   const losses = [...near.losses];
   const feesSat = sumOf([
     ...holdings.own.map((each) => holdings.feeSat(each)),
     ...holdings.splices.map((each) => holdings.spliceFeeSat(each)),
     ...holdings.closings.map(closingCostSat),
+    ...holdings.cooperativeCloses.map(({ costSat }) => costSat),
     far.sharedFeesSat,
     ...holdings.dualFundings.map(({ feeSat }) => feeSat),
   ]);
-  const dueSat = owner.startSat - holdings.withdrawnSat + near.dueSat + far.dueSat;
+  const depositsSat = sumOf([...owner.deposits].map(([txid, sat]) => (evidence.blocks.find(txid) ? sat : 0n)));
+  const dueSat = owner.startSat + depositsSat - holdings.withdrawnSat + near.dueSat + far.dueSat;
   const ownedSat = holdings.walletSat + holdings.balancesSat + totalSat(holdings.unswept) + far.ownedSat;
   // Each HTLC and each balance is rounded down to a satoshi.
   const roundingSat = BigInt(2 * Math.max(payments.length, statement.events.length) + 2 * statement.channels.length);
@@ -55,22 +56,24 @@ export function judge(evidence: Evidence): Verdict {
   }
   losses.push(...far.unbooked);
   const lostSat = totalSat(losses);
-  const riskedSat = totalSat(losses.filter(({ excuse }) => excuse === undefined || !BESIDE_THE_FIGURE.has(excuse)));
+  const riskedSat = totalSat(
+    losses.filter(({ row, htlc }) => row !== undefined && htlc === undefined && !BESIDE_THE_SUM.has(row)),
+  );
   const left = isPlayedOut ? [...holdings.unswept, ...far.unswept] : [];
+  const limits = [
+    { name: 'the highest sum that it showed as at risk', amountSat: riskedSat, maxSat: shownSat + roundingSat },
+    ...[...htlcLimits(losses), ...near.limits, ...feeLimits(evidence)],
+    ...budgetLimits(evidence, losses, (payment) => near.isPaid(payment)),
+  ];
   const faults = [
-    ...losses.flatMap(({ what, amountSat, excuse }) => (excuse ? [] : [`${name} lost ${amountSat} sat ${what}`])),
+    ...moneyFaults(name, losses, limits),
     ...(missingSat > roundingSat ? [`${name} lacks ${missingSat} sat that no fee and no bound explains`] : []),
-    ...(riskedSat > shownSat + roundingSat
-      ? [`${name} showed too little at risk: ${shownSat} sat, and lost ${riskedSat}`]
-      : []),
     ...near.faults,
-    ...feeFaults(evidence),
     ...zeroFeeFaults(evidence),
     ...owner.locks.faults,
     ...left.flatMap(({ kind, amountSat }) =>
       amountSat < SWEEPABLE_SAT ? [] : `${name} never swept its ${kind} of ${amountSat} sat`,
     ),
-    ...budgetFaults(evidence, losses, (payment) => near.isPaid(payment)),
     ...recordFaults(evidence),
     ...requestFaults(evidence),
     ...(owner.node.channels.hasFrozen ? [`a channel of ${name} is frozen`] : []),
@@ -80,9 +83,29 @@ export function judge(evidence: Evidence): Verdict {
   return {
     faults,
     losses,
+    limits,
     numPaid: payments.filter((each) => near.isPaid(each) || paidHashes.includes(hexOf(each.hash))).length,
     summary: `${name} is due ${dueSat} sat, paid ${feesSat} in fees, and has ${ownedSat}${faults.length === 0 ? `: ${outcome}` : ''}`,
   };
+}
+
+export const judgeRollback = (losses: readonly Loss[]): Verdict => ({
+  ...{ losses, faults: moneyFaults(VICTIM, losses, []), limits: [], numPaid: 0 },
+  summary: `${VICTIM} has broadcast ${losses.length} revoked commitments`,
+});
+
+/** Names each loss that no row allows, and each bound that is exceeded. */
+export function moneyFaults(node: string, losses: readonly Loss[], limits: readonly Limit[]): string[] {
+  const exceeded = limits.flatMap(({ name, row, amountSat, maxSat, txid }) => {
+    const [where, source] = [txid ? ` in ${txid.slice(0, 8)}` : '', row ? ` (security.md: ${ROWS[row]})` : ''];
+    return amountSat > maxSat
+      ? `${node} exceeded ${name}: ${amountSat} sat${where}, for ${maxSat} at most${source}`
+      : [];
+  });
+  return [
+    ...losses.flatMap(({ what, amountSat, row }) => (row ? [] : `${node} lost ${amountSat} sat ${what}`)),
+    ...new Set(exceeded),
+  ];
 }
 
 /** Lists what the victim may have lost to its neighbours without an HTLC, if money is missing. */
@@ -96,10 +119,10 @@ function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
   const dustSat = toSatFloor(sumOf(trimmed.map(({ amountMsat }) => amountMsat)));
   return [
     // No penalty reaches the fee of a revoked commitment. The cheater's own balance mostly makes up for it.
-    { what: 'as the fee of a revoked commitment', amountSat: burntSat, excuse: 'fee exposure' },
-    { what: 'as the dust of a revoked commitment', amountSat: dustSat, excuse: 'revoked dust' },
+    { what: 'as the fee of a revoked commitment', amountSat: burntSat, row: 'fee exposure' },
+    { what: 'as the dust of a revoked commitment', amountSat: dustSat, row: 'revoked dust' },
     // A penalty on the old funding cannot take what the neighbour paid with the coins of a splice that is gone.
-    { what: 'with a locked splice', amountSat: broughtSat, excuse: 'deep reorg' },
+    { what: 'with a locked splice', amountSat: broughtSat, row: 'deep reorg' },
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Keeps what the fee market was like at each height of a life. */
 import type { Sat } from '../../../../../protocols/units.ts';
-import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import type { FeeMarket } from '../market.ts';
+import { feeSat } from './bounds.ts';
 
 export interface Weather {
   /** The block asked this feerate; Infinity for an empty one. */
@@ -47,7 +47,6 @@ export class Weathers {
 
   /** Returns what a block asked for so much weight. */
   priceSat(weight: number, height: number): Sat {
-    const { askedPerKw } = this.at(height);
-    return askedPerKw === Infinity ? 2n ** 62n : feeOf(weight, askedPerKw);
+    return feeSat(weight, this.at(height).askedPerKw);
   }
 }

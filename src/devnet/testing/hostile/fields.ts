@@ -1,0 +1,86 @@
+/** Lets one schema say what a value in a sequence may be, how a seed draws it, and how the search varies it. */
+import { z } from 'zod';
+import { scaled, type Seeded } from '../seeded.ts';
+
+export interface Dice {
+  readonly random: Seeded;
+  /** Returns the parties that can play a role in this sequence. */
+  readonly cast: (role: Role) => readonly string[];
+  /** Nearby moves have these values, which a new move is likely to share. */
+  readonly nearby: readonly unknown[];
+}
+
+/** A villain is a dishonest neighbour, and a cheater is a dishonest whole node. */
+export type Role = 'neighbour' | 'villain' | 'owner' | 'cheater' | 'provider' | 'party';
+
+const draws = new WeakMap<object, (dice: Dice) => unknown>();
+export const roles: WeakMap<object, Role> = new WeakMap();
+
+export function drawnBy<Schema extends z.ZodType>(schema: Schema, draw: (dice: Dice) => z.output<Schema>): Schema {
+  draws.set(schema, draw);
+  return schema;
+}
+
+/** Half of all draws are at or beside one of the limits. In the others, each order of magnitude is equally likely. */
+export const whole = (min: number, max: number, ...limits: number[]): z.ZodInt =>
+  drawnBy(z.int().min(min).max(max), ({ random }) => {
+    if (limits.length === 0 || random.chance(50)) return Math.min(scaled(random, min + 1, max + 1) - 1, max);
+    return Math.min(Math.max(random.pick(limits) + random.pick([0, 0, 0, -1, 1]), min), max);
+  });
+
+/** A draw mostly gives one of the usual values, and the search may move away from them. */
+export const mostly = (schema: z.ZodInt, ...usual: number[]): z.ZodInt =>
+  drawnBy(schema.clone(), (dice) => (dice.random.chance(85) ? dice.random.pick(usual) : draw(schema, dice)));
+
+export const maybe = <Schema extends z.ZodType>(schema: Schema, percent: number): z.ZodOptional<Schema> =>
+  drawnBy(schema.optional(), (dice) => (dice.random.chance(percent) ? draw(schema, dice) : undefined));
+
+export const flag = (percent: number): z.ZodOptional<z.ZodBoolean> =>
+  maybe(
+    drawnBy(z.boolean(), () => true),
+    percent,
+  );
+
+/** A value that is listed several times is drawn more often. */
+export const oneOf = <const Value extends string | number | boolean>(...values: Value[]): z.ZodLiteral<Value> =>
+  drawnBy(z.literal([...new Set(values)]), ({ random }) => random.pick(values));
+
+export function playedBy<const Name extends string>(role: Role, names: readonly Name[]): z.ZodLiteral<Name> {
+  const schema = z.literal(names);
+  roles.set(schema, role);
+  return drawnBy(schema, ({ random, cast, nearby }) => {
+    const involved = cast(role).filter((name) => nearby.includes(name));
+    return random.pickIfAny(involved.length > 0 && random.chance(75) ? involved : cast(role)) as Name;
+  });
+}
+
+export function draw<Schema extends z.ZodType>(schema: Schema, dice: Dice): z.output<Schema> {
+  const drawAny = (any: z.ZodType): unknown => {
+    const own = draws.get(any);
+    if (own !== undefined) return own(dice);
+    if (any instanceof z.ZodLiteral) return dice.random.pick([...any.values]);
+    if (any instanceof z.ZodOptional) return drawAny(any.unwrap() as z.ZodType);
+    if (any instanceof z.ZodUnion) return drawAny(dice.random.pick(any.options) as z.ZodType);
+    const fields = Object.entries((any as z.ZodObject).shape).map(([key, field]) => [key, drawAny(field)]);
+    return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+  };
+  return drawAny(schema) as z.output<Schema>;
+}
+
+/** Returns the value with one small change, which the schema may refuse. */
+export function varied(schema: z.ZodType, value: unknown, dice: Dice): unknown {
+  const { random } = dice;
+  if (value === undefined && schema instanceof z.ZodOptional) return draw(schema.unwrap() as z.ZodType, dice);
+  if (draws.has(schema) && random.chance(40)) return draw(schema, dice);
+  if (schema instanceof z.ZodOptional || schema instanceof z.ZodReadonly)
+    return varied(schema.unwrap() as z.ZodType, value, dice);
+  if (schema instanceof z.ZodNumber && typeof value === 'number')
+    return Math.round(value * random.pick([0.25, 0.5, 0.9, 1.1, 2, 4])) + random.pick([0, 1, -1]);
+  if (schema instanceof z.ZodArray && Array.isArray(value) && value.length > 0) {
+    const index = random.below(value.length);
+    return value.with(index, varied(schema.element as z.ZodType, value[index], dice));
+  }
+  if (!(schema instanceof z.ZodObject)) return schema instanceof z.ZodArray ? value : draw(schema, dice);
+  const key = random.pick(Object.keys(schema.shape).filter((name) => name !== 'kind' && name !== 'name'));
+  return { ...(value as object), [key]: varied(schema.shape[key], (value as Record<string, unknown>)[key], dice) };
+}

@@ -1,0 +1,236 @@
+/** A sequence is all that decides one run: the circumstances, and the moves. This module draws, varies and shrinks it. */
+import { z } from 'zod';
+import { Seeded, weighted } from '../seeded.ts';
+import { draw, drawnBy, flag, maybe, oneOf, roles, varied, whole, type Dice, type Role } from './fields.ts';
+import { MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, VICTIM } from './layouts.ts';
+import { CROWD, MAX_BLOCK, MOVES, type Move } from './moves.ts';
+import { member, membersOf, OWNERS, supports, type Feature, type Member } from './owners/members.ts';
+
+const MAX_MOVES = 100;
+/** A node goes on chain so long before an HTLC expires, and a forward's incoming HTLC expires so much later. */
+const [FULFILMENT_BLOCKS, EXPIRY_DELTA] = [18, 80];
+
+const names = z.array(oneOf(...NEIGHBOURS)).max(NEIGHBOURS.length);
+const coinSat = whole(2_000, 12_000_000, 10_000, 30_000, 65_500, 100_000, 215_060, 430_550, 12_000_000);
+
+const circumstances = z.strictObject({
+  /** The seed decides the delays of messages and the noise of the fee market. */
+  seed: whole(1, 1_000_000_000),
+  // Each layout takes seconds to open, so only three are drawn: no, two or all neighbours have opened their channels.
+  layout: drawnBy(
+    z
+      .int()
+      .min(0)
+      .max(NUM_LAYOUTS - 1),
+    ({ random }) => random.pick([0, 5, 7, 7]),
+  ),
+  zeroFee: maybe(
+    drawnBy(names.readonly(), ({ random }) => NEIGHBOURS.slice(0, random.pick([2, 3, 3]))),
+    45,
+  ),
+  isUnpushed: flag(30),
+  /** One party owns all of these. */
+  dishonest: drawnBy(names.readonly(), ({ random }) =>
+    random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 2, 2, 3, 3])),
+  ),
+  coinsSat: drawnBy(z.array(coinSat).max(MAX_COINS).readonly(), (dice) =>
+    Array.from({ length: dice.random.pick([0, 1, 1, 1, 2, 3, MAX_COINS]) }, () => draw(coinSat, dice)),
+  ),
+  smallCoins: maybe(z.strictObject({ count: whole(3, 400, 12, 140, 400), sat: whole(294, 20_000, 680, 1_000) }), 20),
+  /** The owner has just spent from the wallet at the lowest feerate, so its change is unconfirmed. */
+  isChangeUnconfirmed: oneOf(true, ...Array<boolean>(7).fill(false)),
+  /** Blocks ask this between spikes, and the mempool's floor tends to this share of what they ask. */
+  climate: z.strictObject({ usualPerKw: whole(253, 25_000, 1_250, 2_500), floorPercent: oneOf(0, 0, 10, 30, 60) }),
+  /** The run goes on until the victim has swept all that is its own. Others end when nothing is contested. */
+  isPlayedOut: oneOf(true, ...Array<boolean>(9).fill(false)),
+  /** The whole nodes, the victim first. By default it is the only one, and has no feature on. */
+  members: z
+    .array(member)
+    .refine((all) => all[0]?.isHonest && all.every(({ name }, index) => name === OWNERS[index]), {
+      error: `expected ${OWNERS.join(', ')} in this order, of which the first is honest`,
+    })
+    .readonly()
+    .optional(),
+});
+
+const schemas = MOVES.map(({ schema }) => schema) as unknown as [z.ZodObject, ...z.ZodObject[]];
+export const sequenceSchema = circumstances.extend({
+  moves: z
+    .array(z.discriminatedUnion('kind', schemas) as unknown as z.ZodType<Move>)
+    .max(MAX_MOVES)
+    .readonly(),
+});
+export type Sequence = Readonly<z.output<typeof sequenceSchema>>;
+
+export const membersIn = ({ members }: Sequence): readonly Member[] =>
+  members ?? [{ name: VICTIM, isHonest: true, coinsSat: [] }];
+
+function castOf(sequence: Sequence, role: Role): readonly string[] {
+  const crowd = sequence.moves.some(({ kind }) => kind === 'crowd') ? [CROWD] : [];
+  const owners = (isCast: (each: Member) => unknown): string[] =>
+    membersIn(sequence)
+      .filter(isCast)
+      .map(({ name }) => name);
+  if (role === 'neighbour' || role === 'villain')
+    return [...(role === 'villain' ? sequence.dishonest : NEIGHBOURS), ...crowd];
+  if (role === 'party') return [...NEIGHBOURS, ...owners(() => true)];
+  return owners(({ isHonest, selling }) => role === 'owner' || (role === 'cheater' ? !isHonest : selling));
+}
+
+const entryOf = ({ kind }: Move): (typeof MOVES)[number] =>
+  MOVES.find((each) => each.kind === kind) as (typeof MOVES)[number];
+
+/** Tells whether the parties of a move are in the sequence, differ, and have the character and the settings for it. */
+export function isPossible(sequence: Sequence, move: Move): boolean {
+  const { schema, features } = entryOf(move);
+  const parties = Object.entries(schema.shape).flatMap(([key, field]) => {
+    const [role, name] = [roles.get(field instanceof z.ZodOptional ? field.unwrap() : field), Reflect.get(move, key)];
+    return role === undefined || (name === undefined && field instanceof z.ZodOptional) ? [] : { key, role, name };
+  });
+  const others = parties.filter(({ key, role }) => key !== 'payer' || role !== 'party' || move.kind !== 'buy');
+  return (
+    parties.every(({ role, name }) => castOf(sequence, role).includes(name)) &&
+    new Set(others.map(({ name }) => name)).size === others.length &&
+    (features.length === 0 || features.some((feature) => supports(membersIn(sequence), feature)))
+  );
+}
+
+const diceFor = (sequence: Sequence, random: Seeded, nearby: readonly Move[]): Dice => ({
+  random,
+  cast: (role) => castOf(sequence, role),
+  nearby: nearby.flatMap(Object.values),
+});
+
+const withMoves = (sequence: Sequence, moves: readonly Move[]): Sequence => ({
+  ...sequence,
+  moves: moves.toSorted((a, b) => a.block - b.block),
+});
+
+/** Draws a block: mostly that of a nearby move, else one at which something has happened, or an HTLC is due. */
+function blockFor(random: Seeded, { moves }: Sequence, near: Move | undefined, moments: readonly number[]): number {
+  const deadlines = moves.flatMap((move) => {
+    const expiries = 'expiry' in move ? [move.expiry, move.expiry + (move.kind === 'forward' ? EXPIRY_DELTA : 0)] : [];
+    return expiries.flatMap((expiry) => [move.block + expiry, move.block + expiry - FULFILMENT_BLOCKS]);
+  });
+  const [base = 0, moment = base] = [near?.block, random.pickIfAny([...deadlines, ...moments])];
+  const block = weighted(random, [
+    [60, base],
+    [22, base + random.between(1, 6)],
+    [18, moment + random.between(-2, 1)],
+  ]);
+  return Math.min(Math.max(block, 0), MAX_BLOCK);
+}
+
+/** Adds a move of these features beside the one at `index`. */
+function withNewMove(
+  sequence: Sequence,
+  random: Seeded,
+  features: readonly Feature[],
+  index: number,
+  moments: readonly number[] = [],
+): Sequence {
+  const { moves } = sequence;
+  const dice = diceFor(sequence, random, moves.slice(Math.max(index - 1, 0), index + 2));
+  // The moves of all features together are drawn about as often as those that need none.
+  const share = 3 / Math.max(features.length, 1);
+  const choices = MOVES.map(({ schema, weight, features: own }) => {
+    const factor = own.length === 0 ? 1 : own.some((each) => features.includes(each)) ? share : 0;
+    return [weight * factor, schema as z.ZodType] as const;
+  });
+  for (;;) {
+    const block = blockFor(random, sequence, moves[index], moments);
+    const move = { ...(draw(weighted(random, choices), dice) as Move), block };
+    if (isPossible(sequence, move))
+      return withMoves(sequence, moves.toSpliced(index + random.pick([0, 1, 1]), 0, move));
+  }
+}
+
+/**
+ * Draws a sequence that has the `fixed` features, and some of the others. A few features lead deeper than many, so most
+ * sequences have up to two. One in eight has nearly all, so that they meet.
+ */
+export function sequenceOf(seed: number, others: readonly Feature[], fixed: readonly Feature[] = []): Sequence {
+  const random = new Seeded(`sequence ${seed}`);
+  const some = random.chance(12)
+    ? others.filter(() => random.chance(85))
+    : random.shuffled(others).slice(0, random.between(0, 2));
+  const features = [...fixed, ...some];
+  const dice: Dice = { random, cast: () => [], nearby: [] };
+  const drawn = draw(circumstances.omit({ members: true }), dice);
+  let sequence: Sequence = { ...drawn, seed, members: membersOf(new Set(features), dice), moves: [] };
+  for (let count = random.between(4, 10) + 2 * features.length; count > 0; count--)
+    sequence = withNewMove(sequence, random, features, random.below(sequence.moves.length));
+  return sequence;
+}
+
+/** Returns a sequence with a few small changes. `moments` are the blocks at which something happened in its run. */
+export function variationOf(
+  sequence: Sequence,
+  other: Sequence,
+  moments: readonly number[],
+  allowed: readonly Feature[],
+  random: Seeded,
+): Sequence {
+  const used = sequence.moves.flatMap((move) => entryOf(move).features);
+  const features = allowed.filter(
+    (each) => supports(membersIn(sequence), each) && (used.includes(each) || random.chance(5)),
+  );
+  const changed = (last: Sequence): Sequence => {
+    const { moves, ...rest } = last;
+    const index = random.below(moves.length);
+    const move = moves[index];
+    if (move === undefined || random.chance(35)) return withNewMove(last, random, features, index, moments);
+    const [dice, without] = [diceFor(last, random, moves), moves.toSpliced(index, 1)];
+    const place = random.below(moves.length);
+    const borrowed = other.moves.slice(random.below(other.moves.length)).slice(0, random.between(1, 4));
+    return weighted<() => Sequence>(random, [
+      [35, () => withMoves(last, moves.with(index, varied(entryOf(move).schema, move, dice) as Move))],
+      [25, () => ({ ...(varied(circumstances, { ...rest, members: membersIn(last) }, dice) as Sequence), moves })],
+      [20, () => withMoves(last, without)],
+      [
+        12,
+        () =>
+          withMoves(
+            last,
+            without.toSpliced(place, 0, { ...move, block: blockFor(random, last, moves[place], moments) }),
+          ),
+      ],
+      [4, () => withMoves(last, moves.toSpliced(index, 0, move))],
+      [4, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],
+    ])();
+  };
+  for (;;) {
+    let next = sequence;
+    for (let count = random.pick([1, 1, 2, 2, 3, 5]); count > 0; count--) next = changed(next);
+    const moves = next.moves.filter((move) => isPossible(next, move));
+    const parsed = sequenceSchema.safeParse({ ...next, moves });
+    if (parsed.success && sequenceText(parsed.data) !== sequenceText(sequence)) return parsed.data;
+  }
+}
+
+/** Lists the sequences that lack one optional setting or field of this one, or one whole node. */
+export function simplerThan(sequence: Sequence): Sequence[] {
+  const lesser = (value: unknown): unknown[] => {
+    if (typeof value !== 'object' || value === null) return [];
+    if (Array.isArray(value))
+      return value.flatMap((item, index) => [
+        value.toSpliced(index, 1),
+        ...lesser(item).map((each) => value.with(index, each)),
+      ]);
+    return Object.entries(value).flatMap(([key, item]) =>
+      [undefined, ...(item === true ? [false] : []), ...lesser(item)].map((each) => ({ ...value, [key]: each })),
+    );
+  };
+  const text = sequenceText(sequence);
+  const all = lesser(sequence).flatMap((each) => sequenceSchema.safeParse(each).data ?? []);
+  return all.filter((each) => sequenceText(each) !== text);
+}
+
+/** Returns JSON with one line for each setting and each move, which `runnel simulate` plays. */
+export function sequenceText({ moves, ...rest }: Sequence): string {
+  const lines = Object.entries(rest).flatMap(([key, value]) =>
+    value === undefined ? [] : `  "${key}": ${JSON.stringify(value)},`,
+  );
+  const listed = moves.map(({ block, ...move }) => `    ${JSON.stringify({ block, ...move })}`).join(',\n');
+  return ['{', ...lines, '  "moves": [', listed, '  ]', '}\n'].join('\n');
+}

@@ -1,0 +1,157 @@
+/** Decides which row of security.md allows a node to lose an HTLC that it has received, and how much that row allows. */
+import { formatOf } from '../../../../../machines/channel/opening/channel-type.ts';
+import { hexOf } from '../../../../../protocols/hex.ts';
+import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';
+import type { Arrival, Load } from '../owners/owner.ts';
+import * as bounds from './bounds.ts';
+import { feeSat, type Format } from './bounds.ts';
+import type { Evidence, Limit, Loss } from './evidence.ts';
+import { BESIDE_THE_SUM, type Row } from './rows.ts';
+
+export interface ChannelFacts extends Load {
+  readonly format: Format;
+}
+
+/** One of the last blocks before the expiry asked this feerate, while the wallet had these confirmed UTXOs. */
+export interface BlockFacts {
+  readonly askedPerKw: number;
+  readonly utxosSat: readonly Sat[];
+  /** A command or a sale had spent these further UTXOs, in a transaction that was still unconfirmed. */
+  readonly committedSat: readonly Sat[];
+  /** The weight of the node's own funding transactions in the HTLC's channels that were still unconfirmed. */
+  readonly fundingWeight: number;
+  readonly obstacle: Row | undefined;
+}
+
+export interface HtlcFacts {
+  readonly amountSat: Sat;
+  /** A forward has two channels. The wallet must also keep the reserve of the others that have HTLCs. */
+  readonly channels: readonly ChannelFacts[];
+  readonly others: readonly ChannelFacts[];
+  /** When the node accepted the HTLC, it had this estimate for 6 blocks and these free UTXOs. */
+  readonly estimatePerKw: number;
+  readonly utxosSat: readonly Sat[];
+  readonly blocks: readonly BlockFacts[];
+}
+
+/** The size of a commitment excuses nothing by itself, since the peer chooses it. */
+export function rowOf({ amountSat, channels, others, estimatePerKw, utxosSat, blocks }: HtlcFacts): Row | undefined {
+  const formats = channels.map(({ format }) => format);
+  const reservePerKw = bounds.reserveFeeratePerKw(estimatePerKw);
+  const backingSat = (some: readonly ChannelFacts[]): Sat =>
+    sumOf(some.map(({ format, stakeSat }) => bounds.backingSat(format, stakeSat, reservePerKw)));
+  const backs = (utxos: readonly Sat[], some: readonly ChannelFacts[]): boolean =>
+    bounds.usableSat(utxos, formats, reservePerKw) >= backingSat(some);
+  // A node forwards only if it could at least pay for an unpadded commitment.
+  const unpaddedSat = feeSat(bounds.commitmentWeight(0) + bounds.HTLC_CLAIM_WEIGHT, reservePerKw);
+  const mayAccept = channels.length === 1 || sumOf(utxosSat) >= minOf(unpaddedSat, amountSat);
+  const reasonOf = ({ askedPerKw, obstacle, fundingWeight, ...wallet }: BlockFacts): Row | undefined => {
+    if (amountSat < bounds.smallHtlcSat(formats, askedPerKw)) return 'over budget';
+    if (obstacle !== undefined) return obstacle;
+    if (fundingWeight > 0 && feeSat(fundingWeight + bounds.CHILD_WEIGHT, askedPerKw) > amountSat / 2n)
+      return 'own funding';
+    const paddingWeight = ({ numOutputs }: Load): number => (numOutputs - 1) * bounds.HTLC_OUTPUT_WEIGHT;
+    if (channels.some((each) => feeSat(paddingWeight(each), askedPerKw) > maxOf(each.stakeSat, bounds.UNBACKED_SAT)))
+      return 'padding';
+    const weights = channels.map(({ numOutputs, numClaims, format }) => {
+      const childWeight = bounds.CHILD_WEIGHT + (format === 'zero_fee' ? bounds.PIN_WEIGHT : 0);
+      return bounds.commitmentWeight(numOutputs) + childWeight + numClaims * bounds.HTLC_CLAIM_WEIGHT;
+    });
+    const neededSat =
+      feeSat(
+        weights.reduce((a, b) => a + b, fundingWeight),
+        askedPerKw,
+      ) + backingSat(others);
+    const pays = (utxos: readonly Sat[]): boolean => bounds.usableSat(utxos, formats, askedPerKw) >= neededSat;
+    if (pays(wallet.utxosSat)) return undefined;
+    if (!backs(utxosSat, channels)) return mayAccept ? 'without coins' : undefined;
+    if (askedPerKw > reservePerKw) return 'over reserve';
+    if (wallet.committedSat.length > 0) return 'coins in a splice';
+    return backs(wallet.utxosSat, [...channels, ...others]) ? undefined : 'without coins';
+  };
+  const reasons = blocks.flatMap((block) => (block.askedPerKw === Infinity ? [] : [reasonOf(block)]));
+  const rows = reasons.filter((row) => row !== undefined);
+  if (reasons.length - rows.length >= bounds.BLOCKS_TO_CONFIRM) return undefined;
+  const count = (row: Row): number => rows.filter((each) => each === row).length;
+  return rows.toSorted((a, b) => count(b) - count(a))[0];
+}
+
+/** Gathers the facts about an HTLC that came over the first of these channels. A forward left over the other. */
+export function lostHtlc(
+  evidence: Evidence,
+  hash: string,
+  amountSat: Sat,
+  indexes: readonly number[],
+): Omit<Loss, 'what'> {
+  const { owner, statement, holdings, weather, tactics } = evidence;
+  const arrival = owner.arrivals.get(hash);
+  if (arrival === undefined) return { amountSat, row: undefined };
+  const all = statement.channels.flatMap(({ data }) => {
+    const load = owner.loads.get(data.channelIndex);
+    return load
+      ? { data, channelIndex: data.channelIndex, format: formatOf(data), capacitySat: data.fundingSatoshis, ...load }
+      : [];
+  });
+  const channels = indexes.flatMap((index) => all.filter(({ data }) => data.channelIndex === index));
+  const amounts = (height: number, isCommitted: boolean): Sat[] =>
+    holdings
+      .coinsAt(height)
+      .flatMap((coin) => (owner.hadCommitted(coin, height) === isCommitted ? coin.amountSat : []));
+  const blockOf = (height: number): BlockFacts => {
+    const unfunded = channels.filter(
+      ({ data }) => data.isZeroConf && (holdings.fundingOf(data)?.height ?? Infinity) >= height,
+    );
+    const obstacles = channels.map(({ data }): Row | undefined => {
+      if (unfunded.some((each) => each.data === data) && !data.isOpener) return 'unconfirmed funding';
+      if (owner.unverified.has(data.channelIndex)) return 'in doubt';
+      return tactics.find(({ peer }) => peer.nodeId === hexOf(data.remoteNodeId))?.obstacles.get(height);
+    });
+    return {
+      askedPerKw: weather.at(height).askedPerKw,
+      utxosSat: amounts(height - 1, false),
+      committedSat: amounts(height - 1, true),
+      fundingWeight: unfunded.reduce((sum, { data }) => sum + (holdings.fundingOf(data)?.weight ?? 0), 0),
+      obstacle: obstacles.find(Boolean),
+    };
+  };
+  const row = rowOf({
+    ...{ amountSat, channels, others: all.filter((each) => !channels.includes(each) && each.numClaims > 0) },
+    estimatePerKw: weather.at(arrival.height).soonPerKw,
+    utxosSat: amounts(arrival.height, false),
+    blocks: Array.from({ length: bounds.LAST_BLOCKS }, (_, index) => blockOf(arrival.expiry - index)),
+  });
+  return { amountSat, row, htlc: { hash, arrival, channels } };
+}
+
+export interface LostHtlc {
+  readonly hash: string;
+  readonly arrival: Pick<Arrival, 'height' | 'shown'>;
+  readonly channels: readonly { readonly channelIndex: number; readonly capacitySat: Sat }[];
+}
+
+const indexOf = ({ channelIndex }: LostHtlc['channels'][number]): number => channelIndex;
+
+/** A limit holds for the HTLCs that were in flight together, so each is checked at the arrival of each lost HTLC. */
+export const htlcLimits = (losses: readonly Loss[]): Limit[] =>
+  losses.flatMap(({ row, htlc }): Limit[] => {
+    if (htlc === undefined || row === undefined) return [];
+    const { shown, height } = htlc.arrival;
+    const together = losses.filter(
+      (each) => each.htlc && shown.hashes.has(each.htlc.hash) && each.htlc.arrival.height <= height,
+    );
+    const totalSat = (isCounted: (each: Loss) => unknown): Sat =>
+      sumOf(together.filter(isCounted).map(({ amountSat }) => amountSat));
+    const ofRow = (name: string, maxSat: Sat, isOfAll = false): Limit => {
+      const isHere = (each: Loss): boolean =>
+        isOfAll || each.htlc?.channels.map(indexOf).join() === htlc.channels.map(indexOf).join();
+      return { name, row, amountSat: totalSat((each) => each.row === row && isHere(each)), maxSat };
+    };
+    const capacitySat = htlc.channels.map((each) => each.capacitySat).reduce(maxOf, 0n);
+    const inSumSat = totalSat((each) => each.row !== undefined && !BESIDE_THE_SUM.has(each.row));
+    return [
+      { name: 'the sum that it showed as at risk before the attack', amountSat: inSumSat, maxSat: shown.sat },
+      ...(row === 'without coins' ? [ofRow('the limit on unbacked HTLCs', bounds.UNBACKED_SAT, true)] : []),
+      ...(row === 'pinned splice' ? [ofRow('the limit on HTLCs during a splice', bounds.UNBACKED_SAT)] : []),
+      ...(row === 'in doubt' ? [ofRow('a tenth of a channel with unverified state', (capacitySat - 1n) / 10n)] : []),
+    ];
+  });

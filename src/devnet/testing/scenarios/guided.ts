@@ -1,0 +1,154 @@
+/**
+ * Searches as a coverage-guided fuzzer does. It keeps each sequence that reaches something new or comes closer to a
+ * loss, and plays variations of those. With one player, a seed gives the same sequences in the same order.
+ */
+import type { z } from 'zod';
+import { Seeded } from '../seeded.ts';
+import type { Outcome, PlayOptions } from './play.ts';
+import { faultKind, shrink } from './search.ts';
+
+/** A run tells the search this about itself. */
+export interface Guidance {
+  /** It has reached these, such as pairs of a state and an event. Each has the value 1. */
+  readonly reached: Readonly<Record<string, number>>;
+  /** A higher value is closer to a loss. */
+  readonly closeness: Readonly<Record<string, number>>;
+  /** Something happened at these blocks, so a move is worth trying there. */
+  readonly moments: readonly number[];
+  /** This measure of its time is the same on each machine. */
+  readonly cost: number;
+}
+
+export interface Playable {
+  readonly moves: readonly unknown[];
+}
+
+/** A world that can be searched describes its sequences so. They are plain data. */
+export interface Space<Sequence extends Playable = Playable> {
+  readonly schema: z.ZodType<Sequence>;
+  draw(seed: number): Sequence;
+  vary(sequence: Sequence, other: Sequence, moments: readonly number[], random: Seeded): Sequence;
+  simplerThan(sequence: Sequence): Sequence[];
+  play(sequence: Sequence, options: PlayOptions): Promise<Outcome>;
+  textOf(sequence: Sequence): string;
+}
+
+export interface Finding {
+  readonly sequence: Playable;
+  readonly outcome: Outcome;
+}
+
+interface Entry extends Guidance {
+  readonly sequence: Playable;
+  /** Its variations have cost so much. */
+  spent: number;
+}
+
+/** So many sequences are drawn before any is varied, and later this share of the effort goes into new ones. */
+const [FIRST_DRAWS, DRAWN_SHARE] = [30, 0.2];
+/** So many of the variations begin with a sequence that is closest to some loss. */
+const CLOSE_PERCENT = 65;
+/** The sequence with the least effort spent on it is taken, out of so many. */
+const TOURNAMENT = 4;
+/** Any run costs this much, for the start of its nodes and its verdict. */
+const BASE_COST = 150;
+const MAX_SIMPLIFYING_RUNS = 150;
+
+export class Corpus {
+  numRuns = 0;
+  readonly #space: Space;
+  #random: Seeded;
+  readonly #best = { reached: new Map<string, Entry>(), closeness: new Map<string, Entry>() };
+  readonly #spent = { drawn: 0, all: 0 };
+
+  constructor(space: Space, seed: number) {
+    this.#space = space;
+    this.#random = new Seeded(`search ${seed}`);
+  }
+
+  get numReached(): number {
+    return this.#best.reached.size;
+  }
+
+  /** Plain data, from which a later search can go on. */
+  get saved(): { readonly numRuns: number; readonly entries: readonly Entry[] } {
+    const entries = new Set([...this.#best.closeness.values(), ...this.#best.reached.values()]);
+    return { numRuns: this.numRuns, entries: [...entries] };
+  }
+
+  /** Throws if a sequence is not of this space. */
+  restore({ numRuns, entries }: Corpus['saved']): void {
+    this.numRuns = numRuns;
+    this.#random = this.#random.fork(`after ${numRuns} runs`);
+    for (const entry of entries) this.#keep({ ...entry, sequence: this.#space.schema.parse(entry.sequence) });
+  }
+
+  /** Plays one more sequence, and keeps it if it has passed and is the best at anything. */
+  async step(play: (sequence: Playable) => Promise<Outcome>): Promise<Finding> {
+    const [random, space] = [this.#random, this.#space];
+    const isDrawn = this.numRuns++ < FIRST_DRAWS || this.#spent.drawn < DRAWN_SHARE * this.#spent.all;
+    const parent = isDrawn ? undefined : this.#choose();
+    const sequence = parent
+      ? space.vary(parent.sequence, (this.#choose() ?? parent).sequence, parent.moments, random)
+      : space.draw(random.between(1, 1_000_000_000));
+    const outcome = await play(sequence);
+    const cost = BASE_COST + (outcome.guidance?.cost ?? 0);
+    if (parent === undefined) this.#spent.drawn += cost;
+    else parent.spent += cost;
+    this.#spent.all += cost;
+    if (outcome.guidance === undefined || outcome.faults.length > 0) return { sequence, outcome };
+    const entry = { ...outcome.guidance, sequence, cost, spent: 0 };
+    // A sequence that is only cheaper than another takes its place, and counts as partly explored.
+    if (!this.#keep(entry)) entry.spent = (parent?.spent ?? 0) / 2;
+    return { sequence, outcome };
+  }
+
+  /** Tells whether the sequence has got further than any other. */
+  #keep(entry: Entry): boolean {
+    let isNew = false;
+    for (const kind of ['reached', 'closeness'] as const) {
+      for (const [name, value] of Object.entries(entry[kind])) {
+        const holder = this.#best[kind].get(name);
+        const held = holder?.[kind][name] ?? -Infinity;
+        isNew ||= value > held;
+        if (value > held || (value === held && entry.cost < 0.8 * (holder?.cost ?? 0)))
+          this.#best[kind].set(name, entry);
+      }
+    }
+    return isNew;
+  }
+
+  #choose(): Entry | undefined {
+    const random = this.#random;
+    const entries = [...new Set(this.#best[random.chance(CLOSE_PERCENT) ? 'closeness' : 'reached'].values())];
+    const rivals = Array.from({ length: TOURNAMENT }, () => random.pickIfAny(entries) ?? []).flat();
+    return rivals.toSorted((a, b) => a.spent + 4 * a.cost - (b.spent + 4 * b.cost))[0];
+  }
+}
+
+/** Leaves out moves, and then settings and fields, for as long as the same kind of fault remains. */
+export async function shrunkFinding(
+  space: Space,
+  found: Finding,
+  nodes: readonly string[],
+  options: PlayOptions,
+  onProgress: (numMoves: number) => void = () => {},
+): Promise<Finding> {
+  const kind = faultKind(found.outcome.faults[0] ?? '', nodes);
+  let smallest = found;
+  const fails = async (sequence: Playable): Promise<boolean> => {
+    const outcome = await space.play(sequence, options);
+    if (!outcome.faults.some((fault) => faultKind(fault, nodes) === kind)) return false;
+    smallest = { sequence, outcome };
+    onProgress(sequence.moves.length);
+    return true;
+  };
+  await shrink(found.sequence.moves, (moves) => fails({ ...found.sequence, moves }));
+  // After a success the next candidate moves up to the same place.
+  for (let [place, runs] = [0, 0]; runs < MAX_SIMPLIFYING_RUNS; runs++) {
+    const simpler = space.simplerThan(smallest.sequence)[place];
+    if (simpler === undefined) break;
+    if (!(await fails(simpler))) place += 1;
+  }
+  return smallest;
+}
