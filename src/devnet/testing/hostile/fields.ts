@@ -49,8 +49,9 @@ export function playedBy<const Name extends string>(role: Role, names: readonly 
   const schema = z.literal(names);
   roles.set(schema, role);
   return drawnBy(schema, ({ random, cast, nearby }) => {
-    const involved = cast(role).filter((name) => nearby.includes(name));
-    return random.pickIfAny(involved.length > 0 && random.chance(75) ? involved : cast(role)) as Name;
+    const villains = role === 'neighbour' && random.chance(80) ? cast('villain') : [];
+    const involved = random.chance(85) ? cast(role).filter((name) => nearby.includes(name)) : [];
+    return random.pickIfAny([involved, villains].find(({ length }) => length > 0) ?? cast(role)) as Name;
   });
 }
 
@@ -61,8 +62,13 @@ export function draw<Schema extends z.ZodType>(schema: Schema, dice: Dice): z.ou
     if (any instanceof z.ZodLiteral) return dice.random.pick([...any.values]);
     if (any instanceof z.ZodOptional) return drawAny(any.unwrap() as z.ZodType);
     if (any instanceof z.ZodUnion) return drawAny(dice.random.pick(any.options) as z.ZodType);
-    const fields = Object.entries((any as z.ZodObject).shape).map(([key, field]) => [key, drawAny(field)]);
-    return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+    const drawn: Record<string, unknown> = {};
+    for (const [key, field] of Object.entries((any as z.ZodObject).shape)) {
+      const others = (role: Role): string[] => dice.cast(role).filter((name) => !Object.values(drawn).includes(name));
+      const value = draw(field, { ...dice, cast: others });
+      if (value !== undefined) drawn[key] = value;
+    }
+    return drawn;
   };
   return drawAny(schema) as z.output<Schema>;
 }
@@ -71,6 +77,8 @@ export function draw<Schema extends z.ZodType>(schema: Schema, dice: Dice): z.ou
 export function varied(schema: z.ZodType, value: unknown, dice: Dice): unknown {
   const { random } = dice;
   if (value === undefined && schema instanceof z.ZodOptional) return draw(schema.unwrap() as z.ZodType, dice);
+  if (schema instanceof z.ZodUnion && random.chance(60))
+    return varied(schema.options.find((each) => z.safeParse(each, value).success) as z.ZodType, value, dice);
   if (draws.has(schema) && random.chance(40)) return draw(schema, dice);
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodReadonly)
     return varied(schema.unwrap() as z.ZodType, value, dice);

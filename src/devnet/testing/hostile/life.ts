@@ -9,7 +9,7 @@ import { auditLines } from '../simulated/audit-lines.ts';
 import { Mesh } from '../simulated/mesh.ts';
 import { openingOf, VICTIM, type NeighbourName, type Opening } from './layouts.ts';
 import { Mover } from './mover.ts';
-import type { Move } from './moves.ts';
+import { FULL_PAUSE_MS, WAITING, type Move } from './moves.ts';
 import type { Owner } from './owners/owner.ts';
 import { isPossible, membersIn, type Sequence } from './sequence.ts';
 import type { Tactics } from './tactics.ts';
@@ -21,6 +21,8 @@ import { BLOCK_MS, World } from './world.ts';
 
 /** Whatever is contested is decided long before this block. */
 const MAX_BLOCKS = 800;
+/** The longest exchange of messages, that for a splice with 250 outputs, ends within this time. */
+const MAX_EXCHANGE_MS = 20_000;
 /** A force close gets so many blocks after the last move, even if nothing is at stake in it. */
 const CLOSING_BLOCKS = 8;
 /** A life that is played out gets so many calm blocks, in such portions, for its delays and its sweeps. */
@@ -96,8 +98,12 @@ class Life {
       await this.#live(left.filter(([, { kind }]) => kind !== 'sleep'));
       deeds.spare();
       if (!rollback.hasHappened) faults.push(...(await this.#waitForAlarms()));
-      await this.#world.emptyMempool();
-      await this.#live([]);
+      const isWaiting = (): boolean =>
+        mesh.chain.hasUnconfirmed || this.#honest.some(({ node }) => node.wallet.unconfirmedTransactions().length > 0);
+      for (let round = 0; round < CLOSING_BLOCKS && (this.#isClosing || (round < 2 && isWaiting())); round++) {
+        await this.#world.emptyMempool();
+        await this.#live([]);
+      }
       for (const [index, move] of left.filter(([, { kind }]) => kind === 'sleep')) {
         await this.#attempt(index + 1, move);
         await this.#live([]);
@@ -115,9 +121,10 @@ class Life {
     }
     faults.unshift(...mesh.problems, ...verdicts.flatMap((verdict) => verdict.faults));
     const tolerated = [...new Set(verdicts.flatMap(({ losses }) => losses.flatMap(({ row }) => row ?? [])))];
-    for (const { name, amountSat, maxSat } of verdicts.flatMap(({ limits }) => limits))
-      signals.approach(name, Number(amountSat) / (Number(maxSat) + 1));
+    for (const limit of verdicts.flatMap(({ limits }) => limits)) signals.strain(limit);
     for (const [effect, count] of Object.entries(effects)) if (count > 0) signals.reach(`effect ${effect}`);
+    signals.cost += this.#world.owners.length * (50 + (mesh.clock.now() - this.#opening.timeMs) / 3_000);
+    if (verdicts.some(({ losses }) => losses.some(({ htlc }) => htlc))) signals.discount();
     for (const row of tolerated) signals.reach(`loss ${row}`);
     return {
       seed,
@@ -153,6 +160,10 @@ class Life {
     return Object.fromEntries(files);
   }
 
+  get #isClosing(): boolean {
+    return this.#honest.some(({ node }) => [...node.channels.all()].some(({ lifecycle }) => lifecycle === 'failed'));
+  }
+
   async #begin(): Promise<void> {
     const { market, victim } = this.#world;
     await this.#world.begin(this.#plan, this.#opening);
@@ -172,10 +183,9 @@ class Life {
       }
       await world.runFor(BLOCK_MS);
       if (block > MAX_BLOCKS) throw new Error(`money is still at stake after ${MAX_BLOCKS} blocks`);
-      const isClosing =
-        block < lastBlock && [...world.victim.node.channels.all()].some(({ lifecycle }) => lifecycle === 'failed');
+      const isClosing = block < lastBlock && this.#isClosing;
       const isOpen = isClosing || suspense.isAtStake || (this.#plan.isPlayedOut && suspense.hasHtlcs);
-      if (!isOpen && !world.blocks.hasFavoured && left.every(([, move]) => IDLE.has(move.kind))) return;
+      if (!isOpen && !world.blocks.hasFavoured && left.every(([, move]) => isIdle(move))) return;
       block += await world.nextBlocks(
         Math.min(isClosing ? 2 : Infinity, suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block),
       );
@@ -186,6 +196,9 @@ class Life {
     const world = this.#world;
     world.mesh.trace(() => `step ${number}: ${stepText(stepOf(move))}`);
     await this.#mover.attempt(`step ${number}`, move);
+    const { clock } = world.mesh;
+    if (move.pauseMs === FULL_PAUSE_MS)
+      await clock.run({ untilMs: clock.now() + MAX_EXCHANGE_MS, until: () => clock.isQuiet });
     await world.runFor(move.pauseMs);
     for (const each of world.tactics) each.noteRivals();
     world.deeds.watch();
@@ -285,8 +298,6 @@ class Life {
 const isUnswept = ({ kind, outpoint, spend }: OutputRow): boolean =>
   kind !== 'anchor' && kind !== 'htlc' && outpoint !== undefined && spend === undefined;
 
-/** A life does not go on for these moves if nothing is at stake before them. */
-const IDLE: ReadonlySet<Move['kind']> = new Set([
-  ...(['offline', 'comeBack', 'stall', 'withhold', 'join', 'abort', 'claim', 'cycle'] as const),
-  ...(['spike', 'noEstimates', 'withdraw', 'restart', 'deposit', 'outage', 'fallSilent', 'bribe'] as const),
-]);
+/** A run does not go on for such a move if nothing is at stake before it. */
+const isIdle = ({ kind }: Move): boolean =>
+  WAITING.has(kind) || /^(offline|comeBack|spike|noEstimates|claim|cycle)$/.test(kind);

@@ -31,7 +31,7 @@ export interface Spike {
 }
 
 export class FeeMarket {
-  readonly #climate: Climate;
+  #climate: Climate;
   readonly #random: Seeded;
   readonly #note: Note;
   /** What the blocks so far have asked, with those before the life. */
@@ -59,6 +59,10 @@ export class FeeMarket {
     return this.#floor > FLOOR_FEERATE_PER_KW ? Math.round(this.#floor) : 0;
   }
 
+  get isSpiking(): boolean {
+    return this.askedPerKw() > 1.5 * this.#climate.usualPerKw;
+  }
+
   /** Blocks do not take this feerate, and a rising floor does not evict it at once. */
   get lowestPerKw(): number {
     return Math.max(Math.ceil(1.4 * this.floorPerKw), FLOOR_FEERATE_PER_KW);
@@ -76,6 +80,11 @@ export class FeeMarket {
 
   spike(spike: Spike): void {
     this.#spikes.push({ start: this.#block, ...spike });
+  }
+
+  /** The mempool has room from now on. */
+  drain(): void {
+    [this.#climate, this.#floor] = [{ ...this.#climate, floorPercent: 0 }, 0];
   }
 
   /** The estimator has no answer for so many blocks, as after a start of bitcoind. */

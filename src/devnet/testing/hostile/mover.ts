@@ -1,6 +1,6 @@
 /** Makes the moves of a sequence. */
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { toMsat, type Sat } from '../../../../protocols/units.ts';
+import { minOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { openChannel } from './crowd.ts';
 import { VICTIM } from './layouts.ts';
 import type { Action } from './moves.ts';
@@ -102,9 +102,18 @@ export class Mover {
         return world
           .named(move.to)
           .slice(0, 1)
-          .map((to) => payments.forward(peer, to.peer, toMsat(BigInt(move.sat)), move.count, move.expiry, move));
+          .map((to) =>
+            payments.forward(
+              peer,
+              to.peer,
+              this.#amountMsat(move, [peer.spendableMsat, to.peer.receivableMsat]),
+              move.count,
+              move.expiry,
+              move,
+            ),
+          );
       case 'receive':
-        return payments.receive(peer, toMsat(BigInt(move.sat)), move.count, move.expiry);
+        return payments.receive(peer, this.#amountMsat(move, [peer.spendableMsat]), move.count, move.expiry);
       case 'junk':
         return payments.junk(peer, toMsat(BigInt(move.sat)), move.count);
       case 'send':
@@ -151,6 +160,11 @@ export class Mover {
         victim.noteOrdered([tactics.splices.funding]);
     }
     return world.splicing.do(move, tactics);
+  }
+
+  #amountMsat({ sat }: Action<'receive' | 'forward'>, roomsMsat: readonly Msat[]): Msat {
+    if (sat !== 'most') return toMsat(BigInt(sat));
+    return this.#world.victim.node.reserve.receivableMsat((roomsMsat.reduce(minOf) * 3n) / 4n);
   }
 
   /** The victim sleeps only while no HTLC depends on it, and for long only if it says that its tower covers it. */

@@ -11,6 +11,8 @@ import { OWNERS, type Feature } from './owners/members.ts';
 /** This name stands for all unknown peers that have opened a channel by the move `crowd`. */
 export const CROWD = 'crowd';
 export const MAX_BLOCK = 400;
+/** This pause begins only when no more messages are under way. */
+export const FULL_PAUSE_MS = 1_000;
 
 const peer = playedBy('neighbour', [...NEIGHBOURS, CROWD]);
 const villain = playedBy('villain', [...NEIGHBOURS, CROWD]);
@@ -19,19 +21,25 @@ const cheater = playedBy('cheater', OWNERS);
 const payer = playedBy('party', [...NEIGHBOURS, ...OWNERS]);
 
 /** An amount is cut to what the channels can carry. */
-const sat = whole(1, 4_000_000, 354, 1_000, 5_600, 9_600, 50_000, 100_000, 250_000, 250_000, 4_000_000, 4_000_000);
+const sat = whole(1, 4_000_000, 354, 1_000, 5_600, 9_600, 50_000, 100_000, 250_000, 4_000_000);
+/** The most is the largest payment that the victim says it can receive, with room left for more HTLCs. */
+const paidSat = z.union([sat, whole(10_000, 250_000), oneOf('most')]);
 const capacitySat = mostly(whole(1_000, 20_000_000, 20_000), 20_000, 100_000, 500_000, 1_000_000, 2_000_000);
-const count = mostly(whole(1, 483, 2, 50, 114, 141, 483), 1, 1, 1, 1, 2);
+/** Many payments at once are rare only because they take long to play. */
+const many = mostly(whole(1, 483, 50, 114, 141, 483), 2, 3, 6);
+const count = mostly(many, 1);
 /** A feerate is so many percent of what the last block has asked. */
 const percent = whole(10, 1_000, 30, 60, 100, 150);
 const perKw = whole(0, 250_000, 253, 2_500, 12_500);
-const minutes = whole(1, 200, 1, 5, 30);
+const minutes = whole(1, 200, 5, 30, 31, 60);
 
 /** The payee answers so many blocks after the HTLC came. One that withholds claims so many blocks after the expiry. */
 const answer = { answer: oneOf('fulfill', 'fulfill', 'fail', 'withhold'), after: whole(0, 90, 0, 0, 1, 80) };
 const updates = ['commitment_signed', 'revoke_and_ack', 'update_fulfill_htlc'] as const;
 const signing = ['tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'] as const;
-const stall = { peer, passed: oneOf(0, 0, 1, 2), way: maybe(oneOf('in'), 45), only: flag(20) };
+const others = ['update_fail_htlc', 'channel_reestablish', 'warning'] as const;
+/** A stall begins after so many messages of a type have passed, or `at` so many of any type. `only` lets other types pass. */
+const stall = { peer, passed: oneOf(0, 0, 0, 0, 0, 1, 1, 2), way: maybe(oneOf('in'), 75), only: flag(8) };
 /** A number is a place among all commitments, in percent. `richest` pays the peer most, and `dearest` the miner. */
 const which = z.union([oneOf('latest', 'previous'), oneOf('latest', 'richest', 'dearest'), whole(0, 99)]);
 const input = oneOf('coin', 'coin', 'coin', 'unconfirmed', 'madeUp', 'victims');
@@ -47,7 +55,7 @@ const timing = {
   /** The move is made after this block. */
   block: drawnBy(z.int().min(0).max(MAX_BLOCK), () => 0),
   /** After a short pause, the next move comes while the messages of this one are under way. */
-  pauseMs: mostly(whole(0, 1_000), 1_000),
+  pauseMs: mostly(mostly(whole(0, FULL_PAUSE_MS), 0, 10, 30, FULL_PAUSE_MS, FULL_PAUSE_MS), FULL_PAUSE_MS),
 };
 
 /** A move is drawn in sequences that have one of its features, as often as its weight says. */
@@ -60,7 +68,13 @@ const move = <const Kind extends string, Shape extends z.ZodRawShape>(
 
 const opening = { owner, peer: owner, sat: capacitySat, percent: maybe(percent, 65) };
 const pushSat = mostly(whole(0, 1_000_000), 0);
-const request = { owner, payer, sat, count, again: flag(15) };
+const request = {
+  owner,
+  payer,
+  sat: z.union([sat, whole(10_000, 250_000)]),
+  count: mostly(whole(1, 60, 60), 1),
+  again: flag(15),
+};
 const sale = { owner, payer, sat: z.union([oneOf('least', 'most', 'most'), sat]) };
 const cart = { owner, cart: oneOf(1, 2), sat };
 const OPENING = ['selling', 'buying', 'zeroConf', 'psbt', 'dual funding'] as const;
@@ -68,14 +82,30 @@ const TRADING = [...OPENING, 'orders'] as const;
 
 export const MOVES = [
   // A neighbour's messages.
-  move('receive', { from: peer, sat, count, expiry: mostly(whole(15, 60, 18, 21), 24, 28) }, 16),
-  move('forward', { from: peer, to: peer, sat, count, expiry: mostly(whole(1, 40, 3), 14, 20), ...answer }, 14),
-  move('junk', { peer: villain, sat: whole(1, 10_000, 354, 400), count: whole(1, 483, 113, 482, 482) }, 7),
+  move('receive', { from: peer, sat: paidSat, count, expiry: mostly(whole(15, 60, 18, 21), 24, 28) }, 16),
+  move(
+    'forward',
+    { from: peer, to: peer, sat: paidSat, count, expiry: mostly(whole(1, 40, 3), 14, 20), ...answer },
+    14,
+  ),
+  move(
+    'junk',
+    { peer: villain, sat: mostly(whole(1, 10_000, 354), 354, 400), count: whole(1, 483, 113, 482, 482) },
+    10,
+  ),
   move('feerate', { peer, perKw }, 4),
   move(
     'stall',
-    { ...stall, at: oneOf(...updates, ...updates, 'update_fail_htlc', 'channel_reestablish', 'warning', 'any') },
-    16,
+    {
+      ...stall,
+      at: z.union([
+        oneOf('update_fulfill_htlc'),
+        oneOf('update_fulfill_htlc'),
+        oneOf(...updates, ...others),
+        whole(0, 20, 3, 4),
+      ]),
+    },
+    30,
   ),
   move('deliver', { peer, count: maybe(whole(1, 6), 50), isReversed: flag(25) }, 2),
   move('repeat', { peer: villain, back: whole(1, 8) }, 1),
@@ -99,7 +129,7 @@ export const MOVES = [
   // The surroundings. `restart` kills the victim at once, or before the n-th commit, message or broadcast from now on.
   move('spike', { times: whole(2, 40, 2), riseBlocks: whole(1, 12), blocks: whole(6, 432, 144) }, 7),
   move('noEstimates', { blocks: whole(6, 200) }, 1),
-  move('wait', { minutes }, 2),
+  move('wait', { minutes }, 3),
   move('reorg', { depth: oneOf(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
   move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
   move('rollback', { states: whole(1, 12) }, 14, 'old database'),
@@ -122,7 +152,10 @@ export const MOVES = [
   move('peerBumpSplice', { peer, percent }, 3, 'splices'),
   move(
     'withhold',
-    { ...stall, at: oneOf(...signing, 'stfu', 'splice_ack', 'start_batch', 'splice_locked') },
+    {
+      ...stall,
+      at: oneOf(...signing, 'commitment_signed', 'tx_signatures', 'stfu', 'splice_ack', 'start_batch', 'splice_locked'),
+    },
     7,
     'splices',
   ),
@@ -190,6 +223,18 @@ export const MOVES = [
   move('publishRevoked', { owner: cheater }, 3, ...OPENING),
   move('skim', { owner: cheater, sat: whole(1, 10_000) }, 2, 'buying'),
 ] as const;
+
+/** These moves put money at stake. */
+export const isStaking = ({ kind }: { readonly kind: Kind }): boolean =>
+  /^(receive|forward|send|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
+    kind,
+  );
+
+/** These moves only wait for the messages or transactions of later ones. */
+export const WAITING: ReadonlySet<Kind> = new Set([
+  ...(['stall', 'withhold', 'abort', 'join', 'restart', 'outage'] as const),
+  ...(['fallSilent', 'hideFunding', 'abortFunding', 'bribe', 'skim'] as const),
+]);
 
 export type Move = Readonly<z.output<(typeof MOVES)[number]['schema']>>;
 export type Kind = Move['kind'];

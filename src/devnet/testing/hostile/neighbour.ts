@@ -196,7 +196,8 @@ export class Neighbour {
     const isIncoming = way === 'in' && !this.isHonest;
     (isIncoming ? this.#incoming : this.#outgoing).stall({ ...stall, only: only && !this.isHonest }, () => {
       this.#note(kind);
-      const what = isIncoming ? `ignores ${stall.at}` : `keeps its ${stall.at} back`;
+      const message = typeof stall.at === 'number' ? `message ${stall.at + 1}` : stall.at;
+      const what = isIncoming ? `ignores ${message}` : `keeps its ${message} back`;
       this.#mesh.trace(() => `${this.name} ${what}${only && !this.isHonest ? '' : ', and all after it'}`);
     });
   }

@@ -16,7 +16,7 @@ function scenarioOf(
     play: (seed, options) => playLife(planOf(seed), options),
     space: {
       ...{ schema: sequenceSchema, draw: planOf, play: playLife, simplerThan, textOf: sequenceText },
-      vary: (sequence, other, moments, random) => variationOf(sequence, other, moments, features, random),
+      vary: (sequence, other, guidance, random) => variationOf(sequence, other, guidance, features, random),
     },
   };
   return {

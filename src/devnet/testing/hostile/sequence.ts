@@ -1,12 +1,27 @@
 /** A sequence is all that decides one run: the circumstances, and the moves. This module draws, varies and shrinks it. */
 import { z } from 'zod';
+import type { Guidance } from '../scenarios/guided.ts';
 import { Seeded, weighted } from '../seeded.ts';
 import { draw, drawnBy, flag, maybe, oneOf, roles, varied, whole, type Dice, type Role } from './fields.ts';
 import { MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, VICTIM } from './layouts.ts';
-import { CROWD, MAX_BLOCK, MOVES, type Move } from './moves.ts';
+import { CROWD, isStaking, MAX_BLOCK, MOVES, WAITING, type Kind, type Move } from './moves.ts';
 import { member, membersOf, OWNERS, supports, type Feature, type Member } from './owners/members.ts';
 
-const MAX_MOVES = 100;
+const [MAX_MOVES, MAX_TRIES] = [100, 20];
+/** These features are drawn more often than the others, since their runs are quick or they have many moves. */
+const USUAL_PERCENT: Partial<Record<Feature, number>> = {
+  splices: 30,
+  crowd: 15,
+  'old database': 12,
+  selling: 10,
+  'dual funding': 10,
+  zeroConf: 8,
+};
+/** The other moves of these features need a channel, so a sequence begins with the move that opens one. */
+const OPENED_BY: Partial<Record<Feature, Kind>> = {
+  ...{ crowd: 'crowd', selling: 'invoice', buying: 'buy', zeroConf: 'openZeroConf' },
+  ...{ psbt: 'openByPsbt', streams: 'openStream', 'dual funding': 'open', offers: 'open' },
+};
 /** A node goes on chain so long before an HTLC expires, and a forward's incoming HTLC expires so much later. */
 const [FULFILMENT_BLOCKS, EXPIRY_DELTA] = [18, 80];
 
@@ -31,7 +46,7 @@ const circumstances = z.strictObject({
   isUnpushed: flag(30),
   /** One party owns all of these. */
   dishonest: drawnBy(names.readonly(), ({ random }) =>
-    random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 2, 2, 3, 3])),
+    random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 1, 2, 2, 2, 3, 3, 3, 3])),
   ),
   coinsSat: drawnBy(z.array(coinSat).max(MAX_COINS).readonly(), (dice) =>
     Array.from({ length: dice.random.pick([0, 1, 1, 1, 2, 3, MAX_COINS]) }, () => draw(coinSat, dice)),
@@ -113,97 +128,118 @@ function blockFor(random: Seeded, { moves }: Sequence, near: Move | undefined, m
     return expiries.flatMap((expiry) => [move.block + expiry, move.block + expiry - FULFILMENT_BLOCKS]);
   });
   const [base = 0, moment = base] = [near?.block, random.pickIfAny([...deadlines, ...moments])];
-  const block = weighted(random, [
-    [60, base],
-    [22, base + random.between(1, 6)],
-    [18, moment + random.between(-2, 1)],
-  ]);
+  const later = near !== undefined && /^(crowd|open|buy)/.test(near.kind) ? 70 : 12;
+  const block = random.chance(later)
+    ? base + random.between(1, 6)
+    : random.chance(12)
+      ? moment + random.between(-2, 1)
+      : base;
   return Math.min(Math.max(block, 0), MAX_BLOCK);
 }
 
-/** Adds a move of these features beside the one at `index`. */
-function withNewMove(
-  sequence: Sequence,
-  random: Seeded,
-  features: readonly Feature[],
-  index: number,
-  moments: readonly number[] = [],
-): Sequence {
-  const { moves } = sequence;
-  const dice = diceFor(sequence, random, moves.slice(Math.max(index - 1, 0), index + 2));
+/**
+ * Returns a way to add moves of these features. It leaves out some kinds, since one that ends a channel would keep most
+ * others from having any effect.
+ */
+function adderOf(features: readonly Feature[], random: Seeded, moments: readonly number[] = []) {
   // The moves of all features together are drawn about as often as those that need none.
   const share = 3 / Math.max(features.length, 1);
-  const choices = MOVES.map(({ schema, weight, features: own }) => {
-    const factor = own.length === 0 ? 1 : own.some((each) => features.includes(each)) ? share : 0;
-    return [weight * factor, schema as z.ZodType] as const;
+  const choices = MOVES.map((entry) => {
+    const factor = entry.features.length === 0 ? 1 : entry.features.some((each) => features.includes(each)) ? share : 0;
+    return [entry.weight * factor * (entry.weight < 10 && random.chance(40) ? 0.01 : 1), entry] as const;
   });
-  for (;;) {
-    const block = blockFor(random, sequence, moves[index], moments);
-    const move = { ...(draw(weighted(random, choices), dice) as Move), block };
-    if (isPossible(sequence, move))
-      return withMoves(sequence, moves.toSpliced(index + random.pick([0, 1, 1]), 0, move));
-  }
+  /** The new move has the parties of the one at `index`. It comes right before that if it waits, and else after it. */
+  return (sequence: Sequence, index: number, isWanted: (entry: { readonly kind: Kind }) => boolean): Sequence => {
+    const { moves } = sequence;
+    const near = moves[index];
+    const dice = diceFor(sequence, random, near ? [near] : []);
+    for (let tries = 0; tries < MAX_TRIES; tries++) {
+      const { schema, kind } = weighted(
+        random,
+        choices.filter(([, entry]) => isWanted(entry)),
+      );
+      const isBefore = WAITING.has(kind) && random.chance(90);
+      const block = isBefore ? (near?.block ?? 0) : blockFor(random, sequence, near, moments);
+      const move = { ...(draw(schema as z.ZodType, dice) as Move), block };
+      const place = isBefore ? index : random.between(index + 1, Math.max(moves.length, index + 1));
+      if (isPossible(sequence, move)) return withMoves(sequence, moves.toSpliced(place, 0, move));
+    }
+    return sequence;
+  };
 }
+
+const anyStake = ({ moves }: Sequence, random: Seeded): number =>
+  random.pickIfAny([...moves.keys()].filter((index) => isStaking(moves[index] as Move))) ?? 0;
 
 /**
  * Draws a sequence that has the `fixed` features, and some of the others. A few features lead deeper than many, so most
- * sequences have up to two. One in eight has nearly all, so that they meet.
+ * sequences have up to two. One in twenty has nearly all, so that they meet.
  */
 export function sequenceOf(seed: number, others: readonly Feature[], fixed: readonly Feature[] = []): Sequence {
   const random = new Seeded(`sequence ${seed}`);
-  const some = random.chance(12)
-    ? others.filter(() => random.chance(85))
-    : random.shuffled(others).slice(0, random.between(0, 2));
-  const features = [...fixed, ...some];
+  const hasMost = random.chance(5);
+  const features = [...fixed, ...others.filter((each) => random.chance(hasMost ? 85 : (USUAL_PERCENT[each] ?? 4)))];
   const dice: Dice = { random, cast: () => [], nearby: [] };
   const drawn = draw(circumstances.omit({ members: true }), dice);
   let sequence: Sequence = { ...drawn, seed, members: membersOf(new Set(features), dice), moves: [] };
-  for (let count = random.between(4, 10) + 2 * features.length; count > 0; count--)
-    sequence = withNewMove(sequence, random, features, random.below(sequence.moves.length));
+  const add = adderOf(features, random);
+  for (const opening of features.flatMap((feature) => OPENED_BY[feature] ?? []))
+    sequence = add(sequence, -1, ({ kind }) => kind === opening);
+  // Money is put at stake a few times. Mostly something waits for that, and some other moves follow.
+  for (let count = random.pick([1, 1, 2, 3]) + (features.length >> 1); count > 0; count--) {
+    const before = sequence.moves;
+    sequence = add(sequence, random.below(before.length), isStaking);
+    const stake = sequence.moves.find((move) => !before.includes(move)) as Move;
+    if (random.chance(70)) sequence = add(sequence, sequence.moves.indexOf(stake), ({ kind }) => WAITING.has(kind));
+    for (let left = random.between(1, 4); left > 0; left--)
+      sequence = add(sequence, sequence.moves.indexOf(stake), (entry) => !isStaking(entry) && !WAITING.has(entry.kind));
+  }
   return sequence;
 }
 
-/** Returns a sequence with a few small changes. `moments` are the blocks at which something happened in its run. */
+/** Returns a sequence with a few small changes. Most moves that had no effect in its run are left out. */
 export function variationOf(
   sequence: Sequence,
   other: Sequence,
-  moments: readonly number[],
+  { moments, reached }: Guidance,
   allowed: readonly Feature[],
   random: Seeded,
 ): Sequence {
   const used = sequence.moves.flatMap((move) => entryOf(move).features);
   const features = allowed.filter(
-    (each) => supports(membersIn(sequence), each) && (used.includes(each) || random.chance(5)),
+    (each) => supports(membersIn(sequence), each) && (used.includes(each) || random.chance(3)),
   );
+  const add = adderOf(features, random, moments);
   const changed = (last: Sequence): Sequence => {
     const { moves, ...rest } = last;
-    const index = random.below(moves.length);
+    const [index, place] = [random.below(moves.length), random.below(moves.length)];
     const move = moves[index];
-    if (move === undefined || random.chance(35)) return withNewMove(last, random, features, index, moments);
+    if (move === undefined || random.chance(40)) return add(last, anyStake(last, random), () => true);
     const [dice, without] = [diceFor(last, random, moves), moves.toSpliced(index, 1)];
-    const place = random.below(moves.length);
     const borrowed = other.moves.slice(random.below(other.moves.length)).slice(0, random.between(1, 4));
     return weighted<() => Sequence>(random, [
-      [35, () => withMoves(last, moves.with(index, varied(entryOf(move).schema, move, dice) as Move))],
-      [25, () => ({ ...(varied(circumstances, { ...rest, members: membersIn(last) }, dice) as Sequence), moves })],
-      [20, () => withMoves(last, without)],
+      [36, () => withMoves(last, moves.with(index, varied(entryOf(move).schema, move, dice) as Move))],
+      [28, () => ({ ...(varied(circumstances, { ...rest, members: membersIn(last) }, dice) as Sequence), moves })],
+      [22, () => withMoves(last, without)],
       [
-        12,
+        8,
         () =>
           withMoves(
             last,
             without.toSpliced(place, 0, { ...move, block: blockFor(random, last, moves[place], moments) }),
           ),
       ],
-      [4, () => withMoves(last, moves.toSpliced(index, 0, move))],
-      [4, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],
+      [3, () => withMoves(last, moves.toSpliced(index, 0, move))],
+      [3, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],
     ])();
   };
   for (;;) {
-    let next = sequence;
-    for (let count = random.pick([1, 1, 2, 2, 3, 5]); count > 0; count--) next = changed(next);
-    const moves = next.moves.filter((move) => isPossible(next, move));
-    const parsed = sequenceSchema.safeParse({ ...next, moves });
+    let next = withMoves(
+      sequence,
+      sequence.moves.filter(({ kind }) => `effect ${kind}` in reached || random.chance(25)),
+    );
+    for (let count = random.pick([1, 2, 3, 4, 6, 8]); count > 0; count--) next = changed(next);
+    const parsed = sequenceSchema.safeParse({ ...next, moves: next.moves.filter((move) => isPossible(next, move)) });
     if (parsed.success && sequenceText(parsed.data) !== sequenceText(sequence)) return parsed.data;
   }
 }

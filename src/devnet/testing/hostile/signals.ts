@@ -4,10 +4,13 @@
  */
 import type { StateValue } from 'xstate';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import type { Guidance } from '../scenarios/guided.ts';
+import type { FeeMarket } from './market.ts';
 import type { Owner } from './owners/owner.ts';
-import { commitmentWeight, feeSat } from './verdict/bounds.ts';
+import { commitmentWeight, feeSat, mayRiskOldState, smallHtlcSat, UNBACKED_SAT } from './verdict/bounds.ts';
+import type { Limit } from './verdict/evidence.ts';
 
 /** A block costs about as much time as so many events of a channel. */
 const BLOCK_COST = 6;
@@ -22,16 +25,30 @@ export class Signals implements Guidance {
   readonly closeness: Record<string, number> = {};
   readonly moments: number[] = [];
   cost = 0;
+  readonly #walletsSat = new Map<string, number>();
   readonly #watched = new WeakSet<object>();
 
   reach(what: string): void {
     this.reached[what] = 1;
   }
 
-  /** A value counts in steps of a fifth, so that noise is no progress. */
+  /** A value of 1 is a loss. It counts in steps of a fifth, so that noise is no progress. */
   approach(what: string, value: number): void {
     if (value > 0)
       this.closeness[what] = Math.max(this.closeness[what] ?? 0, 1.2 ** Math.floor(Math.log(value) / Math.log(1.2)));
+  }
+
+  /** A node may use up a budget in any run, so only the limits on what a peer can cause show progress. */
+  strain({ name, row, amountSat, maxSat }: Limit): void {
+    const share = Number(amountSat) / (Number(maxSat) + 1);
+    if (row === undefined || /force close|padding fee|lease|trust/.test(row))
+      this.reach(`${name}: ${Math.floor(3 * share)} thirds`);
+    else this.approach(name, share);
+  }
+
+  /** A run in which a row allows the loss of an HTLC shows nothing about the losses that none allows. */
+  discount(): void {
+    for (const name of Object.keys(this.closeness)) if (/^(cost|nearness|few) /.test(name)) delete this.closeness[name];
   }
 
   /** Notes each pair of a state and an event in the channels of the node's present process. */
@@ -49,37 +66,55 @@ export class Signals implements Guidance {
     };
   }
 
-  /** Must be called before blocks come. Each kind of channel and each size of the stake has measures of its own. */
-  measure({ node }: Owner, height: number, askedPerKw: number): void {
-    const { wallet, channels, alarms, doubts } = node;
-    const [freeSat, { confirmedSat }] = [Number(wallet.availableForFeesSat()), wallet.balance()];
+  /** Must be called before blocks come. Only such HTLCs count whose loss security.md would not allow anyway. */
+  measure({ node, member, arrivals }: Owner, height: number, market: FeeMarket): void {
+    const askedPerKw = market.askedPerKw();
+    const { wallet, channels, alarms, doubts, risk } = node;
+    // A CPFP transaction holds UTXOs that its replacement can use again.
+    if (![...channels.all()].some(({ lifecycle }) => lifecycle === 'failed'))
+      this.#walletsSat.set(member.name, Number(wallet.availableForFeesSat()));
+    const freeSat = this.#walletsSat.get(member.name) ?? 0;
     this.cost += BLOCK_COST;
     for (const { code } of alarms.list()) this.reach(`alarm ${code}`);
-    this.approach('locked UTXOs', Number(confirmedSat) / (freeSat + 1_000));
+    for (const [part, sat] of Object.entries(risk.report().partsSat))
+      if (sat > 0n) this.reach(`${part} of ${sat.toString(4).length} digits${member.selling ? ' at an LSP' : ''}`);
     for (const channel of channels.all()) {
-      const { data, htlcs, lifecycle } = channel;
-      const rows = [...htlcs.rows()];
-      const owed = rows.filter(
-        ({ details, removal }) => details.direction === 'offered' || removal?.kind === 'fulfilled',
+      const { data, htlcs, lifecycle, isConfirmed } = channel;
+      this.cost += data.outputs.length;
+      const rows = data.fundingSpend === undefined ? [...htlcs.rows()] : [];
+      const owed = rows.flatMap(({ details, removal }) =>
+        (details.direction === 'offered' ? arrivals.has(hexOf(details.paymentHash)) : removal?.kind === 'fulfilled') ? details : [],
       );
-      const stakeSat = Number(toSatFloor(sumOf(owed.map(({ details }) => details.amountMsat))));
-      if (stakeSat === 0 || data.fundingSpend !== undefined) continue;
+      const stakeSat = toSatFloor(sumOf(owed.map(({ amountMsat }) => amountMsat)));
       const costSat = Number(feeSat(commitmentWeight(rows.length), askedPerKw));
-      const niche = `${formatOf(data)}, ${stakeSat > 250_000 ? 'large' : stakeSat > 10_000 ? 'medium' : 'small'} stake`;
-      const blocksLate =
-        height -
-        Math.min(...owed.map(({ details }) => details.cltvExpiry - (details.direction === 'received' ? 18 : 0)));
-      if (doubts.stateOf(channel) !== 'trusted')
-        this.approach('unverified stake', Math.min(stakeSat / Number(data.fundingSatoshis), 0.1));
-      if (lifecycle !== 'failed') continue;
-      this.approach(`cost by wallet, ${niche}`, Math.min(costSat / (freeSat + 1), 4));
-      this.approach(`cost by stake, ${niche}`, Math.min(costSat / stakeSat, 4));
-      this.approach(`size of the commitment, ${niche}`, rows.length);
-      this.approach(`nearness of the deadline, ${niche}`, blocksLate);
-      this.approach(
-        `fee for small UTXOs, ${niche}`,
-        (wallet.listUnspent().length * 272 * askedPerKw) / 1_000 / (Number(confirmedSat) + 1),
+      if (doubts.stateOf(channel) !== 'trusted' && !mayRiskOldState(stakeSat, data.fundingSatoshis))
+        this.approach(
+          `unverified stake, ${lifecycle === 'failed' ? 'due' : 'not due'}`,
+          (10 * Number(stakeSat)) / Number(data.fundingSatoshis),
+        );
+      if (owed.every(({ amountMsat }) => toSatFloor(amountMsat) < smallHtlcSat(['anchors'], askedPerKw))) continue;
+      const niche = `${formatOf(data)}${isConfirmed ? '' : ', unconfirmed'}${data.splices ? ', spliced' : ''}${market.isSpiking ? ', in a spike' : ''}`;
+      const isLarge = stakeSat > UNBACKED_SAT && !market.isSpiking;
+      if (isLarge)
+        this.approach(
+          `cost by wallet, ${niche}`,
+          Math.min((costSat / (freeSat + 1)) * (lifecycle === 'failed' ? 1 : 0.1), 1),
+        );
+      if (freeSat > 2 * costSat && costSat < UNBACKED_SAT)
+        this.approach(
+          `cost by stake, ${niche}`,
+          Math.min((costSat / Number(stakeSat)) * (lifecycle === 'failed' ? 1 : 0.1), 1),
+        );
+      if (lifecycle !== 'failed' || !(isLarge || freeSat > 2 * costSat)) continue;
+      const lateness = owed.map(({ cltvExpiry, direction }) =>
+        direction === 'received' ? (height + 19 - cltvExpiry) / 19 : (height - cltvExpiry) / 80,
       );
+      this.approach(`nearness of the deadline, ${niche}`, Math.max(...lateness));
+      if (isLarge)
+        this.approach(
+          `few large UTXOs, ${niche}`,
+          Math.min(costSat / Math.max(1, ...wallet.listUnspent().map(({ amountSat }) => Number(amountSat))), 1),
+        );
     }
   }
 }

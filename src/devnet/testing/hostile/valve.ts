@@ -1,9 +1,9 @@
 /** Lets a neighbour hold back the messages of its channel in one direction, and let them go later in any order. */
 import type { Message } from '../../../../protocols/wire/messages.ts';
 
-/** So many messages of this type pass, and the next one is held. Unless `only` is set, so is each message after it. */
+/** So many messages of this type pass, or `at` so many of any type, and the next one is held. Unless `only` is set, so is each message after it. */
 export interface Stall {
-  readonly at: string;
+  readonly at: string | number;
   readonly passed: number;
   readonly only?: boolean | undefined;
 }
@@ -27,13 +27,13 @@ export class Valve {
   }
 
   stall(stall: Stall, onHeld: () => void): void {
-    this.#rules.push({ ...stall, passesLeft: stall.passed, onHeld });
+    this.#rules.push({ ...stall, passesLeft: typeof stall.at === 'number' ? stall.at : stall.passed, onHeld });
   }
 
   pass(message: Message): void {
     const rule = this.#isShut
       ? undefined
-      : this.#rules.find((each) => (each.at === message.type || each.at === 'any') && each.passesLeft-- <= 0);
+      : this.#rules.find((each) => (each.at === message.type || typeof each.at === 'number') && each.passesLeft-- <= 0);
     if (rule?.passesLeft === -1) rule.onHeld();
     this.#isShut ||= rule !== undefined && rule.only !== true;
     if (this.#isShut || rule !== undefined) this.#held.push(message);

@@ -140,8 +140,7 @@ export class World implements Stage {
     const numMined = blocks.mined.length;
     let count = 0;
     this.deeds.watch();
-    for (const owner of this.owners)
-      if (owner.member.isHonest) this.signals.measure(owner, blocks.height, market.askedPerKw());
+    for (const owner of this.owners) if (owner.member.isHonest) this.signals.measure(owner, blocks.height, market);
     for (; count < most && blocks.mined.length === numMined; count++) this.#mine(() => market.next());
     await this.runFor(200);
     for (const peer of this.neighbours) {
@@ -154,7 +153,7 @@ export class World implements Stage {
   /** Ends all repeated moves, and mines one block that takes all that waits, so that the node pays each fee that it has offered. */
   async emptyMempool(): Promise<void> {
     this.#repeated.length = 0;
-    if (this.blocks.isMempoolEmpty) return;
+    this.market.drain();
     this.deeds.watch();
     this.#mine(() => 0);
     await this.runFor(200);

@@ -3,7 +3,7 @@
  * loss, and plays variations of those. With one player, a seed gives the same sequences in the same order.
  */
 import type { z } from 'zod';
-import { Seeded } from '../seeded.ts';
+import { Seeded, weighted } from '../seeded.ts';
 import type { Outcome, PlayOptions } from './play.ts';
 import { faultKind, shrink } from './search.ts';
 
@@ -11,7 +11,7 @@ import { faultKind, shrink } from './search.ts';
 export interface Guidance {
   /** It has reached these, such as pairs of a state and an event. Each has the value 1. */
   readonly reached: Readonly<Record<string, number>>;
-  /** A higher value is closer to a loss. */
+  /** Each value rises towards 1 as the run comes closer to one kind of loss. */
   readonly closeness: Readonly<Record<string, number>>;
   /** Something happened at these blocks, so a move is worth trying there. */
   readonly moments: readonly number[];
@@ -27,7 +27,7 @@ export interface Playable {
 export interface Space<Sequence extends Playable = Playable> {
   readonly schema: z.ZodType<Sequence>;
   draw(seed: number): Sequence;
-  vary(sequence: Sequence, other: Sequence, moments: readonly number[], random: Seeded): Sequence;
+  vary(sequence: Sequence, other: Sequence, guidance: Guidance, random: Seeded): Sequence;
   simplerThan(sequence: Sequence): Sequence[];
   play(sequence: Sequence, options: PlayOptions): Promise<Outcome>;
   textOf(sequence: Sequence): string;
@@ -45,13 +45,13 @@ interface Entry extends Guidance {
 }
 
 /** So many sequences are drawn before any is varied, and later this share of the effort goes into new ones. */
-const [FIRST_DRAWS, DRAWN_SHARE] = [30, 0.2];
+const [FIRST_DRAWS, DRAWN_SHARE] = [30, 0.45];
 /** So many of the variations begin with a sequence that is closest to some loss. */
-const CLOSE_PERCENT = 65;
-/** The sequence with the least effort spent on it is taken, out of so many. */
-const TOURNAMENT = 4;
+const CLOSE_PERCENT = 75;
+/** A sequence is chosen a quarter as often once it has had about so many variations. */
+const FRESH_RUNS = 6;
 /** Any run costs this much, for the start of its nodes and its verdict. */
-const BASE_COST = 150;
+const BASE_COST = 80;
 const MAX_SIMPLIFYING_RUNS = 150;
 
 export class Corpus {
@@ -89,7 +89,7 @@ export class Corpus {
     const isDrawn = this.numRuns++ < FIRST_DRAWS || this.#spent.drawn < DRAWN_SHARE * this.#spent.all;
     const parent = isDrawn ? undefined : this.#choose();
     const sequence = parent
-      ? space.vary(parent.sequence, (this.#choose() ?? parent).sequence, parent.moments, random)
+      ? space.vary(parent.sequence, (this.#choose() ?? parent).sequence, parent, random)
       : space.draw(random.between(1, 1_000_000_000));
     const outcome = await play(sequence);
     const cost = BASE_COST + (outcome.guidance?.cost ?? 0);
@@ -118,11 +118,14 @@ export class Corpus {
     return isNew;
   }
 
+  /** Prefers sequences that are close to a loss or alone in what they reach, that are quick, and that have had little effort. */
   #choose(): Entry | undefined {
-    const random = this.#random;
-    const entries = [...new Set(this.#best[random.chance(CLOSE_PERCENT) ? 'closeness' : 'reached'].values())];
-    const rivals = Array.from({ length: TOURNAMENT }, () => random.pickIfAny(entries) ?? []).flat();
-    return rivals.toSorted((a, b) => a.spent + 4 * a.cost - (b.spent + 4 * b.cost))[0];
+    const kind = this.#random.chance(CLOSE_PERCENT) ? 'closeness' : 'reached';
+    const merits = new Map<Entry, number>();
+    for (const [name, entry] of this.#best[kind])
+      merits.set(entry, Math.max(merits.get(entry) ?? 0, Math.min(entry[kind][name] ?? 0, 1) ** 0.5));
+    const choices = [...merits].map(([entry, merit]) => [merit / (entry.spent + FRESH_RUNS * entry.cost) ** 2, entry] as const);
+    return choices.length === 0 ? undefined : weighted(this.#random, choices);
   }
 }
 

@@ -42,7 +42,8 @@ export class Trade {
   }
 
   async #sell(shop: Owner, move: Request): Promise<void> {
-    const { kind, payer, sat, count, again } = move;
+    const { kind, sat, count, again } = move;
+    const payer = this.#payerOf(shop, move);
     const labels = Array.from({ length: Math.min(count, MAX_REQUESTS) }, () => `${kind} ${(this.#numRequests += 1)}`);
     for (let round = again === true ? 2 : 1; round > 0; round--) {
       const amountMsat = toMsat(BigInt(sat));
@@ -97,7 +98,7 @@ export class Trade {
   }
 
   /** Another party buys if the one that was drawn cannot pay. */
-  #payerOf(shop: Owner, { payer, sat }: Sale): Party {
+  #payerOf(shop: Owner, { payer, sat }: Sale | Request): Party {
     const { owners } = this.#stage;
     const wantedMsat = toMsat(typeof sat === 'number' ? BigInt(sat) : 1n);
     const parties = [payer, ...NEIGHBOURS, ...owners.map(({ name }) => name)];

@@ -46,8 +46,12 @@ export class CoinLocks {
       if (now - since > patience) this.faults.add(`${name} leaves its coins locked ${what}`);
     };
     [this.#since, this.dueHeights] = [new Map(), []];
-    for (const index of node.wallet.reservations().flatMap((each) => RESERVATION.exec(each)?.[1] ?? [])) {
-      const channel = node.channels.get(Number(index));
+    const reserved = node.wallet.reservations().flatMap((each) => RESERVATION.exec(each)?.[1] ?? []);
+    const signed = [...node.channels.all()].flatMap(({ index, data }) =>
+      signedOpenings(data).length > 0 ? index : [],
+    );
+    for (const index of new Set([...reserved.map(Number), ...signed])) {
+      const channel = node.channels.get(index);
       if (channel !== undefined && channel.data.openingAttempts === undefined) continue;
       if (channel === undefined || signedOpenings(channel.data).length === 0) {
         // The channel's id tells one opening from the next, which may have the same index.
@@ -60,7 +64,10 @@ export class CoinLocks {
       } else {
         const waited = this.#blocksToWait(channel, blocks);
         if (waited === undefined) continue;
-        signals.approach(`blocks with locked UTXOs, of ${waited}`, blocks.height - channel.data.openedAtHeight);
+        signals.approach(
+          `blocks with locked UTXOs, of ${waited}`,
+          (blocks.height - channel.data.openedAtHeight) / waited,
+        );
         const dueHeight = channel.data.openedAtHeight + waited;
         this.dueHeights = [...this.dueHeights, dueHeight];
         // The node may not have seen the last block yet.
