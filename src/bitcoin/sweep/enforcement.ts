@@ -152,7 +152,8 @@ export function paddingBudgetSat(format: ChannelFormat, weight: number, stakeSat
   return paddingSat(format, weight + pinWeight, stakeSat, feeratePerKw);
 }
 
-const paddingSat = (format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat =>
+/** Returns the same without a pin. */
+export const paddingSat = (format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat =>
   minOf(
     feeOf(Math.max(weight - commitmentWeight(format, 1), 0), feeratePerKw),
     maxOf(stakeSat, MIN_PADDING_BUDGET_SAT),

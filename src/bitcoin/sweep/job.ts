@@ -4,7 +4,7 @@ import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import { paddingBudgetSat } from './enforcement.ts';
+import { paddingBudgetSat, paddingSat } from './enforcement.ts';
 import {
   blocksLeft,
   budgetSat,
@@ -32,6 +32,8 @@ export interface Job {
   readonly hasteBudgetSat: Sat;
   /** This part of `budgetSat` pays the estimate for what a peer has added to a commitment, and for a pin. */
   readonly paddingBudgetSat: Sat;
+  /** Urgency may cost this much beyond `hasteBudgetSat`, or a peer could stop the fee from rising by its padding. */
+  readonly presentPaddingSat?: Sat;
   /** This part of `budgetSat` is not backed by money of ours in the channel. `EmptyCloses` limits its use. */
   readonly maxSubsidySat?: Sat | undefined;
   /**
@@ -134,9 +136,10 @@ function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
   const { commitment, valueAtStakeSat, largestAtStakeSat = 0n } = parent;
   if (budgetSat(largestAtStakeSat, false) < feeOf(HTLC_TRANSACTION_WEIGHT, estimate)) return job;
   const format = commitment.version === TRUC_VERSION ? 'zero_fee' : 'anchors';
-  const paddingSat = paddingBudgetSat(format, commitment.weight(), valueAtStakeSat, estimate);
-  const raisedSat = maxOf(job.budgetSat, job.hasteBudgetSat + paddingSat);
-  return costSat(job, estimate) > raisedSat ? job : { ...job, budgetSat: raisedSat, paddingBudgetSat: paddingSat };
+  const terms = [format, commitment.weight(), valueAtStakeSat, estimate] as const;
+  const padded = { ...job, paddingBudgetSat: paddingBudgetSat(...terms), presentPaddingSat: paddingSat(...terms) };
+  const raisedSat = maxOf(job.budgetSat, job.hasteBudgetSat + padded.paddingBudgetSat);
+  return costSat(job, estimate) > raisedSat ? job : { ...padded, budgetSat: raisedSat };
 }
 
 /** Nodes relay no zero-fee commitment before a block holds the splice that it spends (BIP 431, rule 2). */
@@ -215,11 +218,11 @@ export const needsNoChild = (job: Job, feeratePerKw: number): boolean =>
 
 /** Returns the budgets as feerates. */
 export function budgetFeerates(job: Job): FeerateLimits {
-  const { parent, budgetSat, hasteBudgetSat } = job;
+  const { parent, budgetSat, hasteBudgetSat, presentPaddingSat = 0n } = job;
   const weight = jobWeight(job);
   const feerateFor = (feeSat: Sat): number =>
     parent === undefined ? feerateOf(feeSat, weight) : parentFeerate(parent, feeSat, weight);
-  return { most: feerateFor(budgetSat), inHaste: feerateFor(hasteBudgetSat) };
+  return { most: feerateFor(budgetSat), inHaste: feerateFor(hasteBudgetSat + presentPaddingSat) };
 }
 
 /**
@@ -227,7 +230,7 @@ export function budgetFeerates(job: Job): FeerateLimits {
  * back, so our balance does not count against a rival there.
  */
 export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
-  const { most, inHaste } = budgetFeerates({ ...job, hasteBudgetSat: job.hasteBudgetSat + job.paddingBudgetSat });
+  const { most, inHaste } = budgetFeerates({ ...job, presentPaddingSat: job.paddingBudgetSat });
   return isOutbid && job.claims[0]?.claim.witness.kind === 'shared_anchor' ? Math.min(most, inHaste) : most;
 }
 

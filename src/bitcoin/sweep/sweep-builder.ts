@@ -21,7 +21,7 @@ import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
 import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
-import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
+import { feeOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
 import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
@@ -105,15 +105,18 @@ export class SweepBuilder {
   /** Builds a transaction whose fee the wallet pays. */
   #funded(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const extraFeeSat = parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw);
-    const wanted = this.#addFunds(job, feeratePerKw, extraFeeSat, replaced);
-    if (replaced === undefined || suffices(wanted, replaced)) return wanted;
-    // BIP 125, rules 3 and 4: a replacement pays the whole earlier fee, and the relay of the new transaction.
-    const relaySat = feeOf(ROUNDING_WEIGHT, INCREMENTAL_FEERATE_PER_KW);
-    const byFee = this.#addFunds(job, INCREMENTAL_FEERATE_PER_KW, replaced.feeSat + relaySat, replaced);
-    if (suffices(byFee, replaced)) return byFee;
-    const { feeSat, weight } = old(replaced);
-    const least = feerateOf(feeSat, weight) + INCREMENTAL_FEERATE_PER_KW;
-    return this.#addFunds(job, least, feeOf(ROUNDING_WEIGHT, least), replaced);
+    let funded = this.#addFunds(job, feeratePerKw, extraFeeSat, replaced);
+    if (replaced === undefined) return funded;
+    // BIP 125, rules 3 and 4: a replacement pays the whole earlier fee, and the relay of the new transaction. Its own
+    // feerate must rise too, so each further UTXO makes it more expensive. The fee never falls below the wanted one
+    // here. It grows with each round, so the loop ends at the latest when the wallet throws.
+    for (let extraSat = 0n; !suffices(funded, replaced);) {
+      const { weight } = funded;
+      const neededSat = replacementFee(old(replaced), weight) - feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
+      extraSat = maxOf(neededSat, extraSat) + feeOf(ROUNDING_WEIGHT, INCREMENTAL_FEERATE_PER_KW);
+      funded = this.#addFunds(job, INCREMENTAL_FEERATE_PER_KW, extraSat, replaced);
+    }
+    return funded;
   }
 
   #addFunds(job: Job, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {

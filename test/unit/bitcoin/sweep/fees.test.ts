@@ -195,6 +195,37 @@ describe('our commitment', () => {
     expect(fees.at(-1)).toBeLessThanOrEqual(50_000n + bump.bump.feeSat);
   });
 
+  it('reaches a higher feerate although its child needs a second UTXO for that', async () => {
+    const rig = new SweepRig({ coinsSat: [12_000n, 500_000n] });
+    const htlcs = Array.from({ length: 60 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 900));
+    const closing = rig.close({ owner: 'us', htlcs });
+    const bump = bumpOf(closing, { deadline: rig.height + 100, valueAtStakeSat: 100_000n });
+    const feerates: (number | undefined)[] = [];
+    for (const feeratePerKw of [1_150, 1_450]) {
+      rig.feeratePerKw = feeratePerKw;
+      await rig.update([], [bump]);
+      feerates.push(rig.sweeper.status(anchor(closing).claim.outpoint)?.feeratePerKw);
+      pass(rig);
+    }
+    expect(rig.mempool().map(({ ins }) => ins.length)).toEqual([1, 3]);
+    expect(feerates[1]).toBeGreaterThanOrEqual(1_450);
+  });
+
+  it('is raised above the estimate by up to half of its HTLC, also if the padding costs more than that', async () => {
+    const rig = new SweepRig();
+    const htlcs = Array.from({ length: 120 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 900));
+    const closing = rig.close({ owner: 'us', htlcs });
+    const bump = bumpOf(closing, { deadline: rig.height + 6, valueAtStakeSat: 30_000n, largestAtStakeSat: 30_000n });
+    for (let block = 0; block < 6; block++) {
+      await rig.update([], [bump]);
+      pass(rig);
+    }
+    const paddingSat = 119n * 172n;
+    const feeSat = rig.feeOf(rig.mempool().at(-1)!);
+    expect(feeSat).toBeGreaterThan(paddingSat + 14_000n);
+    expect(feeSat).toBeLessThanOrEqual(paddingSat + 15_100n);
+  });
+
   it('goes in a package where the mempool asks more than it pays itself', async () => {
     const chain = TestChain.funded(14, { maxMempoolBytes: 12_000 });
     const rig = new SweepRig({ chain });
