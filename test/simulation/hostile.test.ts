@@ -1,53 +1,128 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runCommandLine } from '../../src/cli/main.ts';
 import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { FeeMarket } from '../../src/devnet/testing/hostile/market.ts';
-import { lifeOf } from '../../src/devnet/testing/hostile/moves.ts';
+import { MOVES } from '../../src/devnet/testing/hostile/moves.ts';
+import { FEATURES } from '../../src/devnet/testing/hostile/owners/members.ts';
+import {
+  isPossible,
+  sequenceOf,
+  sequenceSchema,
+  sequenceText,
+  variationOf,
+} from '../../src/devnet/testing/hostile/sequence.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
+import { verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { FeeReserve } from '../../src/lightning/fees/fee-reserve.ts';
-import { effort, longAfter } from '../harness/effort.ts';
+import { effort } from '../harness/effort.ts';
+import { sequenceWith } from '../harness/hostile.ts';
 
-const LIVES = effort('RUNNEL_HOSTILE_LIVES', { quick: 12, thorough: 500 });
-/** In these lives a close without a deadline competes for a poor wallet's coins, or the reserve is unconfirmed change in pieces. */
-const SHORT_OF_COINS = [5_565, 8_545, 9_848];
-const TIMEOUT_MS = 120_000;
+/** So many runs take about a minute. */
+const RUNS = effort('RUNNEL_HOSTILE_LIVES', { quick: 60, thorough: 2_000 });
+const LONG = { tags: 'long', timeout: 20_000 * RUNS };
 
 const calmMarket = (): FeeMarket => new FeeMarket({ usualPerKw: 1_000, floorPercent: 50 }, new Seeded('market'));
 
-describe('the hostile world', { timeout: TIMEOUT_MS }, () => {
-  const seeds = [...Array.from({ length: LIVES }, (_, index) => index + 1), ...SHORT_OF_COINS];
-  for (const [index, seed] of seeds.entries())
-    it(`takes nothing from the node in life ${seed}`, longAfter(5, index), async () => {
-      const { faults, story } = await playLife(lifeOf(seed), {});
-      expect(faults, story).toEqual([]);
-    });
+async function simulate(...words: string[]) {
+  const printed = { out: '', err: '' };
+  const status = await runCommandLine(['simulate', ...words], {
+    environment: {},
+    out: (text) => void (printed.out += String(text)),
+    err: (text) => void (printed.err += text),
+  });
+  return { status, ...printed };
+}
 
-  it('names each seed in which a node loses a forward that it took without coins', { tags: 'long' }, async () => {
-    const careless = vi.spyOn(FeeReserve.prototype, 'fault').mockReturnValue(undefined);
-    onTestFinished(() => careless.mockRestore());
-    const printed = { out: '', err: '' };
-    const status = await runCommandLine(
-      ['simulate', 'hostile-channels', '--seed', '40', '--seeds', '2', '--keep-going'],
-      {
-        environment: {},
-        out: (text) => void (printed.out += String(text)),
-        err: (text) => void (printed.err += text),
-      },
-    );
-    expect(status).toBe(1);
-    expect(printed.err).toMatch(/^seed 40 fails: bob lost [0-9]+ sat of a forward/m);
-    expect(printed.out).toContain('1 seed passed');
-    expect(printed.out).toContain('These seeds failed: 40\n');
-    expect(printed.out).toMatch(/runnel simulate hostile-channels --seed 40 --steps [0-9]/);
+function scratch(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'runnel-attacks-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+describe('a sequence', () => {
+  it('tells the same story each time', { timeout: 120_000 }, async () => {
+    const play = () => playLife(sequenceOf(3, []), { tellsStory: true });
+    const [first, again] = [await play(), await play()];
+    expect([first.faults, first.story]).toEqual([[], expect.stringMatching(/step 1: [^]*bob is due/)]);
+    expect(again).toEqual(first);
   });
 
-  it('tells the same story for the same seed', async () => {
-    const [first, again] = [
-      await playLife(lifeOf(3), { tellsStory: true }),
-      await playLife(lifeOf(3), { tellsStory: true }),
-    ];
-    expect(first.story).toMatch(/step 1: [^]*bob is due/);
-    expect(again).toEqual(first);
+  it('has only possible moves when it is drawn or varied, reads back from its text, and may have any kind of move', () => {
+    const [random, kinds] = [new Seeded('variations'), new Set<string>()];
+    const guidance = { reached: {}, closeness: {}, moments: [7], cost: 0 };
+    for (let seed = 1; seed <= 200; seed++) {
+      const drawn = sequenceOf(seed, FEATURES, seed % 2 === 0 ? FEATURES : []);
+      for (const sequence of [drawn, variationOf(drawn, drawn, guidance, FEATURES, random)]) {
+        expect(sequence.moves.filter((move) => !isPossible(sequence, move))).toEqual([]);
+        expect(sequenceSchema.parse(JSON.parse(sequenceText(sequence)))).toEqual(sequence);
+        for (const { kind } of sequence.moves) kinds.add(kind);
+      }
+    }
+    expect(MOVES.map(({ kind }) => kind).filter((kind) => !kinds.has(kind))).toEqual([]);
+  });
+
+  it('is refused by the line that is wrong', async () => {
+    const file = join(scratch(), 'wrong.json');
+    writeFileSync(file, sequenceText(sequenceWith([[0, { kind: 'junk', peer: 'dave', sat: 400, count: 484 }]])));
+    const { status, err } = await simulate(file);
+    expect([status, err]).toEqual([2, expect.stringMatching(/wrong\.json, line 10: .*count.*483/)]);
+  });
+});
+
+describe('the search', () => {
+  it('finds no fault from a fixed seed, and goes on from its corpus', LONG, async () => {
+    const folder = scratch();
+    const search = async (numRuns: number) =>
+      JSON.parse(
+        (await simulate('hostile', '--search', '24h', '--seeds', String(numRuns), '--out', folder, '--json')).out,
+      );
+    const first = await search(RUNS);
+    expect(first).toMatchObject({ numRuns: RUNS, numFailed: 0 });
+    expect(first.numReached).toBeGreaterThan(400);
+    expect((await search(1)).numReached).toBeGreaterThanOrEqual(first.numReached);
+  });
+
+  it('shrinks a failure to a file that plays it again, and to audit files', LONG, async () => {
+    const careless = vi.spyOn(FeeReserve.prototype, 'fault').mockReturnValue(undefined);
+    onTestFinished(() => careless.mockRestore());
+    const folder = scratch();
+    const sequence = sequenceWith(
+      [
+        [0, { kind: 'receive', from: 'carol', sat: 1_000, count: 1, expiry: 24 }],
+        [0, { kind: 'stall', peer: 'alice', at: 'update_fulfill_htlc', passed: 0, way: 'in' }],
+        [0, { kind: 'receive', from: 'alice', sat: 250_001, count: 1, expiry: 24 }],
+        [1, { kind: 'offline', peer: 'dave' }],
+      ],
+      { coinsSat: [], dishonest: ['alice'] },
+    );
+    writeFileSync(join(folder, 'long.json'), sequenceText(sequence));
+    const { status, out } = await simulate(join(folder, 'long.json'), '--search', '1m', '--out', folder);
+    const [, file = ''] = /runnel simulate (\S+)/.exec(out) ?? [];
+    const { moves } = JSON.parse(readFileSync(file, 'utf8'));
+    expect([status, moves.map(({ kind }: { kind: string }) => kind)]).toEqual([1, ['stall', 'receive']]);
+    const again = await simulate(file);
+    expect([again.status, again.out]).toEqual([
+      1,
+      expect.stringContaining('exceeded the limit on unbacked HTLCs: 250001 sat'),
+    ]);
+    const audits = readdirSync(folder).filter((name) => name.endsWith('.audit'));
+    expect(audits).toEqual([expect.stringContaining('bob-alice')]);
+    expect(out).toContain(`runnel audit view ${join(folder, audits[0]!)}`);
+    expect(verifyTexts(readFileSync(join(folder, audits[0]!), 'utf8').trimEnd().split('\n')).failure).toBeUndefined();
+    const seeds = await simulate(file, '--seed', '40', '--seeds', '2', '--keep-going');
+    expect(seeds.err).toMatch(/^seed 40 fails: bob exceeded/m);
+    expect(seeds.out).toContain('These seeds failed: 40, 41\n');
+  });
+
+  it.each([
+    [['crashes', '--search', '1m'], 'crashes has no attacker'],
+    [['hostile', '--search', 'long'], 'expected a duration such as 90s'],
+    [['hostile', '--out', 'attacks'], '--out needs --search'],
+  ])('refuses %s', async (words, message) => {
+    expect(await simulate(...words)).toMatchObject({ status: 2, err: expect.stringContaining(message) });
   });
 });
 

@@ -35,6 +35,11 @@ export const scenarioOfSequence = (sequence: Sequence): ScenarioInput =>
 
 export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
   hostile: drawn('Honest nodes with any features on lose no more than they show as at risk, whoever cheats', FEATURES),
+  'hostile-all': drawn(
+    'The same, with all features on in every run',
+    [],
+    ...FEATURES.filter((each) => each !== 'old database'),
+  ),
   'hostile-sales': drawn(
     'The same, with sales of the least and the most that the nodes say they can receive',
     FEATURES,

@@ -83,7 +83,9 @@ export class Signals implements Guidance {
       this.cost += data.outputs.length;
       const rows = data.fundingSpend === undefined ? [...htlcs.rows()] : [];
       const owed = rows.flatMap(({ details, removal }) =>
-        (details.direction === 'offered' ? arrivals.has(hexOf(details.paymentHash)) : removal?.kind === 'fulfilled') ? details : [],
+        (details.direction === 'offered' ? arrivals.has(hexOf(details.paymentHash)) : removal?.kind === 'fulfilled')
+          ? details
+          : [],
       );
       const stakeSat = toSatFloor(sumOf(owed.map(({ amountMsat }) => amountMsat)));
       const costSat = Number(feeSat(commitmentWeight(rows.length), askedPerKw));

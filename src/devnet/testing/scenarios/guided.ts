@@ -124,7 +124,9 @@ export class Corpus {
     const merits = new Map<Entry, number>();
     for (const [name, entry] of this.#best[kind])
       merits.set(entry, Math.max(merits.get(entry) ?? 0, Math.min(entry[kind][name] ?? 0, 1) ** 0.5));
-    const choices = [...merits].map(([entry, merit]) => [merit / (entry.spent + FRESH_RUNS * entry.cost) ** 2, entry] as const);
+    const choices = [...merits].map(
+      ([entry, merit]) => [merit / (entry.spent + FRESH_RUNS * entry.cost) ** 2, entry] as const,
+    );
     return choices.length === 0 ? undefined : weighted(this.#random, choices);
   }
 }

@@ -29,8 +29,8 @@ import { OWNERS, type Member, type OwnerName } from './members.ts';
 /** An owner waits this long for an answer, and then goes on while the command is still under way. */
 const PATIENCE_MS = 12_000;
 const CAPITAL_SAT = 20_000_000n;
-/** No life pays to more addresses of cold storage than the node may leave unused. */
-const COLD_ADDRESSES = 20;
+/** No run pays to more addresses of cold storage. */
+const COLD_ADDRESSES = 64;
 const DUST_LIMIT_MSAT = 354_000n;
 const IS_COMMITTED = /ADD_ACK_REVOCATION|REMOVE/;
 
@@ -39,6 +39,8 @@ export interface Arrival {
   readonly height: number;
   readonly expiry: number;
   readonly amountSat: Sat;
+  /** The node had signed these UTXOs away by then. */
+  readonly committed: ReadonlySet<string>;
   /** The highest sum that the node showed as at risk until that block, and the payment hashes of all its HTLCs then. */
   readonly shown: { sat: Sat; readonly hashes: Set<string> };
 }
@@ -205,6 +207,13 @@ export class Owner {
       if (peer !== undefined && this.#heard.get(peer) !== this.self.mishaps.crashes) this.unverified.add(channelIndex);
     }
     const open = [...channels.all()].filter(({ data }) => data.fundingSpend === undefined);
+    const isSent = (each: Transaction): boolean =>
+      wallet.coinsSpentBy(each).every(Boolean) &&
+      (each.outs.some(({ script }) => !wallet.owns(script)) || this.hasOrdered({ spends: inputsOf(each).map(keyOf) }));
+    const sent = wallet.unconfirmedTransactions().filter(isSent);
+    const contributed = open.flatMap(({ data }) => attemptsOf(data)).flatMap(({ contribution }) => contribution.inputs);
+    const committed = new Set([...sent.flatMap(inputsOf), ...contributed].map(keyOf));
+    this.#committed.set(height, committed);
     for (const { details, state } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
       const hash = hexOf(details.paymentHash);
       shown.hashes.add(hash);
@@ -214,15 +223,10 @@ export class Owner {
           expiry: details.cltvExpiry,
           amountSat: toSatFloor(details.amountMsat),
           shown,
+          committed,
         });
     }
     for (const { index, htlcs } of open) this.#noteLoad(index, [...htlcs.rows()]);
-    const isSent = (each: Transaction): boolean =>
-      wallet.coinsSpentBy(each).every(Boolean) &&
-      (each.outs.some(({ script }) => !wallet.owns(script)) || this.hasOrdered({ spends: inputsOf(each).map(keyOf) }));
-    const sent = wallet.unconfirmedTransactions().filter(isSent);
-    const contributed = open.flatMap(({ data }) => attemptsOf(data)).flatMap(({ contribution }) => contribution.inputs);
-    this.#committed.set(height, new Set([...sent.flatMap(inputsOf), ...contributed].map(keyOf)));
   }
 
   #noteLoad(index: number, rows: readonly HtlcRow[]): void {
@@ -260,7 +264,7 @@ function settingsOf(member: Member, others: readonly NodeId[], providers: readon
     ...(cold && {
       cold: {
         descriptor: descriptorOf(name),
-        gapLimit: COLD_ADDRESSES,
+        gapLimit: 20,
         firstIndex: 0,
         rule: { ...cold, keepHotSat: BigInt(cold.keepHotSat), keepWalletSat: 100_000n, minMoveSat: 100_000n },
       },

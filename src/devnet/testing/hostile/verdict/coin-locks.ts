@@ -8,7 +8,7 @@ import { maxOf } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { Mesh } from '../../simulated/mesh.ts';
 import type { MeshNode } from '../../simulated/node.ts';
-import { keyOf, type Blocks } from '../blocks.ts';
+import { inputsOf, keyOf, type Blocks } from '../blocks.ts';
 import type { Signals } from '../signals.ts';
 import { feeSat, LOCK, outbiddingSat, type Contributed } from './bounds.ts';
 
@@ -96,7 +96,9 @@ export class CoinLocks {
       const priceSat = maxOf(rival.feeSat, feeSat(450, rival.feeratePerKw)) + RELAY_SAT;
       return !isFunding || contributed === undefined || priceSat > outbiddingSat(contributed, dueHeight);
     };
-    if (coins.some(isSettled) || coins.length === 0) return undefined;
+    const isVoid = ({ transaction }: (typeof attempts)[number]): boolean =>
+      inputsOf(Transaction.fromBuffer(transaction)).some((input) => blocks.spender(input));
+    if (coins.some(isSettled) || coins.length === 0 || attempts.every(isVoid)) return undefined;
     const hasPeerCoins = attempts.some(
       ({ transaction, contribution }) => Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length,
     );

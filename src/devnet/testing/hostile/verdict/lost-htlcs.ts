@@ -2,6 +2,7 @@
 import { formatOf } from '../../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';
+import { keyOf } from '../blocks.ts';
 import type { Arrival, Load } from '../owners/owner.ts';
 import * as bounds from './bounds.ts';
 import { feeSat, type Format } from './bounds.ts';
@@ -117,7 +118,9 @@ export function lostHtlc(
   const row = rowOf({
     ...{ amountSat, channels, others: all.filter((each) => !channels.includes(each) && each.numClaims > 0) },
     estimatePerKw: weather.at(arrival.height).soonPerKw,
-    utxosSat: amounts(arrival.height, false),
+    utxosSat: holdings
+      .coinsAt(arrival.height)
+      .flatMap((coin) => (arrival.committed.has(keyOf(coin)) ? [] : coin.amountSat)),
     blocks: Array.from({ length: bounds.LAST_BLOCKS }, (_, index) => blockOf(arrival.expiry - index)),
   });
   return { amountSat, row, htlc: { hash, arrival, channels } };

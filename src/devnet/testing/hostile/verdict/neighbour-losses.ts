@@ -8,7 +8,7 @@ import * as bounds from './bounds.ts';
 import type { Evidence, Limit, Loss } from './evidence.ts';
 import { lostHtlc } from './lost-htlcs.ts';
 
-/** No peer may have a higher dust limit. */
+/** No peer may have a higher dust limit, and the opener pays no more for an agreement about the fee. */
 const MAX_DUST_SAT = 1_000n;
 
 export class NeighbourLosses {
@@ -37,10 +37,7 @@ export class NeighbourLosses {
   get limits(): Limit[] {
     const { holdings, weather } = this.#evidence;
     const ofCloses = holdings.cooperativeCloses.map(({ mined, costSat, isOpener }): Limit => {
-      const highestSat = bounds.feeSat(
-        mined.weight + 200,
-        bounds.highestFeeratePerKw(weather.highestPerKw('nextPerKw', mined.height)),
-      );
+      const highestSat = bounds.feeSat(mined.weight + 200, weather.highestPerKw('nextPerKw', mined.height));
       return {
         name: 'the fee of a cooperative close',
         row: 'cooperative close',

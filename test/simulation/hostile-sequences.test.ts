@@ -1,0 +1,28 @@
+/** Replays the sequences that the search has kept: those that once failed, and a few in which all moves take effect. */
+// @module-tag long
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import { noEffects } from '../../src/devnet/testing/hostile/moves.ts';
+import { sequenceSchema } from '../../src/devnet/testing/hostile/sequence.ts';
+import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+
+const FOLDER = 'test/simulation/sequences';
+/** With light nodes the moves take other effects, so those sequences are left out then. */
+const isLight = Mesh.usualChainBackend === 'p2p';
+const totals: Record<string, number> = noEffects();
+
+it.each(readdirSync(FOLDER).filter((name) => !(isLight && name.startsWith('moves-'))))(
+  'takes nothing from an honest node in %s',
+  async (name) => {
+    const sequence = sequenceSchema.parse(JSON.parse(readFileSync(`${FOLDER}/${name}`, 'utf8')));
+    const { faults, story, effects = {} } = await playLife(sequence, {});
+    for (const [kind, count] of Object.entries(effects)) totals[kind]! += count;
+    expect(faults, story).toEqual([]);
+  },
+  240_000,
+);
+
+it.skipIf(isLight)('has seen each move take effect', () => {
+  expect(Object.keys(totals).filter((kind) => totals[kind] === 0)).toEqual([]);
+});
