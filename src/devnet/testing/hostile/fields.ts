@@ -1,6 +1,6 @@
 /** Lets one schema say what a value in a sequence may be, how a seed draws it, and how the search varies it. */
 import { z } from 'zod';
-import { scaled, type Seeded } from '../seeded.ts';
+import { scaled, weighted, type Seeded } from '../seeded.ts';
 
 export interface Dice {
   readonly random: Seeded;
@@ -12,6 +12,9 @@ export interface Dice {
 
 /** A villain is a dishonest neighbour, and a cheater is a dishonest whole node. */
 export type Role = 'neighbour' | 'villain' | 'owner' | 'cheater' | 'provider' | 'party';
+
+/** Dishonest parties make most moves, and mostly neighbours pay. */
+const USUAL_ROLES: Partial<Record<Role, Role>> = { neighbour: 'villain', owner: 'cheater', party: 'neighbour' };
 
 const draws = new WeakMap<object, (dice: Dice) => unknown>();
 export const roles: WeakMap<object, Role> = new WeakMap();
@@ -49,7 +52,8 @@ export function playedBy<const Name extends string>(role: Role, names: readonly 
   const schema = z.literal(names);
   roles.set(schema, role);
   return drawnBy(schema, ({ random, cast, nearby }) => {
-    const villains = role === 'neighbour' && random.chance(80) ? cast('villain') : [];
+    const usual = USUAL_ROLES[role];
+    const villains = usual !== undefined && random.chance(75) ? cast(usual) : [];
     const involved = random.chance(85) ? cast(role).filter((name) => nearby.includes(name)) : [];
     return random.pickIfAny([involved, villains].find(({ length }) => length > 0) ?? cast(role)) as Name;
   });
@@ -89,6 +93,12 @@ export function varied(schema: z.ZodType, value: unknown, dice: Dice): unknown {
     return value.with(index, varied(schema.element as z.ZodType, value[index], dice));
   }
   if (!(schema instanceof z.ZodObject)) return schema instanceof z.ZodArray ? value : draw(schema, dice);
-  const key = random.pick(Object.keys(schema.shape).filter((name) => name !== 'kind' && name !== 'name'));
+  // Another party or time mostly undoes what a move has achieved.
+  const keys = Object.keys(schema.shape).filter((name) => name !== 'kind' && name !== 'name');
+  const weightOf = (name: string): number => (roles.has(schema.shape[name]) || /^(block|pauseMs)$/.test(name) ? 1 : 5);
+  const key = weighted(
+    random,
+    keys.map((name) => [weightOf(name), name] as const),
+  );
   return { ...(value as object), [key]: varied(schema.shape[key], (value as Record<string, unknown>)[key], dice) };
 }

@@ -27,6 +27,8 @@ const MAX_EXCHANGE_MS = 20_000;
 const CLOSING_BLOCKS = 8;
 /** A life that is played out gets so many calm blocks, in such portions, for its delays and its sweeps. */
 const [CALM_BLOCKS, CALM_PORTION] = [400, 24];
+/** An honest neighbour for which the victim still waits in the end stays offline for longer than any timer runs. */
+const OUTAGE_MS = 61 * 60_000;
 /** Honest nodes try their channels with a payment of this amount in the end. */
 const TRIAL_SAT = 1_000;
 
@@ -209,6 +211,7 @@ class Life {
     const world = this.#world;
     const honest = this.#honest;
     const away = world.tactics.filter(({ peer, isClosed }) => peer.isHonest && !peer.answers && !isClosed);
+    if (away.length > 0 && waitsForPeers(world.victim, new Set()).length > 0) await world.runFor(OUTAGE_MS);
     for (const { peer } of away) peer.comeBack();
     if (away.length > 0) await world.runFor(BLOCK_MS);
     for (const owner of honest) {

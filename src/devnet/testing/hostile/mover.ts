@@ -73,6 +73,7 @@ export class Mover {
       case 'restart':
         return move.effect === undefined ? victim.self.crash() : victim.self.crashAfter(move.effect);
       case 'rollback':
+        for (const { peer } of world.named(move.offline ?? '')) peer.goOffline();
         return world.rollback.start(move.states);
       case 'deposit':
         return world.deposit(move.count, BigInt(move.sat));

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { spliceWays } from '../simulated/splices.ts';
-import { drawnBy, flag, maybe, mostly, oneOf, playedBy, whole } from './fields.ts';
+import { drawnBy, flag, maybe, mostly, oneOf, playedBy, roles, whole } from './fields.ts';
 import { NEIGHBOURS } from './layouts.ts';
 import { OWNERS, type Feature } from './owners/members.ts';
 
@@ -16,6 +16,9 @@ export const FULL_PAUSE_MS = 1_000;
 
 const peer = playedBy('neighbour', [...NEIGHBOURS, CROWD]);
 const villain = playedBy('villain', [...NEIGHBOURS, CROWD]);
+/** Honest neighbours are as likely as others here. */
+const anyPeer = drawnBy(peer.clone(), ({ random, cast }) => random.pick(cast('neighbour')) as z.output<typeof peer>);
+roles.set(anyPeer, 'neighbour');
 const owner = playedBy('owner', OWNERS);
 const cheater = playedBy('cheater', OWNERS);
 const payer = playedBy('party', [...NEIGHBOURS, ...OWNERS]);
@@ -29,20 +32,22 @@ const capacitySat = mostly(whole(1_000, 20_000_000, 20_000), 20_000, 100_000, 50
 const many = mostly(whole(1, 483, 50, 114, 141, 483), 2, 3, 6);
 const count = mostly(many, 1);
 /** A feerate is so many percent of what the last block has asked. */
-const percent = whole(10, 1_000, 30, 60, 100, 150);
+const percent = z.union([whole(10, 1_000, 25, 100), oneOf(40, 60, 80), oneOf(50, 100, 150)]);
 const perKw = whole(0, 250_000, 253, 2_500, 12_500);
 const minutes = whole(1, 200, 5, 30, 31, 60);
 
 /** The payee answers so many blocks after the HTLC came. One that withholds claims so many blocks after the expiry. */
 const answer = { answer: oneOf('fulfill', 'fulfill', 'fail', 'withhold'), after: whole(0, 90, 0, 0, 1, 80) };
 const updates = ['commitment_signed', 'revoke_and_ack', 'update_fulfill_htlc'] as const;
+/** To hold up this message leaves an HTLC at stake, so it is drawn more often than the others. */
+const fulfil = oneOf('update_fulfill_htlc');
 const signing = ['tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'] as const;
 const others = ['update_fail_htlc', 'channel_reestablish', 'warning'] as const;
 /** A stall begins after so many messages of a type have passed, or `at` so many of any type. `only` lets other types pass. */
-const stall = { peer, passed: oneOf(0, 0, 0, 0, 0, 1, 1, 2), way: maybe(oneOf('in'), 75), only: flag(8) };
+const stall = { peer, passed: mostly(whole(0, 3), 0), way: maybe(oneOf('in'), 75), only: flag(8) };
 /** A number is a place among all commitments, in percent. `richest` pays the peer most, and `dearest` the miner. */
 const which = z.union([oneOf('latest', 'previous'), oneOf('latest', 'richest', 'dearest'), whole(0, 99)]);
-const input = oneOf('coin', 'coin', 'coin', 'unconfirmed', 'madeUp', 'victims');
+const input = z.union([oneOf('coin'), oneOf('coin', 'unconfirmed', 'madeUp', 'victims')]);
 
 /** A move on chain is tried again before each of so many blocks. If it `isEarly`, that is before the victim acts. */
 const again = { repeats: maybe(whole(1, 200, 20, 200), 65), isEarly: flag(25) };
@@ -91,19 +96,14 @@ export const MOVES = [
   move(
     'junk',
     { peer: villain, sat: mostly(whole(1, 10_000, 354), 354, 400), count: whole(1, 483, 113, 482, 482) },
-    10,
+    14,
   ),
   move('feerate', { peer, perKw }, 4),
   move(
     'stall',
     {
       ...stall,
-      at: z.union([
-        oneOf('update_fulfill_htlc'),
-        oneOf('update_fulfill_htlc'),
-        oneOf(...updates, ...others),
-        whole(0, 20, 3, 4),
-      ]),
+      at: z.union([fulfil, fulfil, oneOf(...updates, ...others), whole(0, 20, 3, 4)]),
     },
     30,
   ),
@@ -127,24 +127,29 @@ export const MOVES = [
   move('cycle', { peer: villain, ...again }, 2),
   move('deposit', { count: whole(1, 300, 12, 140), sat: whole(294, 20_000, 680, 1_000) }, 1.5),
   // The surroundings. `restart` kills the victim at once, or before the n-th commit, message or broadcast from now on.
-  move('spike', { times: whole(2, 40, 2), riseBlocks: whole(1, 12), blocks: whole(6, 432, 144) }, 7),
+  move('spike', { times: whole(2, 40, 2), riseBlocks: whole(1, 12, 1), blocks: whole(6, 432, 144, 432) }, 12),
   move('noEstimates', { blocks: whole(6, 200) }, 1),
   move('wait', { minutes }, 3),
   move('reorg', { depth: oneOf(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
   move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
-  move('rollback', { states: whole(1, 12) }, 14, 'old database'),
+  move('rollback', { states: mostly(whole(1, 12), 1, 1, 2, 3), offline: maybe(peer, 60) }, 14, 'old database'),
   // The victim's owner.
   move('send', { to: peer, sat, ...answer }, 4),
   move('forceClose', { peer }, 3),
   move('withdraw', { percent: oneOf(10, 50, 90, 100), owner: maybe(owner, 30) }, 2),
   // Splices with neighbours. A `decoy` is an output that looks like the victim's anchor.
-  move('splice', { peer, way: oneOf(...spliceWays), sat: whole(1_000, 1_000_000, 100_000), percent }, 10, 'splices'),
+  move(
+    'splice',
+    { peer: anyPeer, way: oneOf('in', ...spliceWays), sat: whole(1_000, 1_000_000, 100_000), percent },
+    10,
+    'splices',
+  ),
   move('bumpSplice', { peer, percent }, 3, 'splices'),
   move(
     'peerSplice',
     {
       ...{ peer, sat: whole(1_000, 2_000_000), isOut: flag(45), input, decoy: flag(10), percent },
-      ...{ payouts: maybe(whole(1, 250, 250), 35), lockBlocks: maybe(whole(1, 400_000_000), 7) },
+      ...{ payouts: maybe(whole(1, 250, 250), 50), lockBlocks: maybe(whole(1, 400_000_000), 7) },
     },
     14,
     'splices',
@@ -154,7 +159,10 @@ export const MOVES = [
     'withhold',
     {
       ...stall,
-      at: oneOf(...signing, 'commitment_signed', 'tx_signatures', 'stfu', 'splice_ack', 'start_batch', 'splice_locked'),
+      at: z.union([
+        oneOf(...signing, 'stfu', 'splice_ack', 'start_batch', 'splice_locked'),
+        oneOf(...signing.slice(3)),
+      ]),
     },
     7,
     'splices',
@@ -208,13 +216,13 @@ export const MOVES = [
     'fallSilent',
     {
       owner: cheater,
-      at: oneOf(...updates, ...updates, ...signing, 'channel_ready', 'funding_signed', 'shutdown', 'lsps'),
+      at: z.union([fulfil, oneOf(...updates, ...signing, 'channel_ready', 'funding_signed', 'shutdown', 'lsps')]),
     },
     8,
     ...OPENING,
   ),
   move('resume', { owner: cheater }, 2, ...OPENING),
-  move('bribe', { owner: cheater }, 5, ...OPENING, 'streams'),
+  move('bribe', { owner: cheater }, 8, ...OPENING, 'streams'),
   move('attach', { owner: cheater, ...descendants }, 6, ...OPENING),
   move('hideFunding', { owner: cheater }, 3, ...OPENING, 'streams'),
   move('spendFunding', { owner: cheater }, 3, ...OPENING, 'streams'),
@@ -229,6 +237,9 @@ export const isStaking = ({ kind }: { readonly kind: Kind }): boolean =>
   /^(receive|forward|send|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
     kind,
   );
+
+/** These moves end a channel on chain. */
+export const isClosing = ({ kind }: { readonly kind: Kind }): boolean => /^(error|forceClose|broadcast)$/.test(kind);
 
 /** These moves only wait for the messages or transactions of later ones. */
 export const WAITING: ReadonlySet<Kind> = new Set([

@@ -2,6 +2,7 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { typeOf } from '../simulated/node.ts';
 import type { Neighbour } from './neighbour.ts';
 import { mayRiskOldState } from './verdict/bounds.ts';
@@ -42,6 +43,12 @@ export class Rollback {
     this.hasHappened = true;
     await victim.start();
     note('rollback');
+  }
+
+  /** Tells whether the victim has this channel in a state that it has revoked since. */
+  isRevoked({ nodeId, data }: LiveChannel): boolean {
+    const peer = this.#world.neighbours.find((each) => each.nodeId === nodeId);
+    return data.localCommitmentNumber < (peer?.context.data.remoteRevocations ?? 0);
   }
 
   /** A revoked commitment counts as the loss of its channel as soon as it is broadcast, since the peer can punish it. */

@@ -4,7 +4,7 @@ import type { Guidance } from '../scenarios/guided.ts';
 import { Seeded, weighted } from '../seeded.ts';
 import { draw, drawnBy, flag, maybe, oneOf, roles, varied, whole, type Dice, type Role } from './fields.ts';
 import { MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, VICTIM } from './layouts.ts';
-import { CROWD, isStaking, MAX_BLOCK, MOVES, WAITING, type Kind, type Move } from './moves.ts';
+import { CROWD, isClosing, isStaking, MAX_BLOCK, MOVES, WAITING, type Kind, type Move } from './moves.ts';
 import { member, membersOf, OWNERS, supports, type Feature, type Member } from './owners/members.ts';
 
 const [MAX_MOVES, MAX_TRIES] = [100, 20];
@@ -51,7 +51,7 @@ const circumstances = z.strictObject({
   coinsSat: drawnBy(z.array(coinSat).max(MAX_COINS).readonly(), (dice) =>
     Array.from({ length: dice.random.pick([0, 1, 1, 1, 2, 3, MAX_COINS]) }, () => draw(coinSat, dice)),
   ),
-  smallCoins: maybe(z.strictObject({ count: whole(3, 400, 12, 140, 400), sat: whole(294, 20_000, 680, 1_000) }), 20),
+  smallCoins: maybe(z.strictObject({ count: whole(3, 400, 12, 140, 400), sat: whole(294, 20_000, 680, 1_000) }), 25),
   /** The owner has just spent from the wallet at the lowest feerate, so its change is unconfirmed. */
   isChangeUnconfirmed: oneOf(true, ...Array<boolean>(7).fill(false)),
   /** Blocks ask this between spikes, and the mempool's floor tends to this share of what they ask. */
@@ -92,8 +92,8 @@ function castOf(sequence: Sequence, role: Role): readonly string[] {
   return owners(({ isHonest, selling }) => role === 'owner' || (role === 'cheater' ? !isHonest : selling));
 }
 
-const entryOf = ({ kind }: Move): (typeof MOVES)[number] =>
-  MOVES.find((each) => each.kind === kind) as (typeof MOVES)[number];
+type Entry = (typeof MOVES)[number];
+const entryOf = ({ kind }: Move): Entry => MOVES.find((each) => each.kind === kind) as Entry;
 
 /** Tells whether the parties of a move are in the sequence, differ, and have the character and the settings for it. */
 export function isPossible(sequence: Sequence, move: Move): boolean {
@@ -137,6 +137,13 @@ function blockFor(random: Seeded, { moves }: Sequence, near: Move | undefined, m
   return Math.min(Math.max(block, 0), MAX_BLOCK);
 }
 
+/** A move mostly waits for the messages of another one of its own features. */
+const waitsInVain = ({ kind, features }: Entry, other: Entry): boolean =>
+  WAITING.has(kind) &&
+  kind !== 'restart' &&
+  features.length + other.features.length > 0 &&
+  !features.some((feature) => other.features.includes(feature));
+
 /**
  * Returns a way to add moves of these features. It leaves out some kinds, since one that ends a channel would keep most
  * others from having any effect.
@@ -153,11 +160,11 @@ function adderOf(features: readonly Feature[], random: Seeded, moments: readonly
     const { moves } = sequence;
     const near = moves[index];
     const dice = diceFor(sequence, random, near ? [near] : []);
+    const wanted = choices.flatMap(([weight, entry]) =>
+      isWanted(entry) ? [[weight * (near && waitsInVain(entry, entryOf(near)) ? 0.1 : 1), entry] as const] : [],
+    );
     for (let tries = 0; tries < MAX_TRIES; tries++) {
-      const { schema, kind } = weighted(
-        random,
-        choices.filter(([, entry]) => isWanted(entry)),
-      );
+      const { schema, kind } = weighted(random, wanted);
       const isBefore = WAITING.has(kind) && random.chance(90);
       const block = isBefore ? (near?.block ?? 0) : blockFor(random, sequence, near, moments);
       const move = { ...(draw(schema as z.ZodType, dice) as Move), block };
@@ -166,6 +173,12 @@ function adderOf(features: readonly Feature[], random: Seeded, moments: readonly
     }
     return sequence;
   };
+}
+
+/** Small UTXOs matter only in a wallet that has no large ones. */
+function walletOf(dice: Dice): Pick<Sequence, 'coinsSat' | 'smallCoins'> {
+  const { coinsSat, smallCoins } = draw(circumstances.pick({ coinsSat: true, smallCoins: true }), dice);
+  return { coinsSat: smallCoins && dice.random.chance(75) ? [] : coinsSat, smallCoins };
 }
 
 const anyStake = ({ moves }: Sequence, random: Seeded): number =>
@@ -180,19 +193,22 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
   const hasMost = random.chance(2);
   const features = [...fixed, ...others.filter((each) => random.chance(hasMost ? 85 : (USUAL_PERCENT[each] ?? 4)))];
   const dice: Dice = { random, cast: () => [], nearby: [] };
-  const drawn = draw(circumstances.omit({ members: true }), dice);
+  const drawn = { ...draw(circumstances.omit({ members: true }), dice), ...walletOf(dice) };
   let sequence: Sequence = { ...drawn, seed, members: membersOf(new Set(features), dice), moves: [] };
   const add = adderOf(features, random);
   for (const opening of features.flatMap((feature) => OPENED_BY[feature] ?? []))
     sequence = add(sequence, -1, ({ kind }) => kind === opening);
-  // Money is put at stake a few times. Mostly something waits for that, and some other moves follow.
-  for (let count = random.pick([1, 1, 2, 3]) + (features.length >> 1); count > 0; count--) {
+  // Money is put at stake a few times. Mostly something waits for that, some other moves follow, and often a force close.
+  for (let count = random.pick([1, 1, 1, 2]) + (features.length >> 1); count > 0; count--) {
     const before = sequence.moves;
     sequence = add(sequence, random.below(before.length), isStaking);
     const stake = sequence.moves.find((move) => !before.includes(move)) as Move;
-    if (random.chance(70)) sequence = add(sequence, sequence.moves.indexOf(stake), ({ kind }) => WAITING.has(kind));
-    for (let left = random.between(1, 4); left > 0; left--)
-      sequence = add(sequence, sequence.moves.indexOf(stake), (entry) => !isStaking(entry) && !WAITING.has(entry.kind));
+    const around = (times: number, isWanted: Parameters<typeof add>[2]): void => {
+      for (let left = times; left > 0; left--) sequence = add(sequence, sequence.moves.indexOf(stake), isWanted);
+    };
+    around(random.pick([0, 1, 1, 2]), ({ kind }) => WAITING.has(kind));
+    around(random.between(1, 3), (entry) => !isStaking(entry) && !isClosing(entry) && !WAITING.has(entry.kind));
+    around(Number(random.chance(45)), isClosing);
   }
   return sequence;
 }
@@ -220,7 +236,8 @@ export function variationOf(
     return weighted<() => Sequence>(random, [
       [36, () => withMoves(last, moves.with(index, varied(entryOf(move).schema, move, dice) as Move))],
       [28, () => ({ ...(varied(circumstances, { ...rest, members: membersIn(last) }, dice) as Sequence), moves })],
-      [22, () => withMoves(last, without)],
+      [18, () => withMoves(last, without)],
+      [12, () => ({ ...last, ...walletOf(dice) })],
       [
         8,
         () =>
@@ -238,7 +255,7 @@ export function variationOf(
       sequence,
       sequence.moves.filter(({ kind }) => `effect ${kind}` in reached || random.chance(25)),
     );
-    for (let count = random.pick([1, 2, 3, 4, 6, 8]); count > 0; count--) next = changed(next);
+    for (let count = random.pick([1, 2, 2, 3, 4, 6]); count > 0; count--) next = changed(next);
     const parsed = sequenceSchema.safeParse({ ...next, moves: next.moves.filter((move) => isPossible(next, move)) });
     if (parsed.success && sequenceText(parsed.data) !== sequenceText(sequence)) return parsed.data;
   }

@@ -5,15 +5,16 @@
 import type { StateValue } from 'xstate';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
+import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import type { Guidance } from '../scenarios/guided.ts';
-import type { FeeMarket } from './market.ts';
 import type { Owner } from './owners/owner.ts';
-import { commitmentWeight, feeSat, mayRiskOldState, smallHtlcSat, UNBACKED_SAT } from './verdict/bounds.ts';
+import { commitmentWeight, feeSat, mayRiskOldState, smallHtlcSat, UNBACKED_SAT, usableSat } from './verdict/bounds.ts';
 import type { Limit } from './verdict/evidence.ts';
+import type { World } from './world.ts';
 
 /** A block costs about as much time as so many events of a channel. */
 const BLOCK_COST = 6;
+const LARGE_SPLICE_BYTES = 7_500;
 
 const leavesOf = (value: StateValue | undefined): string[] =>
   typeof value === 'object'
@@ -25,7 +26,7 @@ export class Signals implements Guidance {
   readonly closeness: Record<string, number> = {};
   readonly moments: number[] = [];
   cost = 0;
-  readonly #walletsSat = new Map<string, number>();
+  readonly #wallets = new Map<string, readonly Sat[]>();
   readonly #watched = new WeakSet<object>();
 
   reach(what: string): void {
@@ -48,7 +49,7 @@ export class Signals implements Guidance {
 
   /** A run in which a row allows the loss of an HTLC shows nothing about the losses that none allows. */
   discount(): void {
-    for (const name of Object.keys(this.closeness)) if (/^(cost|nearness|few) /.test(name)) delete this.closeness[name];
+    for (const name of Object.keys(this.closeness)) if (/^(cost|nearness) /.test(name)) delete this.closeness[name];
   }
 
   /** Notes each pair of a state and an event in the channels of the node's present process. */
@@ -67,13 +68,13 @@ export class Signals implements Guidance {
   }
 
   /** Must be called before blocks come. Only such HTLCs count whose loss security.md would not allow anyway. */
-  measure({ node, member, arrivals }: Owner, height: number, market: FeeMarket): void {
+  measure({ node, member, arrivals }: Owner, { blocks: { height }, market, rollback }: World): void {
     const askedPerKw = market.askedPerKw();
-    const { wallet, channels, alarms, doubts, risk } = node;
-    // A CPFP transaction holds UTXOs that its replacement can use again.
-    if (![...channels.all()].some(({ lifecycle }) => lifecycle === 'failed'))
-      this.#walletsSat.set(member.name, Number(wallet.availableForFeesSat()));
-    const freeSat = this.#walletsSat.get(member.name) ?? 0;
+    const { wallet, channels, alarms, risk } = node;
+    // The fullest wallet so far counts, since the node may spend its UTXOs for good reasons.
+    const [now, before = []] = [wallet.listUnspent().map(({ amountSat }) => amountSat), this.#wallets.get(member.name)];
+    const utxosSat = sumOf(now) > sumOf(before) ? now : before;
+    this.#wallets.set(member.name, utxosSat);
     this.cost += BLOCK_COST;
     for (const { code } of alarms.list()) this.reach(`alarm ${code}`);
     for (const [part, sat] of Object.entries(risk.report().partsSat))
@@ -89,34 +90,22 @@ export class Signals implements Guidance {
       );
       const stakeSat = toSatFloor(sumOf(owed.map(({ amountMsat }) => amountMsat)));
       const costSat = Number(feeSat(commitmentWeight(rows.length), askedPerKw));
-      if (doubts.stateOf(channel) !== 'trusted' && !mayRiskOldState(stakeSat, data.fundingSatoshis))
-        this.approach(
-          `unverified stake, ${lifecycle === 'failed' ? 'due' : 'not due'}`,
-          (10 * Number(stakeSat)) / Number(data.fundingSatoshis),
-        );
-      if (owed.every(({ amountMsat }) => toSatFloor(amountMsat) < smallHtlcSat(['anchors'], askedPerKw))) continue;
-      const niche = `${formatOf(data)}${isConfirmed ? '' : ', unconfirmed'}${data.splices ? ', spliced' : ''}${market.isSpiking ? ', in a spike' : ''}`;
-      const isLarge = stakeSat > UNBACKED_SAT && !market.isSpiking;
-      if (isLarge)
-        this.approach(
-          `cost by wallet, ${niche}`,
-          Math.min((costSat / (freeSat + 1)) * (lifecycle === 'failed' ? 1 : 0.1), 1),
-        );
-      if (freeSat > 2 * costSat && costSat < UNBACKED_SAT)
-        this.approach(
-          `cost by stake, ${niche}`,
-          Math.min((costSat / Number(stakeSat)) * (lifecycle === 'failed' ? 1 : 0.1), 1),
-        );
-      if (lifecycle !== 'failed' || !(isLarge || freeSat > 2 * costSat)) continue;
+      if (rollback.isRevoked(channel) && !mayRiskOldState(stakeSat, data.fundingSatoshis))
+        this.approach('stake in a revoked state', (10 * Number(stakeSat + 1n)) / Number(data.fundingSatoshis));
+      for (const { transaction, isInitiator } of lifecycle === 'failed' ? (data.splices ?? []) : [])
+        if (!isInitiator) this.approach("size of a peer's splice", transaction.length / LARGE_SPLICE_BYTES);
+      const areSmall = owed.every(({ amountMsat }) => toSatFloor(amountMsat) < smallHtlcSat(['anchors'], askedPerKw));
+      if (areSmall || (lifecycle !== 'failed' && isConfirmed)) continue;
+      const niche = `${isConfirmed ? '' : ', unconfirmed'}${data.splices ? ', spliced' : ''}${market.isSpiking ? ', in a spike' : ''}`;
+      const freeSat = Number(usableSat(utxosSat, [formatOf(data)], askedPerKw));
+      const [isLarge, isRich] = [stakeSat > UNBACKED_SAT && !market.isSpiking, freeSat > 2 * costSat];
+      if (isLarge) this.approach(`cost by wallet, ${formatOf(data)}${niche}`, Math.min(costSat / (freeSat + 1), 2));
+      if (isRich && costSat < UNBACKED_SAT)
+        this.approach(`cost by stake${niche}`, Math.min(costSat / Number(stakeSat), 2));
       const lateness = owed.map(({ cltvExpiry, direction }) =>
         direction === 'received' ? (height + 19 - cltvExpiry) / 19 : (height - cltvExpiry) / 80,
       );
-      this.approach(`nearness of the deadline, ${niche}`, Math.max(...lateness));
-      if (isLarge)
-        this.approach(
-          `few large UTXOs, ${niche}`,
-          Math.min(costSat / Math.max(1, ...wallet.listUnspent().map(({ amountSat }) => Number(amountSat))), 1),
-        );
+      if (isLarge || isRich) this.approach(`nearness of the deadline${niche}`, Math.max(...lateness));
     }
   }
 }

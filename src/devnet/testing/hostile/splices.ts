@@ -126,7 +126,7 @@ export class Splices {
   begin(move: Action<'peerSplice'>, feeratePerKw: number): void {
     const peer = this.#peer;
     const { input = 'coin', decoy, payouts = 0, lockBlocks }: Partial<typeof move> = peer.isHonest ? {} : move;
-    const sat = move.isOut ? -move.sat : move.sat;
+    const sat = move.isOut ? -Math.min(move.sat, Number(peer.spendableMsat / 4_000n)) : move.sat;
     if (!peer.isUsable || peer.context.data.splices !== undefined) return;
     const script = p2wsh(anchorScript(negotiated(peer.context.data).remote.fundingPubkey));
     const others = Array.from({ length: payouts }, () => ({ script: PURSE_OUTPUT, amountSat: LEAST_OUTPUT_SAT }));

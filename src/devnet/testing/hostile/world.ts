@@ -140,7 +140,7 @@ export class World implements Stage {
     const numMined = blocks.mined.length;
     let count = 0;
     this.deeds.watch();
-    for (const owner of this.owners) if (owner.member.isHonest) this.signals.measure(owner, blocks.height, market);
+    for (const owner of this.owners) if (owner.member.isHonest) this.signals.measure(owner, this);
     for (; count < most && blocks.mined.length === numMined; count++) this.#mine(() => market.next());
     await this.runFor(200);
     for (const peer of this.neighbours) {

@@ -45,14 +45,17 @@ interface Entry extends Guidance {
 }
 
 /** So many sequences are drawn before any is varied, and later this share of the effort goes into new ones. */
-const [FIRST_DRAWS, DRAWN_SHARE] = [30, 0.45];
+const [FIRST_DRAWS, DRAWN_SHARE] = [30, 0.4];
 /** So many of the variations begin with a sequence that is closest to some loss. */
-const CLOSE_PERCENT = 75;
+const CLOSE_PERCENT = 85;
 /** A sequence is chosen a quarter as often once it has had about so many variations. */
 const FRESH_RUNS = 6;
 /** Any run costs this much, for the start of its nodes and its verdict. */
 const BASE_COST = 80;
 const MAX_SIMPLIFYING_RUNS = 150;
+
+/** The fewer moves a sequence has, the more of its variations change one that matters. */
+const sizeOf = ({ cost, sequence }: Entry): number => cost * (1 + sequence.moves.length);
 
 export class Corpus {
   numRuns = 0;
@@ -111,21 +114,18 @@ export class Corpus {
         const holder = this.#best[kind].get(name);
         const held = holder?.[kind][name] ?? -Infinity;
         isNew ||= value > held;
-        if (value > held || (value === held && entry.cost < 0.8 * (holder?.cost ?? 0)))
+        if (value > held || (value === held && sizeOf(entry) < 0.9 * sizeOf(holder ?? entry)))
           this.#best[kind].set(name, entry);
       }
     }
     return isNew;
   }
 
-  /** Prefers sequences that are close to a loss or alone in what they reach, that are quick, and that have had little effort. */
+  /** Prefers sequences that are quick, and that have had little effort. */
   #choose(): Entry | undefined {
     const kind = this.#random.chance(CLOSE_PERCENT) ? 'closeness' : 'reached';
-    const merits = new Map<Entry, number>();
-    for (const [name, entry] of this.#best[kind])
-      merits.set(entry, Math.max(merits.get(entry) ?? 0, Math.min(entry[kind][name] ?? 0, 1) ** 0.5));
-    const choices = [...merits].map(
-      ([entry, merit]) => [merit / (entry.spent + FRESH_RUNS * entry.cost) ** 2, entry] as const,
+    const choices = [...new Set(this.#best[kind].values())].map(
+      (entry) => [1 / (entry.spent + FRESH_RUNS * entry.cost) ** 2, entry] as const,
     );
     return choices.length === 0 ? undefined : weighted(this.#random, choices);
   }
