@@ -198,7 +198,7 @@ export class Tactics {
     else if (this.closing !== undefined) for (const claim of this.#claims(true)) blocks.favour(this.#spend(claim));
     else if (!this.isClosed && this.#needsChain()) {
       if (this.peer.isHonest) this.peer.leave();
-      blocks.favour(this.#bestCommitment().signed(this.peer.keys));
+      blocks.favourIfValid(this.#bestCommitment().signed(this.peer.keys));
     }
   }
 
