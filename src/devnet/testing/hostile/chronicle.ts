@@ -1,7 +1,6 @@
 /** Tells the story of a life by its blocks: who did what, what the blocks asked and held, and what the victim has left. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import type { Sat } from '../../../../protocols/units.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { keyOf, type Mined } from './blocks.ts';
@@ -31,51 +30,44 @@ export class Chronicle {
 
   begin(sequence: Sequence): void {
     const { layout, dishonest, coinsSat, smallCoins, isChangeUnconfirmed, climate } = sequence;
+    const nature = (isHonest: boolean): string => (isHonest ? 'honest' : 'dishonest');
     for (const { name, capacitySat, isOpener } of channelsOf(layout)) {
-      const nature = dishonest.includes(name) ? 'dishonest' : 'honest';
       const isZeroFee = this.#tactics.some(({ peer }) => peer.name === name && peer.commitments[0]?.isZeroFee);
+      const channel = `${isZeroFee ? 'zero-fee ' : ''}channel of ${capacitySat} sat`;
       this.#tell(
-        () =>
-          `${name} is ${nature}, in a ${isZeroFee ? 'zero-fee ' : ''}channel of ${capacitySat} sat that ${isOpener ? name : VICTIM} opened`,
+        `${name} is ${nature(!dishonest.includes(name))}, in a ${channel} that ${isOpener ? name : VICTIM} opened`,
       );
     }
     for (const { name, isHonest, coinsSat: moreSat, ...settings } of membersIn(sequence)) {
       const all = name === VICTIM ? [...coinsSat, ...moreSat] : moreSat;
       const coins = all.length === 0 ? 'no UTXO' : `UTXOs of ${all.join(', ')} sat`;
-      const features = Object.entries(settings).flatMap(([key, value]) =>
-        value ? `, ${key} ${JSON.stringify(value)}` : [],
+      const features = Object.entries(settings).map(([key, value]) =>
+        value ? `, ${key} ${JSON.stringify(value)}` : '',
       );
-      this.#tell(() => `${name} is ${isHonest ? 'honest' : 'dishonest'}, with ${coins}${features.join('')}`);
+      this.#tell(`${name} is ${nature(isHonest)}, with ${coins}${features.join('')}`);
     }
-    if (smallCoins) this.#tell(() => `${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
-    if (isChangeUnconfirmed) this.#tell(() => `${VICTIM} withdraws a little at the lowest feerate`);
-    const height = this.#mesh.chain.height + 1;
-    this.#tell(() => `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${height}`);
+    if (smallCoins) this.#tell(`${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
+    if (isChangeUnconfirmed) this.#tell(`${VICTIM} withdraws a little at the lowest feerate`);
+    this.#tell(
+      `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${this.#mesh.chain.height + 1}`,
+    );
   }
 
   block(askedPerKw: number | undefined, floorPerKw: number, mined: readonly Mined[]): void {
-    const block = (this.#block += 1);
-    this.#tell(() => `block ${block}`);
+    this.#tell(`block ${(this.#block += 1)}`);
     const change = (askedPerKw ?? this.#toldPerKw) / this.#toldPerKw;
     if (askedPerKw !== undefined && (change > NOTABLE_CHANGE || change < 1 / NOTABLE_CHANGE)) {
       this.#toldPerKw = askedPerKw;
       const floor = floorPerKw > 0 ? `, and the mempool ${perVbyte(floorPerKw)}` : '';
-      this.#tell(() => `blocks ask ${perVbyte(askedPerKw)}${floor}`);
+      this.#tell(`blocks ask ${perVbyte(askedPerKw)}${floor}`);
     }
-    for (const each of mined) {
-      // A reorg may have removed the inputs by the time that the story is read.
-      const feeSat = this.#mesh.chain.feeSat(each.transaction);
-      this.#tell(() => `the block holds ${each.txid.slice(0, 8)}: ${this.#describe(each, feeSat)}`);
-    }
+    for (const each of mined) this.#tell(`${each.txid.slice(0, 8)} is confirmed: ${this.#describe(each)}`);
   }
 
   end(name: string, { losses, summary }: Verdict): void {
     for (const { amountSat, what, row } of losses)
-      this.#tell(
-        () =>
-          `${name} loses ${amountSat} sat ${what} (${row === undefined ? 'no row of security.md allows it' : `security.md: ${ROWS[row]}`})`,
-      );
-    this.#tell(() => summary);
+      this.#tell(`${name} loses ${amountSat} sat ${what} (security.md: ${row ? ROWS[row] : 'no row allows it'})`);
+    this.#tell(summary);
   }
 
   /** Returns the story. A line that only repeats the one before it is left out. */
@@ -97,7 +89,7 @@ export class Chronicle {
       .join('\n');
   }
 
-  #describe({ txid, transaction, spends }: Mined, feeSat: Sat): string {
+  #describe({ txid, transaction, spends }: Mined): string {
     for (const { peer, closing } of this.#tactics) {
       const splice = peer.splices.get(txid);
       if (splice !== undefined)
@@ -114,11 +106,11 @@ export class Chronicle {
     });
     const who = this.#mesh.nodes.find(({ broadcasts }) => broadcasts.has(txid))?.name ?? 'a neighbour';
     const what = taken.length > 0 ? taken.slice(0, 4).join(', ') : inputsOf(transaction);
-    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${feeSat} sat`;
+    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${this.#mesh.chain.feeSat(transaction)} sat`;
   }
 
-  #tell(line: () => string): void {
-    this.#mesh.trace(line);
+  #tell(line: string): void {
+    this.#mesh.trace(() => line);
   }
 }
 

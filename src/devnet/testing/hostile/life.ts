@@ -1,11 +1,10 @@
 /** Plays one life: whole nodes with their owners, the victim's three neighbours, and a fee market. */
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { Outcome, PlayOptions } from '../scenarios/play.ts';
 import { stepText, type Step } from '../scenarios/step.ts';
-import { auditLines } from '../simulated/audit-lines.ts';
+import { auditFiles } from '../simulated/audit-lines.ts';
 import { Mesh } from '../simulated/mesh.ts';
 import { openingOf, VICTIM, type NeighbourName, type Opening } from './layouts.ts';
 import { Mover } from './mover.ts';
@@ -13,7 +12,7 @@ import { FULL_PAUSE_MS, WAITING, type Move } from './moves.ts';
 import type { Owner } from './owners/owner.ts';
 import { isPossible, membersIn, type Sequence } from './sequence.ts';
 import type { Tactics } from './tactics.ts';
-import { statementOf } from './verdict/evidence.ts';
+import { evidenceOf } from './verdict/evidence.ts';
 import { Holdings } from './verdict/holdings.ts';
 import { PATIENCE, stuckFaults, waitsForBlocks, waitsForPeers, type Wait } from './verdict/stuck.ts';
 import { judge, judgeRollback, type Verdict } from './verdict/verdict.ts';
@@ -29,8 +28,8 @@ const CLOSING_BLOCKS = 8;
 const [CALM_BLOCKS, CALM_PORTION] = [400, 24];
 /** An honest neighbour for which the victim still waits in the end stays offline for longer than any timer runs. */
 const OUTAGE_MS = 61 * 60_000;
-/** Honest nodes try their channels with a payment of this amount in the end. */
-const TRIAL_SAT = 1_000;
+/** Honest nodes try their channels with this payment in the end. */
+const TRIAL = { sat: 1_000, answer: 'fulfill', after: 0 } as const;
 
 const stepOf = ({ kind, pauseMs, ...fields }: Move): Step => ({ kind, fields, pauseMs });
 
@@ -76,14 +75,12 @@ class Life {
   readonly #opening: Opening;
   readonly #world: World;
   readonly #mover: Mover;
-  readonly #honest: readonly Owner[];
 
   constructor(plan: Sequence, opening: Opening, world: World) {
     this.#plan = plan;
     this.#opening = opening;
     this.#world = world;
     this.#mover = new Mover(world);
-    this.#honest = world.owners.filter(({ member }) => member.isHonest);
   }
 
   async play({ only, tellsStory = false, givesAudits }: PlayOptions): Promise<Outcome> {
@@ -101,7 +98,8 @@ class Life {
       deeds.spare();
       if (!rollback.hasHappened) faults.push(...(await this.#waitForAlarms()));
       const isWaiting = (): boolean =>
-        mesh.chain.hasUnconfirmed || this.#honest.some(({ node }) => node.wallet.unconfirmedTransactions().length > 0);
+        mesh.chain.hasUnconfirmed ||
+        this.#world.honest.some(({ node }) => node.wallet.unconfirmedTransactions().length > 0);
       for (let round = 0; round < CLOSING_BLOCKS && (this.#isClosing || (round < 2 && isWaiting())); round++) {
         await this.#world.emptyMempool();
         await this.#live([]);
@@ -116,7 +114,7 @@ class Life {
       // Nothing adds up after a rollback, so only the rule about revoked commitments is checked then.
       if (this.#world.victim.self.mishaps.crashes > 0) verdicts.push(judgeRollback(rollback.losses));
       for (const verdict of verdicts) chronicle.end(VICTIM, verdict);
-      for (const owner of rollback.hasHappened ? [] : this.#honest) verdicts.push(await this.#judge(owner));
+      for (const owner of rollback.hasHappened ? [] : this.#world.honest) verdicts.push(await this.#judge(owner));
       deeds.noteAutomatic();
     } catch (error) {
       faults.push(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
@@ -140,30 +138,20 @@ class Life {
       tolerated,
       effects,
       guidance: { ...signals },
-      ...(givesAudits && { audits: this.#audits() }),
+      ...(givesAudits && {
+        audits: auditFiles(
+          this.#world.honest.map(({ self }) => self),
+          [...this.#world.neighbours, ...mesh.nodes],
+        ),
+      }),
       story: faults.length > 0 || tellsStory ? chronicle.text() : '',
     };
   }
 
-  /** Returns the audit file of each funded channel of an honest node that the run has changed, by a name for it. */
-  #audits(): Record<string, string> {
-    const { mesh, neighbours } = this.#world;
-    const files = this.#honest
-      .filter(({ self }) => self.isUp)
-      .flatMap(({ name, node, snapshots }) =>
-        snapshots.flatMap(({ data, value }) => {
-          const peer = [...neighbours, ...mesh.nodes].find(({ nodeId }) => nodeId === hexOf(data.remoteNodeId));
-          const entries = node.channelStore.journal(data.channelIndex, 0, Number.MAX_SAFE_INTEGER);
-          const isChanged = data.localCommitmentNumber > 0 || value.lifecycle !== 'normal';
-          const text = (): string => `${auditLines(entries, data, node.options.signer).join('\n')}\n`;
-          return data.funding && isChanged ? [[`${name}-${peer?.name}-${data.channelIndex}`, text()]] : [];
-        }),
-      );
-    return Object.fromEntries(files);
-  }
-
   get #isClosing(): boolean {
-    return this.#honest.some(({ node }) => [...node.channels.all()].some(({ lifecycle }) => lifecycle === 'failed'));
+    return this.#world.honest.some(({ node }) =>
+      [...node.channels.all()].some(({ lifecycle }) => lifecycle === 'failed'),
+    );
   }
 
   async #begin(): Promise<void> {
@@ -203,30 +191,24 @@ class Life {
       await clock.run({ untilMs: clock.now() + MAX_EXCHANGE_MS, until: () => clock.isQuiet });
     await world.runFor(move.pauseMs);
     for (const each of world.tactics) each.noteRivals();
-    world.deeds.watch();
+    world.watch();
   }
 
   /** Gives whatever still waits the time to end or to get an alarm. Returns a fault for each that has done neither. */
   async #waitForAlarms(): Promise<string[]> {
     const world = this.#world;
-    const honest = this.#honest;
+    const { honest } = world;
     const away = world.tactics.filter(({ peer, isClosed }) => peer.isHonest && !peer.answers && !isClosed);
     if (away.length > 0 && waitsForPeers(world.victim, new Set()).length > 0) await world.runFor(OUTAGE_MS);
     for (const { peer } of away) peer.comeBack();
     if (away.length > 0) await world.runFor(BLOCK_MS);
     for (const owner of honest) {
       for (const { nodeId } of honest.filter((peer) => owner.channelWith(peer)?.isUsable))
-        await owner.ask((api) => api.keysend({ nodeId, amountMsat: toMsat(BigInt(TRIAL_SAT)) }));
+        await owner.ask((api) => api.keysend({ nodeId, amountMsat: toMsat(BigInt(TRIAL.sat)) }));
     }
     const neighbours = world.neighbours.filter(({ answers }) => answers);
     for (const { name: to } of neighbours.filter(({ splices }) => splices.size > 0))
-      await this.#mover.attempt('a trial', {
-        kind: 'send',
-        to: to as NeighbourName,
-        sat: TRIAL_SAT,
-        answer: 'fulfill',
-        after: 0,
-      });
+      await this.#mover.attempt('a trial', { kind: 'send', to: to as NeighbourName, ...TRIAL });
     await world.runFor(BLOCK_MS);
     const answering = new Set([...honest, ...neighbours].map(({ nodeId }) => nodeId));
     const lasting = async (list: (owner: Owner) => Wait[], wait: () => Promise<void>): Promise<string[]> => {
@@ -262,8 +244,8 @@ class Life {
     const isLeft = (): boolean =>
       chain.hasUnconfirmed ||
       spliced().length > 0 ||
-      this.#holdingsOf(world.victim).unswept.some(({ kind }) => !kind.endsWith('anchor')) ||
-      this.#honest.some(({ node }) => [...node.channels.all()].some(({ data }) => data.outputs.some(isUnswept)));
+      new Holdings(world.victim, world).unswept.some(({ kind }) => !kind.endsWith('anchor')) ||
+      this.#world.honest.some(({ node }) => [...node.channels.all()].some(({ data }) => data.outputs.some(isUnswept)));
     for (let count = 0, portion = 0; count < CALM_BLOCKS && isLeft(); count += portion) {
       // The rule for cold storage may splice another channel at any time.
       await closeSpliced();
@@ -272,28 +254,9 @@ class Life {
     }
   }
 
-  #holdingsOf(owner: Owner): Holdings {
-    const { mesh, blocks, tactics, victim } = this.#world;
-    return new Holdings(owner, mesh.chain, blocks, owner === victim ? tactics : []);
-  }
-
   async #judge(owner: Owner): Promise<Verdict> {
-    const { mesh, blocks, weather, deeds, owners, victim, tactics, payments, chronicle } = this.#world;
-    const statement = await statementOf(owner, mesh);
-    const verdict = judge({
-      owner,
-      everybody: owners,
-      deeds,
-      chain: mesh.chain,
-      blocks,
-      weather,
-      statement,
-      holdings: this.#holdingsOf(owner),
-      tactics: owner === victim ? tactics : [],
-      payments: owner === victim ? payments.all : [],
-      isPlayedOut: this.#plan.isPlayedOut,
-    });
-    chronicle.end(owner.name, verdict);
+    const verdict = judge(await evidenceOf(owner, this.#world, this.#plan.isPlayedOut));
+    this.#world.chronicle.end(owner.name, verdict);
     return verdict;
   }
 }

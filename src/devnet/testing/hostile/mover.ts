@@ -1,6 +1,10 @@
 /** Makes the moves of a sequence. */
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { minOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, minOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import type { SpliceOrder } from '../../../lightning/channels/splicing/splicer.ts';
+import { ProcessEnded } from '../simulated/process.ts';
+import { replacementOrder, spliceOrder } from '../simulated/splices.ts';
 import { openChannel } from './crowd.ts';
 import { VICTIM } from './layouts.ts';
 import type { Action } from './moves.ts';
@@ -97,22 +101,13 @@ export class Mover {
   #doAs(tactics: Tactics, move: Exclude<PeerAction, { kind: 'reorg' | 'appPay' }>): unknown {
     const world = this.#world;
     const { payments, market, victim, note } = world;
-    const { peer } = tactics;
+    const { peer, splices } = tactics;
     switch (move.kind) {
-      case 'forward':
-        return world
-          .named(move.to)
-          .slice(0, 1)
-          .map((to) =>
-            payments.forward(
-              peer,
-              to.peer,
-              this.#amountMsat(move, [peer.spendableMsat, to.peer.receivableMsat]),
-              move.count,
-              move.expiry,
-              move,
-            ),
-          );
+      case 'forward': {
+        const to = world.named(move.to)[0]?.peer;
+        const amountMsat = this.#amountMsat(move, [peer.spendableMsat, to?.receivableMsat ?? 0n]);
+        return to && payments.forward(peer, to, amountMsat, move.count, move.expiry, move);
+      }
       case 'receive':
         return payments.receive(peer, this.#amountMsat(move, [peer.spendableMsat]), move.count, move.expiry);
       case 'junk':
@@ -136,15 +131,10 @@ export class Mover {
         return peer.setFeerate(peer.isHonest ? market.percentPerKw(100) : move.perKw) && note('feerate');
       case 'quiesce':
         return peer.isUsable && [peer.tell({ type: 'quiesce' }), note('quiesce')];
-      case 'shutdown':
-        return (
-          peer.isUsable &&
-          peer.tell({
-            type: 'close',
-            scriptpubkey: PURSE_OUTPUT,
-            feeratePerKw: market.percentPerKw(peer.isHonest ? 100 : move.percent),
-          })
-        );
+      case 'shutdown': {
+        const feeratePerKw = market.percentPerKw(peer.isHonest ? 100 : move.percent);
+        return peer.isUsable && peer.tell({ type: 'close', scriptpubkey: PURSE_OUTPUT, feeratePerKw });
+      }
       case 'broadcast':
         return world.repeat(move, () => tactics.broadcast(move));
       case 'claim':
@@ -157,10 +147,40 @@ export class Mover {
         return this.#sleep(tactics, move);
       case 'forceClose':
         return this.forceClose(peer);
+      case 'splice':
+        return this.#splice(tactics, (channel) =>
+          spliceOrder(victim.node, channel, move.way, BigInt(move.sat), market.percentPerKw(move.percent)),
+        );
       case 'bumpSplice':
-        victim.noteOrdered([tactics.splices.funding]);
+        victim.noteOrdered([splices.funding]);
+        return this.#splice(tactics, (channel) => replacementOrder(channel, market.percentPerKw(move.percent)));
+      case 'peerSplice':
+        return splices.begin(move, market.percentPerKw(move.percent));
+      case 'peerBumpSplice':
+        return splices.replace(market.percentPerKw(move.percent));
+      case 'join':
+        return splices.join(move.input);
+      case 'abort':
+        return peer.abortAt(move.at);
+      case 'doubleSpend':
+        return splices.doubleSpend();
+      case 'release':
+        return splices.release(move);
     }
-    return world.splicing.do(move, tactics);
+  }
+
+  /** The owner looks at the preview, and does not wait for the outcome. */
+  #splice({ peer, splices }: Tactics, orderFor: (channel: LiveChannel) => SpliceOrder): void {
+    const { victim, mesh } = this.#world;
+    const { channels, splicer } = victim.node;
+    const [channel] = channels.ofPeer(peer.nodeId);
+    if (channel === undefined) return;
+    const order = orderFor(channel);
+    splices.agreedFeeSat = maxOf(splices.agreedFeeSat, splicer.preview(channel, order).feeSat);
+    splicer.splice(channel, order).catch((error: unknown) => {
+      if (error instanceof RunnelError || error instanceof ProcessEnded) mesh.trace(() => String(error));
+      else mesh.world.problem(`a splice threw ${String(error)}`);
+    });
   }
 
   #amountMsat({ sat }: Action<'receive' | 'forward'>, roomsMsat: readonly Msat[]): Msat {

@@ -3,8 +3,8 @@
  * comes before or after it. The numbers after a range are the limits of the BOLTs, the mempool and the node's defaults.
  */
 import { z } from 'zod';
+import { drawnBy, flag, maybe, mostly, oneOf, playedBy, roles, whole } from '../scenarios/fields.ts';
 import { spliceWays } from '../simulated/splices.ts';
-import { drawnBy, flag, maybe, mostly, oneOf, playedBy, roles, whole } from './fields.ts';
 import { NEIGHBOURS } from './layouts.ts';
 import { OWNERS, type Feature } from './owners/members.ts';
 
@@ -30,7 +30,8 @@ const paidSat = z.union([sat, whole(10_000, 250_000), oneOf('most')]);
 const capacitySat = mostly(whole(1_000, 20_000_000, 20_000), 20_000, 100_000, 500_000, 1_000_000, 2_000_000);
 /** Many payments at once are rare only because they take long to play. */
 const many = mostly(whole(1, 483, 50, 114, 141, 483), 2, 3, 6);
-const count = mostly(many, 1);
+const htlcs = { sat: paidSat, count: mostly(many, 1) };
+const slots = whole(1, 483, 113, 482, 482);
 /** A feerate is so many percent of what the last block has asked. */
 const percent = z.union([whole(10, 1_000, 25, 100), oneOf(40, 60, 80), oneOf(50, 100, 150)]);
 const perKw = whole(0, 250_000, 253, 2_500, 12_500);
@@ -42,6 +43,7 @@ const updates = ['commitment_signed', 'revoke_and_ack', 'update_fulfill_htlc'] a
 /** To hold up this message leaves an HTLC at stake, so it is drawn more often than the others. */
 const fulfil = oneOf('update_fulfill_htlc');
 const signing = ['tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'] as const;
+const splicing = ['stfu', 'splice_ack', 'start_batch', 'splice_locked'] as const;
 const others = ['update_fail_htlc', 'channel_reestablish', 'warning'] as const;
 /** A stall begins after so many messages of a type have passed, or `at` so many of any type. `only` lets other types pass. */
 const stall = { peer, passed: mostly(whole(0, 3), 0), way: maybe(oneOf('in'), 75), only: flag(8) };
@@ -87,26 +89,11 @@ const TRADING = [...OPENING, 'orders'] as const;
 
 export const MOVES = [
   // A neighbour's messages.
-  move('receive', { from: peer, sat: paidSat, count, expiry: mostly(whole(15, 60, 18, 21), 24, 28) }, 16),
-  move(
-    'forward',
-    { from: peer, to: peer, sat: paidSat, count, expiry: mostly(whole(1, 40, 3), 14, 20), ...answer },
-    14,
-  ),
-  move(
-    'junk',
-    { peer: villain, sat: mostly(whole(1, 10_000, 354), 354, 400), count: whole(1, 483, 113, 482, 482) },
-    14,
-  ),
+  move('receive', { from: peer, ...htlcs, expiry: mostly(whole(15, 60, 18, 21), 24, 28) }, 16),
+  move('forward', { from: peer, to: peer, ...htlcs, expiry: mostly(whole(1, 40, 3), 14, 20), ...answer }, 14),
+  move('junk', { peer: villain, sat: mostly(whole(1, 10_000, 354), 354, 400), count: slots }, 14),
   move('feerate', { peer, perKw }, 4),
-  move(
-    'stall',
-    {
-      ...stall,
-      at: z.union([fulfil, fulfil, oneOf(...updates, ...others), whole(0, 20, 3, 4)]),
-    },
-    30,
-  ),
+  move('stall', { ...stall, at: z.union([fulfil, fulfil, oneOf(...updates, ...others), whole(0, 20, 3, 4)]) }, 30),
   move('deliver', { peer, count: maybe(whole(1, 6), 50), isReversed: flag(25) }, 2),
   move('repeat', { peer: villain, back: whole(1, 8) }, 1),
   move('quiesce', { peer }, 0.5),
@@ -157,13 +144,7 @@ export const MOVES = [
   move('peerBumpSplice', { peer, percent }, 3, 'splices'),
   move(
     'withhold',
-    {
-      ...stall,
-      at: z.union([
-        oneOf(...signing, 'stfu', 'splice_ack', 'start_batch', 'splice_locked'),
-        oneOf(...signing.slice(3)),
-      ]),
-    },
+    { ...stall, at: z.union([oneOf(...signing, ...splicing), oneOf(...signing.slice(3))]) },
     7,
     'splices',
   ),
@@ -266,8 +247,5 @@ const AUTOMATIC = [
 /** A move counts where its effect is seen, and not where it is tried, so that one which has stopped working shows as a zero. */
 export type Effect = Kind | (typeof AUTOMATIC)[number];
 export type Note = (effect: Effect) => void;
-export const noEffects = (): Record<Effect, number> =>
-  Object.fromEntries([...MOVES.map(({ kind }) => kind), ...AUTOMATIC].map((name) => [name, 0])) as Record<
-    Effect,
-    number
-  >;
+export const noEffects = (): Record<string, number> =>
+  Object.fromEntries([...MOVES.map(({ kind }) => kind), ...AUTOMATIC].map((name) => [name, 0]));

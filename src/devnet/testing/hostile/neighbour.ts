@@ -198,7 +198,7 @@ export class Neighbour {
       this.#note(kind);
       const message = typeof stall.at === 'number' ? `message ${stall.at + 1}` : stall.at;
       const what = isIncoming ? `ignores ${message}` : `keeps its ${message} back`;
-      this.#mesh.trace(() => `${this.name} ${what}${only && !this.isHonest ? '' : ', and all after it'}`);
+      this.trace(`${what}${only && !this.isHonest ? '' : ', and all after it'}`);
     });
   }
 
@@ -280,6 +280,10 @@ export class Neighbour {
     this.#hasLeft = true;
   }
 
+  trace(what: string): void {
+    this.#mesh.trace(() => `${this.name} ${what}`);
+  }
+
   #receive(message: Message): void {
     if (message.type === 'update_fulfill_htlc') this.onPreimage(message.paymentPreimage);
     if (message.type === 'init') {
@@ -350,7 +354,7 @@ export class Neighbour {
     if (message.type === this.#abortsAt && !isOfPayment) {
       [this.#abortsAt, this.#abort] = [undefined, 'due'];
       this.#note('abort');
-      this.#mesh.trace(() => `${this.name} aborts in place of its ${message.type}`);
+      this.trace(`aborts in place of its ${message.type}`);
     }
     if (this.#abort === 'due') return false;
     // The serial ids of the side that has not begun a splice are odd (BOLT 2, "The tx_add_input Message").
@@ -369,7 +373,7 @@ export class Neighbour {
   }
 
   #send(message: Message): void {
-    this.#mesh.trace(() => `${this.name} sends ${message.type}`);
+    this.trace(`sends ${message.type}`);
     if ('channelId' in message) this.#sent.push(message);
     this.#network.send(this.#victimId, [encodeMessage(this.rewrites(message))]);
   }

@@ -1,8 +1,20 @@
 /** A sequence is all that decides one run: the circumstances, and the moves. This module draws, varies and shrinks it. */
 import { z } from 'zod';
+import {
+  draw,
+  drawnBy,
+  flag,
+  lesser,
+  maybe,
+  oneOf,
+  roles,
+  varied,
+  whole,
+  type Dice,
+  type Role,
+} from '../scenarios/fields.ts';
 import type { Guidance } from '../scenarios/guided.ts';
 import { Seeded, weighted } from '../seeded.ts';
-import { draw, drawnBy, flag, maybe, oneOf, roles, varied, whole, type Dice, type Role } from './fields.ts';
 import { MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, VICTIM } from './layouts.ts';
 import { CROWD, isClosing, isStaking, MAX_BLOCK, MOVES, WAITING, type Kind, type Move } from './moves.ts';
 import { member, membersOf, OWNERS, supports, type Feature, type Member } from './owners/members.ts';
@@ -263,17 +275,6 @@ export function variationOf(
 
 /** Lists the sequences that lack one optional setting or field of this one, or one whole node. */
 export function simplerThan(sequence: Sequence): Sequence[] {
-  const lesser = (value: unknown): unknown[] => {
-    if (typeof value !== 'object' || value === null) return [];
-    if (Array.isArray(value))
-      return value.flatMap((item, index) => [
-        value.toSpliced(index, 1),
-        ...lesser(item).map((each) => value.with(index, each)),
-      ]);
-    return Object.entries(value).flatMap(([key, item]) =>
-      [undefined, ...(item === true ? [false] : []), ...lesser(item)].map((each) => ({ ...value, [key]: each })),
-    );
-  };
   const text = sequenceText(sequence);
   const all = lesser(sequence).flatMap((each) => sequenceSchema.safeParse(each).data ?? []);
   return all.filter((each) => sequenceText(each) !== text);

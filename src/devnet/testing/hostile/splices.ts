@@ -1,7 +1,6 @@
 /** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import { Transaction } from 'bitcoinjs-lib';
 import { negotiated } from '../../../../machines/channel/context.ts';
-import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
@@ -13,24 +12,14 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { minOf, type Sat } from '../../../../protocols/units.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { leastFeerateAfter, replacementOf, weightOf } from '../../../lightning/channels/splicing/splice-plans.ts';
-import type { Blocks, Mined } from './blocks.ts';
-import type { FeeMarket } from './market.ts';
-import type { Action, Note } from './moves.ts';
+import type { Mined } from './blocks.ts';
+import type { Action } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
-import { PURSE_OUTPUT, restOf, spend, type Purse, type ShownCoin } from './purse.ts';
+import { PURSE_OUTPUT, restOf, spend, type ShownCoin } from './purse.ts';
+import type { World } from './world.ts';
 
 /** A neighbour brings a confirmed or an unconfirmed UTXO into a splice, an output that does not exist, or one of the victim. */
 type Input = Action<'join'>['input'];
-
-export interface SpliceArena {
-  readonly blocks: Blocks;
-  readonly market: FeeMarket;
-  readonly purse: Purse;
-  readonly note: Note;
-  readonly victimsCoin: () => ShownCoin | undefined;
-  readonly victimsRow: (peer: Neighbour) => ChannelData | undefined;
-  readonly tell: (line: string) => void;
-}
 
 /** A block holds this splice. It is described from the neighbour's side. */
 export interface MinedSplice {
@@ -50,30 +39,30 @@ export class Splices {
   /** The victim's owner has agreed to this fee at most, by the previews of its splices. */
   agreedFeeSat = 0n;
   readonly #peer: Neighbour;
-  readonly #arena: SpliceArena;
+  readonly #world: World;
   /** The neighbour has all signatures for these, the oldest first. */
   readonly #signed = new Map<string, Transaction>();
   /** A reorg has removed these splices after the victim had locked them. */
   readonly #unlocked = new Set<string>();
   #previousTransactions: readonly Uint8Array[] = [];
 
-  constructor(peer: Neighbour, arena: SpliceArena) {
+  constructor(peer: Neighbour, world: World) {
     this.#peer = peer;
-    this.#arena = arena;
+    this.#world = world;
     peer.onSigned = (transaction, isWithheld) => {
       this.#signed.set(transaction.getId(), transaction);
-      this.#tell(`has all signatures for the splice ${transaction.getId()}`);
+      this.#peer.trace(`has all signatures for the splice ${transaction.getId()}`);
       const splice = peer.splices.get(transaction.getId());
       const isFirst = peer.context.data.splices?.length === 1;
-      if (splice?.isInitiator === true) arena.note(isFirst ? 'peerSplice' : 'peerBumpSplice');
-      else arena.note(isFirst ? 'splice' : 'bumpSplice');
-      if (!isWithheld) arena.blocks.offer(transaction);
+      if (splice?.isInitiator === true) world.note(isFirst ? 'peerSplice' : 'peerBumpSplice');
+      else world.note(isFirst ? 'splice' : 'bumpSplice');
+      if (!isWithheld) world.blocks.offer(transaction);
     };
   }
 
   /** The output that holds the channel's money in the chain, or will in the next block. */
   get funding(): Outpoint {
-    const { blocks } = this.#arena;
+    const { blocks } = this.#world;
     for (let funding = this.#peer.firstFunding; ;) {
       const spender = blocks.spender(funding) ?? blocks.favouredSpender(funding);
       const splice = spender && this.#peer.splices.get(spender.txid);
@@ -89,21 +78,21 @@ export class Splices {
 
   get mined(): MinedSplice[] {
     return [...this.#peer.splices].flatMap(([txid, splice]) => {
-      const mined = this.#arena.blocks.find(txid);
+      const mined = this.#world.blocks.find(txid);
       return mined === undefined ? [] : [{ splice, mined }];
     });
   }
 
   /** Lists the splices that the victim has locked, and that have not come back since a reorg. */
   get lost(): Splice[] {
-    const txids = [...this.#unlocked].filter((txid) => this.#arena.blocks.find(txid) === undefined);
+    const txids = [...this.#unlocked].filter((txid) => this.#world.blocks.find(txid) === undefined);
     return txids.flatMap((txid) => this.#peer.splices.get(txid) ?? []);
   }
 
   /** Must be called after each block, and after a reorg has removed blocks. */
   follow(): void {
-    const { blocks, victimsRow } = this.#arena;
-    const row = victimsRow(this.#peer);
+    const { blocks, victimsEnd } = this.#world;
+    const row = victimsEnd(this.#peer)?.data;
     if (row?.funding !== undefined && row.formerFundings !== undefined && row.unlockedSplice === undefined) {
       const txid = displayTxid(row.funding.txid);
       if (blocks.find(txid) === undefined) this.#unlocked.add(txid);
@@ -126,7 +115,7 @@ export class Splices {
   begin(move: Action<'peerSplice'>, feeratePerKw: number): void {
     const peer = this.#peer;
     const { input = 'coin', decoy, payouts = 0, lockBlocks }: Partial<typeof move> = peer.isHonest ? {} : move;
-    const sat = move.isOut ? -Math.min(move.sat, Number(peer.spendableMsat / 4_000n)) : move.sat;
+    const sat = move.isOut ? -move.sat : move.sat;
     if (!peer.isUsable || peer.context.data.splices !== undefined) return;
     const script = p2wsh(anchorScript(negotiated(peer.context.data).remote.fundingPubkey));
     const others = Array.from({ length: payouts }, () => ({ script: PURSE_OUTPUT, amountSat: LEAST_OUTPUT_SAT }));
@@ -137,7 +126,7 @@ export class Splices {
         : this.#taking(BigInt(-sat), decoy ? script : PURSE_OUTPUT, others, feeratePerKw);
     if (request === undefined) return;
     this.#previousTransactions = request.previousTransactions;
-    const locktime = lockBlocks === undefined ? 0 : this.#arena.blocks.height + lockBlocks;
+    const locktime = lockBlocks === undefined ? 0 : this.#world.blocks.height + lockBlocks;
     peer.tell({ type: 'splice', ...request, locktime });
   }
 
@@ -162,24 +151,24 @@ export class Splices {
 
   /** Gives an attempt that can still confirm to a miner or to the mempool. */
   release({ attempt, to }: Action<'release'>): void {
-    const { blocks } = this.#arena;
+    const { blocks } = this.#world;
     const transaction = [...this.#signed.values()]
       .filter((each) => blocks.isMinable(each))
       .at(attempt === 'first' ? 0 : -1);
     if (transaction === undefined) return;
     if (to === 'miner') blocks.favour(transaction);
     else blocks.offer(transaction);
-    this.#arena.note('release');
-    this.#tell(`gives the splice ${transaction.getId()} to the ${to}`);
+    this.#world.note('release');
+    this.#peer.trace(`gives the splice ${transaction.getId()} to the ${to}`);
   }
 
   /** Has a miner spend the neighbour's coin of the last attempt otherwise. */
   doubleSpend(): void {
     const [coin] = [...this.#peer.splices.values()].at(-1)?.contribution.inputs ?? [];
     const transaction = coin && spend({ coin, leastFeeSat: DOUBLE_SPEND_FEE_SAT });
-    if (transaction === undefined || !this.#arena.blocks.favourIfValid(transaction)) return;
-    this.#arena.note('doubleSpend');
-    this.#tell('spends its input of the splice otherwise');
+    if (transaction === undefined || !this.#world.blocks.favourIfValid(transaction)) return;
+    this.#world.note('doubleSpend');
+    this.#peer.trace('spends its input of the splice otherwise');
   }
 
   #bringing(input: Input, wantedSat: Sat, others: readonly Output[], feeratePerKw: number): SpliceRequest | undefined {
@@ -213,17 +202,22 @@ export class Splices {
     return { contribution, previousTransactions: [], feeratePerKw, locktime: 0 };
   }
 
+  /** Returns the victim's largest UTXO, which anybody can read off the chain. */
+  #victimsCoin(): ShownCoin | undefined {
+    const { victim, blocks } = this.#world;
+    const coins = victim.self.isUp ? victim.node.wallet.listUnspent() : [];
+    const [largest] = coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
+    const madeBy = largest && blocks.find(largest.txid)?.transaction;
+    return madeBy && { txid: madeBy.getHash(), outputIndex: largest.outputIndex, amountSat: largest.amountSat, madeBy };
+  }
+
   #coinFor(input: Input): ShownCoin | undefined {
-    const { purse, victimsCoin, blocks, market } = this.#arena;
+    const { purse, blocks, market } = this.#world;
     if (input === 'madeUp') return madeUpCoin();
-    const coin = input === 'victims' ? victimsCoin() : purse.coin();
+    const coin = input === 'victims' ? this.#victimsCoin() : purse.coin();
     if (input !== 'unconfirmed' || coin === undefined) return coin;
     const madeBy = spend({ coin, ballast: PARENT_BALLAST, feeratePerKw: market.lowestPerKw });
     return blocks.offer(madeBy) ? { madeBy, ...restOf(madeBy) } : undefined;
-  }
-
-  #tell(what: string): void {
-    this.#arena.tell(`${this.#peer.name} ${what}`);
   }
 }
 

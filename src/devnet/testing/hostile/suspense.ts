@@ -3,11 +3,10 @@ import { equals } from 'uint8arrays';
 import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { owedMsat } from '../../../lightning/streams/money.ts';
-import type { MeshNode } from '../simulated/node.ts';
-import type { Blocks } from './blocks.ts';
 import type { Owner } from './owners/owner.ts';
-import type { Leg, Payment, Payments } from './payments.ts';
+import type { Leg, Payment } from './payments.ts';
 import type { Tactics } from './tactics.ts';
+import type { World } from './world.ts';
 
 const MAX_QUIET_BLOCKS = 24;
 /** Fewer blocks come together while a transaction waits, since the victim raises its fee only between them. */
@@ -31,32 +30,24 @@ const lockSpans = ({ locks }: Owner): Span[] =>
   locks.dueHeights.map((from) => ({ from, to: from + MARGIN_BLOCKS, last: from + MAX_WAITING_BLOCKS }));
 
 export class Suspense {
-  readonly #owners: readonly Owner[];
-  readonly #victim: MeshNode;
-  readonly #blocks: Blocks;
-  readonly #payments: Payments;
-  readonly #tactics: readonly Tactics[];
+  readonly #world: World;
 
-  constructor(owners: readonly Owner[], blocks: Blocks, payments: Payments, tactics: readonly Tactics[]) {
-    this.#owners = owners.filter(({ member }) => member.isHonest);
-    this.#victim = (owners[0] as Owner).self;
-    this.#blocks = blocks;
-    this.#payments = payments;
-    this.#tactics = tactics;
+  constructor(world: World) {
+    this.#world = world;
   }
 
   /** Tells whether an honest node can still lose a payment, or something of a revoked commitment. */
   get isAtStake(): boolean {
     return (
-      this.#tactics.some(({ isCheating }) => isCheating) ||
-      this.#payments.all.some((each) => this.#canLose(each)) ||
+      this.#world.tactics.some(({ isCheating }) => isCheating) ||
+      this.#world.payments.all.some((each) => this.#canLose(each)) ||
       this.#spans.length > 0
     );
   }
 
   /** Tells whether any HTLC is left, be it one that can no longer cost anything, unless the victim waits for lower fees for it. */
   get hasHtlcs(): boolean {
-    return this.#payments.all.some((payment) =>
+    return this.#world.payments.all.some((payment) =>
       [payment.incoming, payment.outgoing].some(
         (leg) => leg !== undefined && this.#isPending(payment, leg) && !this.#isPostponed(payment, leg),
       ),
@@ -65,9 +56,9 @@ export class Suspense {
 
   /** Returns how many blocks may come before the victim sees them: none of them is near a deadline. */
   get quietBlocks(): number {
-    const { height, isMempoolEmpty } = this.#blocks;
-    if (this.#tactics.some(({ isBusy }) => isBusy)) return 1;
-    const dueHeights = this.#payments.all.flatMap((payment) => {
+    const { height, isMempoolEmpty } = this.#world.blocks;
+    if (this.#world.tactics.some(({ isBusy }) => isBusy)) return 1;
+    const dueHeights = this.#world.payments.all.flatMap((payment) => {
       const { incoming, outgoing, answer } = payment;
       const isPending = (leg: Leg | undefined): leg is Leg => leg !== undefined && this.#isPending(payment, leg);
       const answerHeight = payment.height + (answer?.after ?? 0);
@@ -78,7 +69,7 @@ export class Suspense {
           : []),
       ];
     });
-    const lootHeights = this.#tactics.flatMap(({ loot }) => loot.map((each) => each.height - MAX_QUIET_BLOCKS));
+    const lootHeights = this.#world.tactics.flatMap(({ loot }) => loot.map((each) => each.height - MAX_QUIET_BLOCKS));
     dueHeights.push(...this.#spans.flatMap(({ from, to }) => (to > height ? from : [])));
     const most = isMempoolEmpty ? MAX_QUIET_BLOCKS : MAX_WAITING_BLOCKS;
     return Math.max(1, Math.min(most, ...[...dueHeights, ...lootHeights].map((due) => due - height)));
@@ -86,12 +77,12 @@ export class Suspense {
 
   /** Lists what is contested beside the payments that neighbours see whole. */
   get #spans(): Span[] {
-    const spans = this.#owners.flatMap((owner) => [
+    const spans = this.#world.honest.flatMap((owner) => [
       ...this.#htlcSpans(owner),
       ...this.#streamSpans(owner),
       ...lockSpans(owner),
     ]);
-    return spans.filter(({ last }) => this.#blocks.height < last);
+    return spans.filter(({ last }) => this.#world.blocks.height < last);
   }
 
   #htlcSpans({ node }: Owner): Span[] {
@@ -101,11 +92,11 @@ export class Suspense {
         data.fundingSpend === undefined
           ? [...htlcs.rows()].map(({ details }) => details)
           : unspent.flatMap(({ htlc }) => htlc ?? []);
-      const isNeighbour = this.#tactics.some(({ peer }) => peer.nodeId === nodeId);
+      const isNeighbour = this.#world.tactics.some(({ peer }) => peer.nodeId === nodeId);
       const penalties = isNeighbour ? [] : unspent.filter(({ kind }) => kind.startsWith('revoked'));
       return [
         ...open
-          .filter(({ paymentHash }) => !this.#payments.isSeenWhole(hexOf(paymentHash)))
+          .filter(({ paymentHash }) => !this.#world.payments.isSeenWhole(hexOf(paymentHash)))
           .map(({ direction, cltvExpiry }) => ({
             from: cltvExpiry - MARGIN_BLOCKS - (direction === 'received' ? FULFILMENT_BLOCKS : 0),
             to: cltvExpiry + MAX_WAITING_BLOCKS,
@@ -131,11 +122,12 @@ export class Suspense {
 
   #isPostponed(payment: Payment, leg: Leg): boolean {
     const outpoint = this.#outpointOf(payment, leg);
-    return outpoint !== undefined && this.#victim.node.sweeper.isPostponed(outpoint);
+    return outpoint !== undefined && this.#world.victim.node.sweeper.isPostponed(outpoint);
   }
 
   #canLose(payment: Payment): boolean {
     const { incoming, outgoing, kind } = payment;
+    if (this.#world.blocks.height > (incoming?.expiry ?? Infinity) + LATEST_BLOCKS) return false;
     const isKnown = outgoing?.removal === 'fulfilled' && incoming?.removal === 'fulfilled';
     if (outgoing !== undefined && !isKnown && this.#isPending(payment, outgoing))
       return this.#of(outgoing).wouldClaim(payment);
@@ -145,17 +137,19 @@ export class Suspense {
 
   #isPaidOut(payment: Payment, outgoing: Leg): boolean {
     const outpoint = this.#outpointOf(payment, outgoing);
-    const spender = outpoint && this.#blocks.spender(outpoint);
-    return spender === undefined ? outgoing.removal === 'fulfilled' : !this.#victim.broadcasts.has(spender.txid);
+    const spender = outpoint && this.#world.blocks.spender(outpoint);
+    return spender === undefined ? outgoing.removal === 'fulfilled' : !this.#world.isVictims(spender.txid);
   }
 
   /** Tells whether either end of the channel still has the HTLC, or an unspent output stands for it. */
   #isPending(payment: Payment, leg: Leg): boolean {
     if (this.#of(leg).isClosed) {
       const outpoint = this.#outpointOf(payment, leg);
-      return outpoint !== undefined && this.#blocks.spender(outpoint) === undefined;
+      return outpoint !== undefined && this.#world.blocks.spender(outpoint) === undefined;
     }
-    const tables = [leg.peer.context, ...this.#victim.node.channels.ofPeer(leg.peer.nodeId)].map(({ htlcs }) => htlcs);
+    const tables = [leg.peer.context, ...this.#world.victim.node.channels.ofPeer(leg.peer.nodeId)].map(
+      ({ htlcs }) => htlcs,
+    );
     return tables.some((table) => [...table.rows()].some(({ details }) => equals(details.paymentHash, payment.hash)));
   }
 
@@ -166,6 +160,6 @@ export class Suspense {
   }
 
   #of({ peer }: Leg): Tactics {
-    return this.#tactics.find((each) => each.peer === peer) as Tactics;
+    return this.#world.tactics.find((each) => each.peer === peer) as Tactics;
   }
 }

@@ -6,7 +6,6 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { GRACE_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
 import type { HtlcOutput } from '../../../../machines/commitment/commitment-transaction.ts';
-import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../../protocols/units.ts';
@@ -15,22 +14,16 @@ import type { Mined } from './blocks.ts';
 import { chosen, type Commitment } from './commitment.ts';
 import type { Action, Weight } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
-import { isJunk, type Payment, type Payments } from './payments.ts';
+import { isJunk, type Payment } from './payments.ts';
 import { restOf, spend, type Coin, type Spending } from './purse.ts';
-import { Splices, type SpliceArena } from './splices.ts';
+import { Splices } from './splices.ts';
 import type { Row } from './verdict/rows.ts';
+import type { World } from './world.ts';
 
 /** A peer waits this long for the victim to take back one of its own payments. */
 const PATIENCE_BLOCKS = 80;
 /** A move claims so many HTLC outputs at most, since each needs a UTXO for its fee. */
 const MAX_CLAIMS = 4;
-
-export interface Arena extends SpliceArena {
-  readonly payments: Payments;
-  readonly isVictimLight: boolean;
-  readonly isVictims: (txid: string) => boolean;
-  readonly victimsHtlcs: (peer: Neighbour) => Iterable<HtlcRow>;
-}
 
 /** This commitment is confirmed. */
 export interface Closing {
@@ -55,15 +48,15 @@ export class Tactics {
   readonly obstacles = new Map<number, Row>();
   /** To replace what the neighbour had in the mempool on the funding has cost so much at most. */
   rivalsFeeSat = 0n;
-  readonly #arena: Arena;
+  readonly #world: World;
   readonly #sign: ClaimSigner;
   /** These UTXOs pay the fees of the neighbour's transactions, and some of those have replaced one of the victim. */
   #feeInputs: { readonly coin: Coin; readonly hasReplaced: boolean }[] = [];
 
-  constructor(peer: Neighbour, arena: Arena) {
+  constructor(peer: Neighbour, world: World) {
     this.peer = peer;
-    this.splices = new Splices(peer, arena);
-    this.#arena = arena;
+    this.splices = new Splices(peer, world);
+    this.#world = world;
     this.#sign = claimSignerOf(peer.signer);
   }
 
@@ -91,7 +84,7 @@ export class Tactics {
 
   /** Lists the unspent outputs that a revoked commitment and its HTLC transactions pay to the cheater after a delay. */
   get loot(): Loot[] {
-    const { blocks, isVictims } = this.#arena;
+    const { blocks, isVictims } = this.#world;
     if (this.closing?.isRevoked !== true) return [];
     const { commitment, mined } = this.closing;
     const { toSelfDelay } = commitment.request.parameters;
@@ -109,7 +102,7 @@ export class Tactics {
 
   /** A commitment that the mempool refuses is offered again with a CPFP transaction, which outbids any rival. */
   broadcast({ which, to, ...weight }: Omit<Action<'broadcast'>, 'kind' | 'peer'>): void {
-    const { blocks, note } = this.#arena;
+    const { blocks, note } = this.#world;
     const { peer } = this;
     if (this.isClosed) return;
     const commitment = chosen(peer.ownCommitments(this.splices.funding), peer.isHonest ? 'latest' : which);
@@ -120,23 +113,23 @@ export class Tactics {
     } else if (blocks.waiting(this.splices.funding)?.transaction.txid === transaction.getId()) return;
     else if (!blocks.offer(transaction) && !(anchor && this.#offer(anchor, weight, transaction))) return;
     note('broadcast');
-    this.#tell(`gives its commitment ${commitment.number} to the ${peer.isHonest ? 'miner' : to}`);
+    this.peer.trace(`gives its commitment ${commitment.number} to the ${peer.isHonest ? 'miner' : to}`);
   }
 
   claim({ to, ...weight }: Action<'claim'>): void {
-    const { blocks, isVictims, note } = this.#arena;
+    const { blocks, isVictims, note } = this.#world;
     for (const claim of this.#claims().slice(0, MAX_CLAIMS)) {
       const rival = blocks.waiting(claim.outpoint)?.transaction.txid;
       if (to === 'mempool' && rival !== undefined && !isVictims(rival)) continue;
       if (!(to === 'miner' ? blocks.favourIfValid(this.#spend(claim)) : this.#offer(claim, weight))) continue;
       note('claim');
-      this.#tell(`gives its claim of ${claim.amountSat} sat to the ${to}`);
+      this.peer.trace(`gives its claim of ${claim.amountSat} sat to the ${to}`);
     }
   }
 
   /** Gives descendants to each transaction of the channel in the mempool of which the neighbour can spend an output. */
   pin({ count, ...weight }: Action<'pin'>): void {
-    const { blocks, purse, isVictims, note } = this.#arena;
+    const { blocks, purse, isVictims, note } = this.#world;
     const first = blocks.waiting(this.splices.funding)?.transaction;
     const anchor = first && this.#commitmentOf(first.txid)?.anchorClaim();
     const child = anchor && blocks.waiting(anchor.outpoint)?.transaction.txid;
@@ -154,43 +147,38 @@ export class Tactics {
     if (change) numAdded += purse.descend(change, count, weight);
     if (numAdded === 0) return;
     note('pin');
-    this.#tell(`attaches ${numAdded} descendants`);
+    this.peer.trace(`attaches ${numAdded} descendants`);
   }
 
   /** Evicts the neighbour's own transactions by spending their fee inputs otherwise (CVE-2023-40231). */
   cycle(): void {
-    const { blocks, note } = this.#arena;
+    const { blocks, note } = this.#world;
     for (const { coin, hasReplaced } of this.#feeInputs.splice(0)) {
       const own = blocks.waiting(coin);
       if (own === undefined || !blocks.offer(spend({ coin, leastFeeSat: own.feeSat + 200n }))) continue;
       if (hasReplaced) this.obstacles.set(blocks.height + 1, 'cycled');
       note('cycle');
-      this.#tell(`evicts its own ${own.transaction.txid} from the mempool`);
+      this.peer.trace(`evicts its own ${own.transaction.txid} from the mempool`);
     }
   }
 
   /** Must be called after each block, before the victim sees it, and when a reorg has removed blocks. */
   followChain(): void {
-    const { blocks, payments, victimsRow } = this.#arena;
+    const { blocks, payments } = this.#world;
     payments.readOnions(this.peer);
     this.splices.follow();
     const mined = blocks.spender(this.splices.funding);
     if (mined !== undefined && mined === (this.closing?.mined ?? this.cooperativeClose)) return;
     const commitment = mined && this.#commitmentOf(mined.txid);
-    const numRevoked = victimsRow(this.peer)?.remoteRevocations ?? 0;
-    this.closing = commitment && {
-      commitment,
-      mined,
-      isRevoked: !commitment.isVictims && commitment.number < numRevoked,
-    };
+    this.closing = commitment && { commitment, mined, isRevoked: this.#isRevoked(commitment) };
     this.cooperativeClose = commitment ? undefined : mined;
     if (mined !== undefined) this.peer.leave();
-    if (this.cooperativeClose !== undefined) this.#arena.note('shutdown');
+    if (this.cooperativeClose !== undefined) this.#world.note('shutdown');
   }
 
   /** Must be called before each block, when the victim has done all that it wants to. */
   beforeBlock(): void {
-    const { blocks } = this.#arena;
+    const { blocks } = this.#world;
     this.noteRivals();
     const obstacle = this.#obstacle();
     if (obstacle !== undefined) this.obstacles.set(blocks.height + 1, obstacle);
@@ -204,17 +192,18 @@ export class Tactics {
 
   /** Must be called whenever the neighbour may have changed the mempool. */
   noteRivals(): void {
-    const rival = this.#arena.blocks.waiting(this.splices.funding);
-    this.rivalsFeeSat = maxOf(this.rivalsFeeSat, rival?.feeSatBeside(this.#arena.isVictims) ?? 0n);
+    const rival = this.#world.blocks.waiting(this.splices.funding);
+    this.rivalsFeeSat = maxOf(this.rivalsFeeSat, rival?.feeSatBeside(this.#world.isVictims) ?? 0n);
   }
 
   /** security.md, "Pinning" and "Splices". */
   #obstacle(): Row | undefined {
-    const { blocks, isVictimLight, isVictims, victimsRow } = this.#arena;
+    const { blocks, victim, isVictims } = this.#world;
+    const isVictimLight = victim.member.isLight === true;
     const txid = blocks.waiting(this.splices.funding)?.transaction.txid ?? '';
     if (this.peer.splices.has(txid)) return 'pinned splice';
     const commitment = txid === '' ? undefined : this.#commitmentOf(txid);
-    if (commitment?.isVictims === false && commitment.number < (victimsRow(this.peer)?.remoteRevocations ?? 0)) {
+    if (commitment && this.#isRevoked(commitment)) {
       const hasAnchor = commitment.built.outputs.some(
         ({ kind }) => kind === 'remote_anchor' || kind === 'shared_anchor',
       );
@@ -226,10 +215,10 @@ export class Tactics {
 
   /** Tells whether an HTLC makes it worth the neighbour's while to have a commitment in the next block. */
   #needsChain(): boolean {
-    const { blocks, payments, victimsHtlcs } = this.#arena;
+    const { blocks, payments, victimsEnd } = this.#world;
     const { peer } = this;
     // After a stall the two ends may disagree about which HTLCs are left.
-    return [...peer.context.htlcs.rows(), ...victimsHtlcs(peer)].some(({ details }) => {
+    return [...peer.context.htlcs.rows(), ...(victimsEnd(peer)?.htlcs.rows() ?? [])].some(({ details }) => {
       const payment = payments.of(details);
       if (payment?.incoming?.peer === peer)
         return blocks.height >= details.cltvExpiry + (peer.isHonest ? GRACE_BLOCKS : -1);
@@ -243,8 +232,7 @@ export class Tactics {
   /** Until the victim has its revocation, a dishonest neighbour may still use the commitment before its latest. */
   #bestCommitment(): Commitment {
     const own = this.peer.ownCommitments(this.splices.funding);
-    const numRevoked = this.peer.isHonest ? Infinity : (this.#arena.victimsRow(this.peer)?.remoteRevocations ?? 0);
-    const valid = own.filter((each) => each === own.at(-1) || each.number >= numRevoked);
+    const valid = own.filter((each) => each === own.at(-1) || !(this.peer.isHonest || this.#isRevoked(each)));
     return valid.reduce((best, each) =>
       each.request.spec.toRemoteMsat <= best.request.spec.toRemoteMsat ? each : best,
     );
@@ -252,7 +240,7 @@ export class Tactics {
 
   /** Lists the HTLC outputs that the neighbour can spend in the next block, or only those for which it waits no longer. */
   #claims(onlyDue = false): Claim[] {
-    const { blocks, payments } = this.#arena;
+    const { blocks, payments } = this.#world;
     const { commitment } = this.closing ?? {};
     return this.#unspentHtlcs().flatMap((output) => {
       const { htlc } = output;
@@ -269,7 +257,7 @@ export class Tactics {
 
   /** Offers a spend of an output to the mempool, with a fee that lifts its parent and replaces any rival. */
   #offer(claim: Claim, weight: Weight, parent?: Transaction): boolean {
-    const { blocks, purse, isVictims } = this.#arena;
+    const { blocks, purse, isVictims } = this.#world;
     const coin = purse.coin();
     const isPackage = parent !== undefined && !blocks.isWaiting(parent);
     const rival = blocks.waiting(isPackage ? this.splices.funding : claim.outpoint);
@@ -281,7 +269,7 @@ export class Tactics {
 
   /** Spends one HTLC of a revoked commitment in each block, which breaks a penalty that takes several. */
   #cheat({ commitment }: Closing): void {
-    const { blocks } = this.#arena;
+    const { blocks } = this.#world;
     for (const claim of this.#claims().slice(0, 1)) blocks.favour(this.#spend(claim));
     for (const { outpoint, amountSat, height } of this.loot) {
       if (blocks.height + 1 >= height) blocks.favour(this.#spend(commitment.delayedClaim(outpoint, amountSat)));
@@ -292,28 +280,32 @@ export class Tactics {
   #isLastMoment({ incoming, outgoing }: Payment): boolean {
     const lastHeight = incoming?.expiry ?? (outgoing?.expiry ?? 0) + PATIENCE_BLOCKS;
     const isSettled = incoming?.removal !== undefined && outgoing?.removal === undefined;
-    return this.#arena.blocks.height >= lastHeight || (!this.peer.isHonest && isSettled);
+    return this.#world.blocks.height >= lastHeight || (!this.peer.isHonest && isSettled);
   }
 
   /** Returns the preimage of an HTLC that the victim offered, if this neighbour would use it. */
   #preimageOf(htlc: { readonly paymentHash: Uint8Array }): Uint8Array | undefined {
-    const payment = this.#arena.payments.of(htlc);
+    const payment = this.#world.payments.of(htlc);
     return this.peer.isHonest && payment?.answer?.answer !== 'fulfill' ? undefined : payment?.preimage;
   }
 
   /** Tells whether a preimage can take an HTLC's output now. */
   #isLive({ commitment }: Closing, htlc: HtlcOutput['htlc']): boolean {
-    const payment = this.#arena.payments.of(htlc);
+    const payment = this.#world.payments.of(htlc);
     if (commitment.isOutgoing(htlc)) return payment?.answer?.answer === 'fulfill';
     return payment?.kind === 'receive' || payment?.outgoing?.removal === 'fulfilled';
   }
 
   /** The neighbour leaves its junk alone, since nobody can take that from it. */
   #unspentHtlcs(): HtlcOutput[] {
-    const { blocks } = this.#arena;
+    const { blocks } = this.#world;
     const { commitment } = this.closing ?? {};
     const outputs = commitment?.built.htlcs.filter(({ htlc }) => !isJunk(htlc)) ?? [];
     return outputs.filter((each) => commitment && blocks.spender(commitment.outpoint(each)) === undefined);
+  }
+
+  #isRevoked({ isVictims, number }: Commitment): boolean {
+    return !isVictims && number < (this.#world.victimsEnd(this.peer)?.data.remoteRevocations ?? 0);
   }
 
   #commitmentOf(txid: string): Commitment | undefined {
@@ -326,9 +318,5 @@ export class Tactics {
   #spend(claim: Claim, terms: Omit<Spending, 'claim'> = {}): Transaction {
     const sign = (sighash: Uint8Array): Uint8Array => this.#sign(this.peer.context.data.channelIndex, claim, sighash);
     return spend({ claim: { claim, sign }, ...terms });
-  }
-
-  #tell(what: string): void {
-    this.#arena.tell(`${this.peer.name} ${what}`);
   }
 }

@@ -1,6 +1,7 @@
 /** Holds the parties of a life, its chain and its fee market, and lets blocks come. */
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { Blocks } from './blocks.ts';
 import { Chronicle } from './chronicle.ts';
@@ -11,46 +12,44 @@ import { Neighbour } from './neighbour.ts';
 import type { Member, OwnerName } from './owners/members.ts';
 import { Owner } from './owners/owner.ts';
 import { Owners } from './owners/owners.ts';
-import type { Stage } from './owners/stage.ts';
 import { Payments } from './payments.ts';
 import { Purse } from './purse.ts';
 import { Rollback } from './rollback.ts';
 import type { Sequence } from './sequence.ts';
 import { Signals } from './signals.ts';
-import { Splicing } from './splicing.ts';
 import { Suspense } from './suspense.ts';
-import { Tactics, type Arena } from './tactics.ts';
+import { Tactics } from './tactics.ts';
 import { Weathers } from './verdict/weather.ts';
 
 /** Blocks come this often. Ten minutes would only add pings and polls. */
 export const BLOCK_MS = 5_000;
 
-export class World implements Stage {
+export class World {
   readonly mesh: Mesh;
   readonly market: FeeMarket;
   readonly blocks: Blocks;
   readonly payments: Payments;
   readonly owners: readonly Owner[];
+  readonly honest: readonly Owner[];
   readonly victim: Owner;
   readonly purse: Purse;
   readonly neighbours: Neighbour[] = [];
   readonly tactics: Tactics[] = [];
   readonly deeds: Owners;
-  readonly splicing: Splicing;
   readonly suspense: Suspense;
   readonly chronicle: Chronicle;
   readonly rollback: Rollback;
   readonly weather: Weathers = new Weathers();
   readonly signals: Signals = new Signals();
-  readonly effects: Record<Effect, number> = noEffects();
-  readonly #arena: Arena;
+  readonly effects: Record<Effect, number> = noEffects() as Record<Effect, number>;
   readonly #repeated: { readonly act: () => void; readonly lastHeight: number; readonly isEarly: boolean }[] = [];
   #script: Uint8Array = new Uint8Array();
 
   constructor(plan: Sequence, members: readonly Member[], opening: Opening, mesh: Mesh) {
     this.mesh = mesh;
     this.owners = members.map((member) => new Owner(member, mesh, members));
-    const { self: victim, member } = (this.victim = this.owners[0] as Owner);
+    this.honest = this.owners.filter(({ member }) => member.isHonest);
+    const { self: victim } = (this.victim = this.owners[0] as Owner);
     victim.database = mesh.world.databases.take(opening.database);
     const { note } = this;
     const market = (this.market = new FeeMarket(plan.climate, mesh.random.fork('market'), note));
@@ -58,20 +57,11 @@ export class World implements Stage {
     const blocks = (this.blocks = new Blocks(mesh.chain));
     const purse = (this.purse = new Purse(blocks, market));
     purse.refill(mesh.chain.confirmed);
-    const splicing = (this.splicing = new Splicing(mesh, victim, market));
-    const payments = (this.payments = new Payments(mesh, victim, note));
-    this.#arena = {
-      ...{ blocks, market, purse, payments, note, isVictimLight: member.isLight === true },
-      isVictims: (txid) => victim.broadcasts.has(txid),
-      victimsHtlcs: ({ nodeId }) => victim.node.channels.ofPeer(nodeId)[0]?.htlcs.rows() ?? [],
-      victimsRow: ({ nodeId }) => victim.node.channels.ofPeer(nodeId)[0]?.data,
-      victimsCoin: () => splicing.victimsCoin(blocks),
-      tell: (line) => mesh.trace(() => line),
-    };
+    this.payments = new Payments(mesh, victim, note);
     for (const [name, snapshot] of opening.channels)
       this.add(new Neighbour(name, !plan.dishonest.includes(name), snapshot, mesh, note));
     this.deeds = new Owners(this);
-    this.suspense = new Suspense(this.owners, blocks, payments, this.tactics);
+    this.suspense = new Suspense(this);
     this.chronicle = new Chronicle(mesh, this.tactics);
     this.rollback = new Rollback(
       this,
@@ -83,11 +73,15 @@ export class World implements Stage {
 
   readonly owner = (name: OwnerName): Owner => this.owners.find((each) => each.name === name) as Owner;
 
+  readonly isVictims = (txid: string): boolean => this.victim.self.broadcasts.has(txid);
+
+  readonly victimsEnd = ({ nodeId }: Neighbour): LiveChannel | undefined => this.victim.node.channels.ofPeer(nodeId)[0];
+
   add(peer: Neighbour): void {
     peer.onNotice = (notice) => this.payments.notice(peer, notice);
     peer.onPreimage = (preimage) => this.payments.reveal(preimage);
     this.neighbours.push(peer);
-    this.tactics.push(new Tactics(peer, this.#arena));
+    this.tactics.push(new Tactics(peer, this));
   }
 
   named(name: string): Tactics[] {
@@ -102,7 +96,8 @@ export class World implements Stage {
     const script = (this.#script = scripts[0] as Uint8Array);
     mesh.chain.fund(coinsSat.map((amountSat, index) => ({ script: scripts[index] ?? script, amountSat })));
     this.blocks.noteTip();
-    if (this.owners.length === 1) this.#noteWeather(market.askedPerKw());
+    // No reorg reaches below the first height with a fee market, so the blocks that set the nodes up stay.
+    if (this.owners.length === 1 && victim.member.coinsSat.length === 0) this.#noteWeather(market.askedPerKw());
     victim.startSat = sumOf(coinsSat);
     await this.deeds.begin();
     this.#noteWeather(market.askedPerKw());
@@ -114,10 +109,15 @@ export class World implements Stage {
   async runFor(durationMs: number): Promise<void> {
     await this.mesh.runFor(durationMs);
     await this.deeds.recover();
-    for (const owner of this.owners.filter(({ member }) => member.isHonest)) {
+    for (const owner of this.honest) {
       this.signals.watch(owner);
       if (owner.member.dualFunding) owner.locks.watch(this.blocks, this.signals);
     }
+  }
+
+  /** Must be called after moves, and before blocks come that the nodes see together. */
+  watch(): void {
+    for (const owner of this.honest) owner.watch();
   }
 
   /** Makes a move on chain now, and again before each of the blocks for which it repeats. */
@@ -139,8 +139,8 @@ export class World implements Stage {
     const { blocks, market } = this;
     const numMined = blocks.mined.length;
     let count = 0;
-    this.deeds.watch();
-    for (const owner of this.owners) if (owner.member.isHonest) this.signals.measure(owner, this);
+    this.watch();
+    for (const owner of this.honest) this.signals.measure(owner, this);
     for (; count < most && blocks.mined.length === numMined; count++) this.#mine(() => market.next());
     await this.runFor(200);
     for (const peer of this.neighbours) {
@@ -154,7 +154,7 @@ export class World implements Stage {
   async emptyMempool(): Promise<void> {
     this.#repeated.length = 0;
     this.market.drain();
-    this.deeds.watch();
+    this.watch();
     this.#mine(() => 0);
     await this.runFor(200);
   }
@@ -162,7 +162,7 @@ export class World implements Stage {
   /** Mines so many blocks that take any feerate, in a mempool that has room. No neighbour acts before them. */
   async calmBlocks(count: number): Promise<void> {
     this.mesh.chain.estimator = () => FLOOR_FEERATE_PER_KW;
-    this.deeds.watch();
+    this.watch();
     for (let left = count; left > 0; left--) {
       this.deeds.beforeBlock();
       this.chronicle.block(FLOOR_FEERATE_PER_KW, 0, this.blocks.mine(0));
@@ -176,7 +176,7 @@ export class World implements Stage {
   async reorg({ depth, peer, which }: Action<'reorg'>): Promise<void> {
     const { height } = this.blocks;
     const forkHeight = Math.max(height - depth, this.weather.firstHeight);
-    this.deeds.watch();
+    this.watch();
     this.blocks.revertTo(forkHeight);
     if (forkHeight < height) this.note('reorg');
     this.purse.refill(this.mesh.chain.confirmed);

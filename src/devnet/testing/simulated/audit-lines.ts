@@ -1,4 +1,5 @@
 import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import { entryLine } from '../../../features/audit/entry-line.ts';
 import { headerLine, NO_GOSSIP } from '../../../features/audit/header.ts';
@@ -8,6 +9,7 @@ import type { AuditReport } from '../../../features/audit/report.ts';
 import { verifyLines, type VerifyOptions } from '../../../features/audit/verify.ts';
 import { versionFor } from '../../../features/audit/version.ts';
 import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
+import type { MeshNode } from './node.ts';
 
 /**
  * The lines of an audit file that gives out these entries of a channel, as its node would sign it: who owns the node
@@ -41,6 +43,25 @@ export function auditLines(
   };
   const { text, signatures } = signedHeader({ ...data, channelId, funding, remote }, facts, signer);
   return [headerLine(text, signatures), ...entries.map(({ entry, hash }) => entryLine(entryText(entry), hash))];
+}
+
+/** Returns the audit file of each funded channel that these nodes have used, by a name for it. */
+export function auditFiles(
+  nodes: readonly MeshNode[],
+  peers: readonly { readonly name: string; readonly nodeId: string }[],
+): Record<string, string> {
+  const files: Record<string, string> = {};
+  for (const { name, node } of nodes.filter(({ isUp }) => isUp)) {
+    const { channelStore: store, options } = node;
+    for (const index of [...store.indexes('live'), ...store.indexes('ended')]) {
+      const { data, value } = store.load(index) ?? {};
+      if (data?.funding === undefined || (data.localCommitmentNumber === 0 && value?.lifecycle === 'normal')) continue;
+      const peer = peers.find(({ nodeId }) => nodeId === hexOf(data.remoteNodeId));
+      const lines = auditLines(store.journal(index, 0, Number.MAX_SAFE_INTEGER), data, options.signer);
+      files[`${name}-${peer?.name}-${index}`] = `${lines.join('\n')}\n`;
+    }
+  }
+  return files;
 }
 
 /** Verifies lines as if they stood in a file. */

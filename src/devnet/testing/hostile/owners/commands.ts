@@ -8,47 +8,45 @@ import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
 import { draftOf, finished, signed } from '../../simulated/outside-wallet.ts';
 import { inputsOf } from '../blocks.ts';
 import type { Action } from '../moves.ts';
+import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
-import type { Stage } from './stage.ts';
 
 /** A funding with one coin and its change weighs this much. */
 const FUNDING_WEIGHT = 612;
 
 type Ordered = { readonly rawTransaction: string; readonly feeSat: Sat };
-type CommandDeed = Action<
-  | `open${'' | 'ZeroConf' | 'ByPsbt'}`
-  | `${'open' | 'pay' | 'close'}Stream`
-  | 'close'
-  | 'spliceWith'
-  | 'bumpfee'
-  | 'consolidate'
->;
+const KINDS = [
+  ...(['open', 'openZeroConf', 'openByPsbt', 'close', 'spliceWith', 'bumpfee', 'consolidate'] as const),
+  ...(['openStream', 'payStream', 'closeStream'] as const),
+];
+type Command = Action<(typeof KINDS)[number]>;
+export const isCommand = (move: Action): move is Command => KINDS.some((kind) => kind === move.kind);
 
 export class Commands {
   /** The first output of this transaction is the coin of the outside wallet. */
   outsideCoin: Transaction | undefined;
   /** The outside wallet has signed these fundings, by their txids. */
   readonly outsideFundings = new Map<string, { readonly owner: Owner; readonly amountSat: Sat }>();
-  readonly #stage: Stage;
+  readonly #world: World;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(world: World) {
+    this.#world = world;
   }
 
-  async do(move: CommandDeed): Promise<void> {
-    const { owner, market, note } = this.#stage;
+  async do(move: Command): Promise<void> {
+    const { owner, market, note } = this.#world;
     const feeratePerKw =
       'percent' in move && move.percent !== undefined ? market.percentPerKw(move.percent) : undefined;
     if ((await this.#give(owner(move.owner), move, feeratePerKw)) !== undefined) note(move.kind);
   }
 
   /** Resolves with the node's answer, or with undefined if the command did nothing. */
-  async #give(owner: Owner, move: CommandDeed, feeratePerKw: number | undefined): Promise<unknown> {
-    const peer = 'peer' in move ? this.#stage.owner(move.peer) : owner;
+  async #give(owner: Owner, move: Command, feeratePerKw: number | undefined): Promise<unknown> {
+    const peer = 'peer' in move ? this.#world.owner(move.peer) : owner;
     const { nodeId } = peer;
     const data = owner.channelWith(peer)?.data;
     const channel = data && hexOf(channelIdOf(data));
-    if (peer !== owner && channel === undefined) await owner.ask(() => this.#stage.mesh.connect(owner.self, peer.self));
+    if (peer !== owner && channel === undefined) await owner.ask(() => this.#world.mesh.connect(owner.self, peer.self));
     if (move.kind === 'close' || move.kind === 'spliceWith') owner.touchedPeers.add(nodeId);
     switch (move.kind) {
       case 'open':
@@ -80,7 +78,7 @@ export class Commands {
         return owner.ask((api) => (move.way === 'in' ? api.spliceIn(terms) : api.spliceOut({ ...terms, ...out })));
       }
       case 'bumpfee': {
-        const txid = this.#stage.mesh.random.pickIfAny(waitingTxids(owner));
+        const txid = this.#world.mesh.random.pickIfAny(waitingTxids(owner));
         return txid && this.#ordered(owner, (api) => api.bumpfee({ txid, feeratePerKw }));
       }
       case 'consolidate':
@@ -117,7 +115,7 @@ export class Commands {
     this.outsideFundings.set(opening.fundingTxid, { owner, amountSat });
     if (move.ending === 'send') return owner.ask((api) => api.psbtSend({ psbt: signed(opening.psbt).toBase64() }));
     if (move.ending !== 'broadcast') await owner.ask((api) => api.psbtCancel({ txid: opening.fundingTxid }));
-    if (move.ending !== 'cancel') this.#stage.blocks.offer(finished(opening.psbt));
+    if (move.ending !== 'cancel') this.#world.blocks.offer(finished(opening.psbt));
     return opening;
   }
 

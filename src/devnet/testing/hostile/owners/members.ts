@@ -1,6 +1,6 @@
 /** Describes the whole nodes of a sequence, and draws their settings for the features that are on. */
 import { z } from 'zod';
-import { draw, drawnBy, flag, maybe, oneOf, whole, type Dice } from '../fields.ts';
+import { draw, drawnBy, flag, maybe, oneOf, whole, type Dice } from '../../scenarios/fields.ts';
 import { NEIGHBOURS, VICTIM } from '../layouts.ts';
 
 /** This node begins without a channel. It buys channels, and others open channels and stream channels to it. */

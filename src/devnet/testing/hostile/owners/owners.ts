@@ -4,11 +4,11 @@ import { OUTSIDE_SCRIPT } from '../../simulated/outside-wallet.ts';
 import { MeshTower } from '../../simulated/tower.ts';
 import { VICTIM } from '../layouts.ts';
 import type { Action } from '../moves.ts';
-import { isZeroFee } from '../verdict/zero-fee.ts';
-import { Commands } from './commands.ts';
+import { isZeroFee } from '../verdict/evidence.ts';
+import type { World } from '../world.ts';
+import { Commands, isCommand } from './commands.ts';
 import { PROVIDER } from './members.ts';
 import type { Owner } from './owner.ts';
-import type { Stage } from './stage.ts';
 import { Trade } from './trade.ts';
 import { Tricks } from './tricks.ts';
 import { WalletApp } from './wallet-app.ts';
@@ -25,23 +25,23 @@ export class Owners {
   readonly trade: Trade;
   readonly commands: Commands;
   readonly app: WalletApp;
-  readonly #stage: Stage;
+  readonly #world: World;
   readonly #tricks: readonly Tricks[];
   #tower: MeshTower | undefined;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
-    this.commands = new Commands(stage);
-    this.app = new WalletApp(stage);
-    this.trade = new Trade(stage, this.app);
-    this.#tricks = stage.owners.map((owner) => new Tricks(owner, stage));
-    const { self, member } = stage.owner(VICTIM);
+  constructor(world: World) {
+    this.#world = world;
+    this.commands = new Commands(world);
+    this.app = new WalletApp(world);
+    this.trade = new Trade(world, this.app);
+    this.#tricks = world.owners.map((owner) => new Tricks(owner, world));
+    const { self, member } = world.owner(VICTIM);
     if (member.appBudgetSat !== undefined) self.options = { ...self.options, nostr: this.app };
   }
 
   /** Starts the nodes, fills their wallets, and turns their features on. The blocks for that take any transaction. */
   async begin(): Promise<void> {
-    const { mesh, owners, owner, note } = this.#stage;
+    const { mesh, owners, owner, note } = this.#world;
     const victim = owner(VICTIM);
     for (const each of owners) {
       await each.start();
@@ -63,45 +63,17 @@ export class Owners {
   }
 
   async do(move: Extract<Action, { owner: string }> | Action<'appPay' | 'replay' | 'garble'>): Promise<void> {
-    switch (move.kind) {
-      case 'order':
-      case 'invoice':
-      case 'holdInvoice':
-      case 'saleByInvoice':
-      case 'saleByOrder':
-      case 'saleByApp':
-      case 'cart':
-      case 'saleByCart':
-      case 'probe':
-      case 'offer':
-      case 'decide':
-      case 'buy':
-        return this.trade.do(move);
-      case 'appPay':
-      case 'replay':
-        return this.app.do(move);
-      case 'garble':
-        return this.#garble();
-      case 'outage':
-      case 'fallSilent':
-      case 'skim':
-      case 'attach':
-      case 'resume':
-      case 'bribe':
-      case 'hideFunding':
-      case 'spendFunding':
-      case 'abortFunding':
-      case 'releaseFunding':
-      case 'publishRevoked':
-        return this.#tricks.find(({ owner }) => owner.name === move.owner)?.do(move);
-      default:
-        return this.commands.do(move);
-    }
+    if (move.kind === 'appPay' || move.kind === 'replay') return this.app.do(move);
+    if (move.kind === 'garble') return this.#garble();
+    if ('payer' in move || move.kind === 'cart' || move.kind === 'decide') return this.trade.do(move);
+    return isCommand(move)
+      ? this.commands.do(move)
+      : this.#tricks.find(({ owner }) => owner.name === move.owner)?.do(move);
   }
 
   /** Lets time pass until each machine that has failed is back. No block comes meanwhile. */
   async recover(): Promise<void> {
-    const { mesh, note } = this.#stage;
+    const { mesh, note } = this.#world;
     for (let down; (down = this.#tricks.find(({ downMinutes, owner }) => downMinutes > 0 || !owner.self.isUp));) {
       const isOutage = down.downMinutes > 0;
       await mesh.runFor(down.downMinutes * 60_000);
@@ -118,21 +90,16 @@ export class Owners {
     for (const each of this.#tricks) each.spare();
   }
 
-  /** Must be called before blocks come that the nodes see together. */
-  watch(): void {
-    for (const each of this.#stage.owners) if (each.member.isHonest) each.watch();
-  }
-
   /** Must be called before each block. What the victim's tower broadcasts counts as the victim's. */
   beforeBlock(): void {
-    const { owner } = this.#stage;
+    const { owner } = this.#world;
     for (const each of this.#tricks) each.beforeBlock();
     for (const txid of this.#tower?.broadcasts ?? []) owner(VICTIM).self.broadcasts.add(txid);
   }
 
   /** Notes what the nodes have done by themselves. */
   noteAutomatic(): void {
-    const { owners, blocks, note } = this.#stage;
+    const { owners, blocks, note } = this.#world;
     for (const { node, member, snapshots } of owners) {
       for (const { data } of snapshots) {
         if (isZeroFee(data) && data.outputs.some(({ kind }) => kind === 'anchor')) note('zeroFeeClose');
@@ -149,7 +116,7 @@ export class Owners {
   }
 
   async #fund(): Promise<void> {
-    const { mesh, owners, blocks } = this.#stage;
+    const { mesh, owners, blocks } = this.#world;
     const coins = owners.flatMap(({ member, node }) =>
       member.coinsSat.map((sat) => ({ script: node.wallet.newAddress().script, amountSat: BigInt(sat) })),
     );
@@ -163,14 +130,14 @@ export class Owners {
   }
 
   async #mineAll(): Promise<void> {
-    const { mesh, blocks } = this.#stage;
+    const { mesh, blocks } = this.#world;
     await mesh.runFor(200);
     blocks.mine(0);
     await mesh.everybodySees();
   }
 
   async #addTower(victim: Owner, isOwn: boolean): Promise<void> {
-    const { mesh } = this.#stage;
+    const { mesh } = this.#world;
     const tower = (this.#tower = await MeshTower.create(mesh, 'tower', IRREVOCABLE_DEPTH));
     const address = isOwn ? tower.ownAddress : await tower.invite(VICTIM);
     await mesh.outcome(victim.node.towers.add({ address, isOwn, name: tower.name }));
@@ -178,7 +145,7 @@ export class Owners {
 
   /** From now on a third of the messages between the victim and its tower are lost or have a wrong byte. */
   #garble(): void {
-    const { mesh, note } = this.#stage;
+    const { mesh, note } = this.#world;
     const random = mesh.random.fork('garbled');
     mesh.world.towers.alter = (message) => {
       if (random.chance(67)) return message;

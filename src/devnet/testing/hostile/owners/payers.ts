@@ -5,8 +5,8 @@ import { maxOf, type Msat, type NodeId } from '../../../../../protocols/units.ts
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import { VICTIM } from '../layouts.ts';
 import type { Party } from '../moves.ts';
+import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
-import type { Stage } from './stage.ts';
 
 export const sendableOver = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
 
@@ -15,7 +15,7 @@ export const isOpenWith = (owner: Owner, peer: NodeId): boolean =>
   owner.self.isUp && owner.node.channels.ofPeer(peer).some(({ lifecycle }) => lifecycle === 'normal');
 
 /** Returns the largest HTLC that an honest party can offer to a whole node now, over a channel between the two. */
-export function directMsat({ neighbours, owners }: Stage, payer: Party, payee: Owner): Msat {
+export function directMsat({ neighbours, owners }: World, payer: Party, payee: Owner): Msat {
   const neighbour = neighbours.find(({ name, answers, isUsable }) => name === payer && answers && isUsable);
   if (neighbour !== undefined) return isOpenWith(payee, neighbour.nodeId) ? neighbour.spendableMsat : 0n;
   const owner = owners.find(({ name, member, self }) => name === payer && member.isHonest && self.isUp);
@@ -24,5 +24,5 @@ export function directMsat({ neighbours, owners }: Stage, payer: Party, payee: O
 }
 
 /** Returns about what an honest party can pay to a whole node, directly or through the victim, who takes a fee. */
-export const meansMsat = (stage: Stage, payer: Party, payee: Owner): Msat =>
-  directMsat(stage, payer, payee) || (directMsat(stage, payer, stage.owner(VICTIM)) * 99n) / 100n;
+export const meansMsat = (world: World, payer: Party, payee: Owner): Msat =>
+  directMsat(world, payer, payee) || (directMsat(world, payer, world.owner(VICTIM)) * 99n) / 100n;

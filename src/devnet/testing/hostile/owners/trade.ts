@@ -5,9 +5,9 @@ import { maxOf, minOf, toMsat, type Msat } from '../../../../../protocols/units.
 import type { NodeApi } from '../../../../features/all/contract.ts';
 import { NEIGHBOURS } from '../layouts.ts';
 import type { Action, Party } from '../moves.ts';
+import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
 import { meansMsat } from './payers.ts';
-import type { Stage } from './stage.ts';
 import type { WalletApp } from './wallet-app.ts';
 import { Witness, type Handout, type Trial } from './witness.ts';
 
@@ -23,17 +23,17 @@ export class Trade {
   /** The payment hashes of the orders, by their labels. */
   readonly orders = new Map<string, Set<string>>();
   readonly trials: Trial[] = [];
-  readonly #stage: Stage;
+  readonly #world: World;
   readonly #app: WalletApp;
   #numRequests = 0;
 
-  constructor(stage: Stage, app: WalletApp) {
-    this.#stage = stage;
+  constructor(world: World, app: WalletApp) {
+    this.#world = world;
     this.#app = app;
   }
 
   do(move: Request | Sale | Action<'decide' | 'buy' | 'cart'>): Promise<void> {
-    const owner = this.#stage.owner(move.owner);
+    const owner = this.#world.owner(move.owner);
     if (move.kind === 'decide') return this.#decide(owner, move.settle);
     if (move.kind === 'buy') return this.#buy(owner, move);
     if (move.kind === 'cart') return this.#fillCart(owner, move);
@@ -53,13 +53,13 @@ export class Trade {
       if (made === undefined) return;
       if (kind === 'probe') return this.#probe(payer, made[0]?.invoice ?? '');
       const listed = await shop.ask((api) => api.invoices({ paymentHash: made[0]?.paymentHash }));
-      if (listed?.invoices[0]?.status === (kind === 'holdInvoice' ? 'accepted' : 'paid')) this.#stage.note(kind);
+      if (listed?.invoices[0]?.status === (kind === 'holdInvoice' ? 'accepted' : 'paid')) this.#world.note(kind);
     }
   }
 
   /** Only a whole node can ask for the invoice of an offer. */
   async #offer(shop: Owner, { payer, sat, count }: Request): Promise<void> {
-    const { owners, mesh, note } = this.#stage;
+    const { owners, mesh, note } = this.#world;
     const buyer = owners.find(({ name }) => name === payer) ?? owners.find((each) => each !== shop);
     const made = await shop.ask((api) =>
       api.offer({ amountMsat: toMsat(BigInt(sat)), description: `item ${(this.#numRequests += 1)}` }),
@@ -74,7 +74,7 @@ export class Trade {
 
   async #fillCart(shop: Owner, { cart, sat }: Action<'cart'>): Promise<void> {
     const made = await shop.ask((api) => this.#request(api, 'order', toMsat(BigInt(sat)), `cart ${cart}`));
-    if (made !== undefined) this.#stage.note('cart');
+    if (made !== undefined) this.#world.note('cart');
   }
 
   async #sellOne(shop: Owner, move: Sale): Promise<void> {
@@ -90,7 +90,7 @@ export class Trade {
         : shop.ask((api) => this.#request(api, kind === 'saleByInvoice' ? 'invoice' : 'order', amountMsat, label)));
       return handout && [handout];
     });
-    if (this.trials[numBefore]?.isPaid === true) return this.#stage.note(kind);
+    if (this.trials[numBefore]?.isPaid === true) return this.#world.note(kind);
     // An invoice that stays open would give the next ones a warning, and so keep them from being judged.
     const invoice = made?.[0]?.invoice;
     if (invoice === undefined) return;
@@ -99,10 +99,10 @@ export class Trade {
 
   /** Another party buys if the one that was drawn cannot pay. */
   #payerOf(shop: Owner, { payer, sat }: Sale | Request): Party {
-    const { owners } = this.#stage;
+    const { owners } = this.#world;
     const wantedMsat = toMsat(typeof sat === 'number' ? BigInt(sat) : 1n);
     const parties = [payer, ...NEIGHBOURS, ...owners.map(({ name }) => name)];
-    return parties.find((name) => name !== shop.name && meansMsat(this.#stage, name, shop) >= wantedMsat) ?? payer;
+    return parties.find((name) => name !== shop.name && meansMsat(this.#world, name, shop) >= wantedMsat) ?? payer;
   }
 
   /** The most is cut to what the payer has. */
@@ -111,7 +111,7 @@ export class Trade {
     const { channels, purchase } = (await shop.ask((api) => api.receivable({}))) ?? {};
     const range = channels ?? purchase;
     if (range === undefined) return undefined;
-    return sat === 'least' ? range.minMsat : maxOf(1n, minOf(range.maxMsat, meansMsat(this.#stage, payer, shop)));
+    return sat === 'least' ? range.minMsat : maxOf(1n, minOf(range.maxMsat, meansMsat(this.#world, payer, shop)));
   }
 
   /** The payer tries each request at once, also one with a warning. */
@@ -121,7 +121,7 @@ export class Trade {
     way: string,
     ask: () => Promise<Made[] | undefined>,
   ): Promise<Made[] | undefined> {
-    const witness = new Witness(this.#stage, shop, payer);
+    const witness = new Witness(this.#world, shop, payer);
     const made = await ask();
     if (made !== undefined) {
       for (const each of made) witness.note(each);
@@ -129,7 +129,7 @@ export class Trade {
         payer,
         made.map(({ invoice = '' }) => invoice),
       );
-      await this.#stage.mesh.runFor(PAYMENT_MS);
+      await this.#world.mesh.runFor(PAYMENT_MS);
     }
     this.trials.push(...witness.end(way));
     return made;
@@ -148,7 +148,7 @@ export class Trade {
   }
 
   async #probe(payer: Party, target: string): Promise<void> {
-    const { mesh, note, owners } = this.#stage;
+    const { mesh, note, owners } = this.#world;
     const prober = owners.find(({ name }) => name === payer);
     const begun = await prober?.ask((api) => api.probe({ target }));
     await mesh.runFor(PAYMENT_MS);
@@ -157,7 +157,7 @@ export class Trade {
   }
 
   async #pay(payer: Party, invoices: readonly string[]): Promise<void> {
-    const { owners, payments, neighbours } = this.#stage;
+    const { owners, payments, neighbours } = this.#world;
     const neighbour = neighbours.find(({ name }) => name === payer);
     if (neighbour !== undefined) return payments.payInvoices(neighbour, invoices.map(decodeInvoice));
     const owner = owners.find(({ name }) => name === payer);
@@ -170,11 +170,11 @@ export class Trade {
     const decided = await shop.ask((api) =>
       Promise.all(hashes.map((each) => (settle ? api.settleinvoice(each) : api.cancelinvoice(each)))),
     );
-    if (decided?.[0] !== undefined) this.#stage.note('decide');
+    if (decided?.[0] !== undefined) this.#world.note('decide');
   }
 
   async #buy(buyer: Owner, { provider, sat, payer }: Action<'buy'>): Promise<void> {
-    const { mesh, note, owner } = this.#stage;
+    const { mesh, note, owner } = this.#world;
     const terms = { amountSat: BigInt(sat), provider: owner(provider).nodeId, maxPriceSat: BigInt(sat) / 2n };
     const purchase = await buyer.ask((api) => api.liquidityBuy(terms));
     if (purchase === undefined) return;

@@ -14,8 +14,8 @@ import { isOfFunding, OF_CHANNEL } from '../../simulated/conduct.ts';
 import { firstInputOf } from '../blocks.ts';
 import type { Action } from '../moves.ts';
 import { PURSE_OUTPUT, restOf } from '../purse.ts';
+import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
-import type { Stage } from './stage.ts';
 
 const DOUBLE_SPEND_FEE_SAT = 1_000n;
 const CHILD_WEIGHT = 490;
@@ -42,7 +42,7 @@ export class Tricks {
   readonly owner: Owner;
   /** The machine has failed, and is back after so many minutes. */
   downMinutes = 0;
-  readonly #stage: Stage;
+  readonly #world: World;
   readonly #kept: Kept[] = [];
   /** The node has broadcast these at some height, and no miner has been paid for them yet. */
   readonly #broadcast = new Map<string, { readonly transaction: Transaction; readonly height: number }>();
@@ -55,9 +55,9 @@ export class Tricks {
   #bribes = false;
   #hidesFundings = false;
 
-  constructor(owner: Owner, stage: Stage) {
+  constructor(owner: Owner, world: World) {
     this.owner = owner;
-    this.#stage = stage;
+    this.#world = world;
     owner.self.loses = (type) => this.#loses(type);
     if (!owner.member.isHonest) owner.self.keepsBack = (transaction) => this.#keepsBack(transaction);
   }
@@ -83,7 +83,7 @@ export class Tricks {
       case 'publishRevoked':
         return this.#publishRevoked();
       case 'attach':
-        return this.#stage.repeat(move, () => this.#attach(move));
+        return this.#world.repeat(move, () => this.#attach(move));
       case 'skim':
         return this.#skim(toMsat(BigInt(move.sat)));
     }
@@ -117,7 +117,7 @@ export class Tricks {
    * an unconfirmed funding for a commitment only when all HTLCs upstream have expired.
    */
   beforeBlock(): void {
-    const { blocks, note } = this.#stage;
+    const { blocks, note } = this.#world;
     const made = [...this.#broadcast.values()];
     for (const { transaction, height } of this.#bribes ? made : []) {
       const isCommitment = isOfFunding(transaction.ins[0]?.witness ?? []);
@@ -129,7 +129,7 @@ export class Tricks {
   }
 
   #loses(type: string): boolean {
-    const { mesh, note } = this.#stage;
+    const { mesh, note } = this.#world;
     const outage = this.#outage;
     if (outage !== undefined && (OF_CHANNEL.test(type) || OPENING.test(type)) && (outage.message -= 1) === 0) {
       [this.#outage, this.downMinutes] = [undefined, outage.minutes];
@@ -153,13 +153,13 @@ export class Tricks {
     const event = { type: 'abortSplice', reason: 'it has seen enough' } as const;
     dispatcher.submit({ to: 'channel', channelIndex: channel.index, event });
     this.#tell(`aborts in place of its ${type}`);
-    this.#stage.note('abortFunding');
+    this.#world.note('abortFunding');
     return true;
   }
 
   /** Gives descendants to each transaction in the mempool that pays the node. The first one moves that output to the purse. */
   #attach({ count, ...weight }: Action<'attach'>): void {
-    const { blocks, purse, note } = this.#stage;
+    const { blocks, purse, note } = this.#world;
     const { wallet } = this.owner.node;
     for (const parent of blocks.mempool) {
       const outputIndex = parent.outs.findIndex(({ script }) => wallet.owns(script));
@@ -178,14 +178,14 @@ export class Tricks {
   }
 
   #releaseFunding(): void {
-    const funding = this.#fundings.find((each) => this.#stage.blocks.favourIfValid(each));
+    const funding = this.#fundings.find((each) => this.#world.blocks.favourIfValid(each));
     if (funding === undefined) return;
     this.#tell(`gives its funding ${funding.getId()} to a miner`);
-    this.#stage.note('releaseFunding');
+    this.#world.note('releaseFunding');
   }
 
   #resume(): void {
-    const { mesh, owners, note } = this.#stage;
+    const { mesh, owners, note } = this.#world;
     this.#silentAt = undefined;
     if (!this.#isSilent) return;
     this.#isSilent = false;
@@ -205,14 +205,14 @@ export class Tricks {
     const isNew = this.#fundings.at(-1)?.getId() !== transaction.getId();
     if (isFunding && isNew) this.#fundings.push(transaction);
     if (!isFunding && !this.#broadcast.has(transaction.getId()))
-      this.#broadcast.set(transaction.getId(), { transaction, height: this.#stage.blocks.height });
-    if (isFunding && isNew && this.#hidesFundings) this.#stage.note('hideFunding');
+      this.#broadcast.set(transaction.getId(), { transaction, height: this.#world.blocks.height });
+    if (isFunding && isNew && this.#hidesFundings) this.#world.note('hideFunding');
     return isFunding && this.#hidesFundings;
   }
 
   /** Has a miner spend the node's coins in its last funding otherwise, if no block holds that yet. */
   #spendFunding(): void {
-    const { blocks, note } = this.#stage;
+    const { blocks, note } = this.#world;
     const { wallet } = this.owner.node;
     const funding = this.#fundings.at(-1);
     if (funding === undefined || blocks.find(funding.getId()) !== undefined) return;
@@ -231,7 +231,7 @@ export class Tricks {
   }
 
   #publishRevoked(): void {
-    const { blocks, note } = this.#stage;
+    const { blocks, note } = this.#world;
     const { channels } = this.owner.node;
     const revoked = this.#kept
       .filter(({ channelIndex, number }) => number < (channels.get(channelIndex)?.data.localCommitmentNumber ?? 0))
@@ -250,13 +250,13 @@ export class Tricks {
       const { event } = addressed;
       if (event.type !== 'addHtlc' || event.extraFeeMsat === undefined || event.amountMsat <= moreMsat)
         return handle(addressed, turn);
-      this.#stage.note('skim');
+      this.#world.note('skim');
       const less = { amountMsat: event.amountMsat - moreMsat, extraFeeMsat: event.extraFeeMsat + moreMsat };
       handle({ ...addressed, event: { ...event, ...less } }, turn);
     };
   }
 
   #tell(what: string): void {
-    this.#stage.mesh.trace(() => `${this.owner.name} ${what}`);
+    this.#world.mesh.trace(() => `${this.owner.name} ${what}`);
   }
 }

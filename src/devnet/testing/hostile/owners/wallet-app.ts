@@ -11,8 +11,8 @@ import type { Seeded } from '../../seeded.ts';
 import type { Action } from '../moves.ts';
 import type { Neighbour } from '../neighbour.ts';
 import { answerOf, type Payment } from '../payments.ts';
+import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
-import type { Stage } from './stage.ts';
 import type { Handout } from './witness.ts';
 
 const DELAY_MS = 5;
@@ -22,17 +22,17 @@ export class WalletApp implements NostrTransport {
   readonly clock: Clock;
   /** The app has asked for these. */
   readonly payments: Payment[] = [];
-  readonly #stage: Stage;
+  readonly #world: World;
   readonly #random: Seeded;
   readonly #requests: NostrEvent[] = [];
   #keys: { readonly secret: Uint8Array; readonly wallet: string; readonly conversation: Uint8Array } | undefined;
   #deliver: ((request: NostrEvent) => void) | undefined;
   readonly #answers: NostrEvent[] = [];
 
-  constructor(stage: Stage) {
-    this.clock = stage.mesh.clock;
-    this.#stage = stage;
-    this.#random = stage.mesh.random.fork('wallet app');
+  constructor(world: World) {
+    this.clock = world.mesh.clock;
+    this.#world = world;
+    this.#random = world.mesh.random.fork('wallet app');
   }
 
   defaultRelays(): Promise<readonly string[]> {
@@ -62,13 +62,13 @@ export class WalletApp implements NostrTransport {
     // Virtual time would race ahead while the node waits for this module.
     await import('../../../../features/nwc/service.ts');
     const limits = { name: 'app', budgetSat: BigInt(budgetSat), per: 'total' } as const;
-    const { uri, walletPubkey: wallet } = await this.#stage.mesh.outcome(owner.api.createnwc(limits));
+    const { uri, walletPubkey: wallet } = await this.#world.mesh.outcome(owner.api.createnwc(limits));
     const secret = bytesOf(uri.slice(uri.lastIndexOf('=') + 1));
     this.#keys = { secret, wallet, conversation: nip44.getConversationKey(secret, wallet) };
   }
 
   async do(move: Action<'appPay' | 'replay'>): Promise<void> {
-    const { mesh, note } = this.#stage;
+    const { mesh, note } = this.#world;
     const numBefore = this.#answers.length;
     const asked = move.kind === 'appPay' ? Array.from({ length: move.count }, () => this.#keysend(move)) : [];
     for (const request of this.#requests.slice(-asked.length)) this.#deliver?.(request);
@@ -78,7 +78,7 @@ export class WalletApp implements NostrTransport {
 
   /** Resolves with undefined if the node refuses, or does not answer. */
   async makeInvoice(amountMsat: Msat): Promise<Handout | undefined> {
-    const { clock } = this.#stage.mesh;
+    const { clock } = this.#world.mesh;
     const request = this.#request('make_invoice', { amount: Number(amountMsat) });
     this.#deliver?.(request);
     const answer = (): NostrEvent | undefined => this.#answers.find(({ tags }) => tags.flat().includes(request.id));
@@ -92,7 +92,7 @@ export class WalletApp implements NostrTransport {
   }
 
   #keysend(move: Action<'appPay'>): Payment {
-    const { payments, neighbours } = this.#stage;
+    const { payments, neighbours } = this.#world;
     const preimage = this.#random.bytes(32);
     const payee = neighbours.find(({ name }) => name === move.to) ?? (neighbours.at(-1) as Neighbour);
     this.#request('pay_keysend', { pubkey: payee.nodeId, amount: 1_000 * move.sat, preimage: hexOf(preimage) });

@@ -9,9 +9,9 @@ import { formatMsat } from '../../../../common/amounts.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import { typeOf } from '../../simulated/node.ts';
 import type { Party } from '../moves.ts';
+import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
 import { directMsat, isOpenWith, sendableOver } from './payers.ts';
-import type { Stage } from './stage.ts';
 
 /** These change what a channel can take, and the payee could not know of them when it answered. */
 const CHANGES = /^(stfu|splice_|tx_|shutdown|update_fee|channel_reestablish)/;
@@ -46,7 +46,7 @@ interface Overheard {
 }
 
 export class Witness {
-  readonly #stage: Stage;
+  readonly #world: World;
   readonly #payee: Owner;
   readonly #payer: Party;
   readonly #heard: Overheard[] = [];
@@ -54,11 +54,11 @@ export class Witness {
   readonly #requests = new Map<string, Pick<Trial, 'amountMsat' | 'peersMsat' | 'payerMsat'>>();
 
   /** Must be made before the payee is asked. */
-  constructor(stage: Stage, payee: Owner, payer: Party) {
-    this.#stage = stage;
+  constructor(world: World, payee: Owner, payer: Party) {
+    this.#world = world;
     this.#payee = payee;
     this.#payer = payer;
-    this.#stop = stage.mesh.hub.overhear((from, to, bytes) => {
+    this.#stop = world.mesh.hub.overhear((from, to, bytes) => {
       const isToPayee = to === payee.nodeId;
       if (isToPayee || from === payee.nodeId)
         this.#heard.push({ peer: isToPayee ? from : to, isToPayee, type: typeOf(bytes), bytes });
@@ -68,15 +68,15 @@ export class Witness {
   /** Must be called before the payer tries. */
   note({ invoice, inboundWarning }: Handout): void {
     const payee = this.#payee;
-    if (inboundWarning !== undefined) return this.#stage.mesh.trace(() => `${payee.name} warns: ${inboundWarning}`);
+    if (inboundWarning !== undefined) return this.#world.mesh.trace(() => `${payee.name} warns: ${inboundWarning}`);
     if (invoice === undefined || !payee.self.isUp) return;
     const { paymentHash, amountMsat = 0n, routeHints } = decodeInvoice(invoice);
     const hash = hexOf(paymentHash);
     if (this.#isPaid(hash)) return;
-    this.#stage.mesh.trace(() => `${payee.name} asks for ${formatMsat(amountMsat)} sat without a warning`);
+    this.#world.mesh.trace(() => `${payee.name} asks for ${formatMsat(amountMsat)} sat without a warning`);
     const buys = payee.node.features.buying.buyer.purchases.get(hash) !== undefined;
     const peersMsat = buys ? undefined : this.#peersMsat(routeHints.flat());
-    this.#requests.set(hash, { amountMsat, peersMsat, payerMsat: directMsat(this.#stage, this.#payer, payee) });
+    this.#requests.set(hash, { amountMsat, peersMsat, payerMsat: directMsat(this.#world, this.#payer, payee) });
   }
 
   /** Must be called when the payments have had their time. */
@@ -84,7 +84,7 @@ export class Witness {
     this.#stop();
     const payee = this.#payee;
     const isCalm =
-      this.#stage.owners.every(({ self }) => self.isUp) && !this.#heard.some(({ type }) => CHANGES.test(type));
+      this.#world.owners.every(({ self }) => self.isUp) && !this.#heard.some(({ type }) => CHANGES.test(type));
     if (!isCalm || !payee.member.isHonest) return [];
     return [...this.#requests].flatMap(([hash, request]) => {
       const offers = this.#offersOf(hash);
@@ -121,7 +121,7 @@ export class Witness {
   }
 
   #answers(peer: NodeId): boolean {
-    const { neighbours, owners } = this.#stage;
+    const { neighbours, owners } = this.#world;
     return (
       neighbours.some(({ nodeId, answers }) => nodeId === peer && answers) ||
       owners.some(({ nodeId, member }) => nodeId === peer && member.isHonest)
@@ -130,7 +130,7 @@ export class Witness {
 
   /** A neighbour is in no hint, and pays by itself, as any payer does that is a peer. The payee cannot know the books of a peer that cheats or stalls. */
   #peersMsat(hints: readonly RouteHint[]): Msat {
-    const { neighbours, owners } = this.#stage;
+    const { neighbours, owners } = this.#world;
     const { node, nodeId: payeeId } = this.#payee;
     const sendableMsat = (peer: NodeId): Msat[] => {
       const neighbour = neighbours.find(({ nodeId }) => nodeId === peer);

@@ -1,6 +1,7 @@
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
+import { formatOf } from '../../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { sumOf, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import type { FeedEvent } from '../../../../api/contract/feed.ts';
@@ -9,31 +10,41 @@ import type { Output } from '../../../../features/all/contract.ts';
 import type { Stream } from '../../../../lightning/streams/stream.ts';
 import type { MeshChain } from '../../simulated/chain.ts';
 import type { Mesh } from '../../simulated/mesh.ts';
-import type { Blocks } from '../blocks.ts';
 import type { Owner } from '../owners/owner.ts';
-import type { Owners } from '../owners/owners.ts';
 import type { Payment } from '../payments.ts';
-import type { Tactics } from '../tactics.ts';
-import type { Holdings } from './holdings.ts';
+import type { World } from '../world.ts';
+import { Holdings } from './holdings.ts';
 import type { LostHtlc } from './lost-htlcs.ts';
 import type { Row } from './rows.ts';
-import type { Weathers } from './weather.ts';
 
-/** One honest node is judged by these facts of a life. */
-export interface Evidence {
+/** One honest node is judged by these facts of a run. Only the victim has neighbours, and payments that they have seen. */
+export interface Evidence extends Pick<World, 'owners' | 'deeds' | 'blocks' | 'weather' | 'tactics'> {
   readonly owner: Owner;
-  /** All whole nodes of the life, and what they have done. */
-  readonly everybody: readonly Owner[];
-  readonly deeds: Pick<Owners, 'app' | 'commands' | 'trade'>;
   readonly chain: MeshChain;
-  readonly blocks: Blocks;
-  readonly weather: Weathers;
   readonly holdings: Holdings;
   readonly statement: Statement;
-  /** Only the victim has neighbours, and payments that they have seen. */
-  readonly tactics: readonly Tactics[];
   readonly payments: readonly Payment[];
   readonly isPlayedOut: boolean;
+}
+
+export async function evidenceOf(owner: Owner, world: World, isPlayedOut: boolean): Promise<Evidence> {
+  const { mesh, owners, deeds, blocks, weather } = world;
+  const statement = await statementOf(owner, mesh);
+  const [tactics, payments] = owner === world.victim ? [world.tactics, world.payments.all] : [[], []];
+  const holdings = new Holdings(owner, world);
+  return {
+    owner,
+    owners,
+    deeds,
+    chain: mesh.chain,
+    blocks,
+    weather,
+    statement,
+    holdings,
+    tactics,
+    payments,
+    isPlayedOut,
+  };
 }
 
 export interface Loss {
@@ -71,11 +82,13 @@ export interface Statement {
 
 export const accountOf = (data: ChannelData): string => hexOf(channelIdOf(data));
 
+export const isZeroFee = (data: ChannelData): boolean => formatOf(data) === 'zero_fee';
+
 /** Adds up the entries of these kinds. */
 export const netMsat = (entries: readonly Entry[], ...kinds: readonly EntryKind[]): Msat =>
   sumOf(entries.filter(({ kind }) => kinds.includes(kind)).map(({ amountMsat }) => amountMsat));
 
-export async function statementOf(owner: Owner, mesh: Mesh): Promise<Statement> {
+async function statementOf(owner: Owner, mesh: Mesh): Promise<Statement> {
   const { api, node } = owner;
   const books = await answered(mesh, api.books({}));
   const entries: Entry[] = [];

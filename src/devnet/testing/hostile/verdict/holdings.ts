@@ -7,14 +7,14 @@ import type { CommitmentOutput } from '../../../../../machines/commitment/commit
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
-import type { MeshChain } from '../../simulated/chain.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
-import { keyOf, type Blocks, type Mined } from '../blocks.ts';
+import { keyOf, type Mined } from '../blocks.ts';
 import type { Neighbour } from '../neighbour.ts';
 import type { Owner } from '../owners/owner.ts';
 import { isJunk, type Leg, type Payment } from '../payments.ts';
 import type { MinedSplice } from '../splices.ts';
 import type { Closing, Tactics } from '../tactics.ts';
+import type { World } from '../world.ts';
 
 /** An HTLC's amount went to one of these. In a revoked commitment no single HTLC counts, since all is the victim's. */
 export type Fate = 'victim' | 'peer' | 'miner' | 'revoked';
@@ -42,16 +42,14 @@ export class Holdings {
   /** The outputs of the ended channels, by their keys. */
   readonly stakes = new Map<string, Stake>();
   readonly #owner: Owner;
-  readonly #chain: MeshChain;
-  readonly #blocks: Blocks;
+  readonly #world: World;
   readonly #tactics: readonly Tactics[];
   #received: readonly (Outpoint & { readonly amountSat: Sat; readonly height: number })[] | undefined;
 
-  constructor(owner: Owner, chain: MeshChain, blocks: Blocks, tactics: readonly Tactics[]) {
+  constructor(owner: Owner, world: World) {
     this.#owner = owner;
-    this.#chain = chain;
-    this.#blocks = blocks;
-    this.#tactics = tactics;
+    this.#world = world;
+    this.#tactics = owner === world.victim ? world.tactics : [];
     for (const stake of this.closings.flatMap((closing) => this.#stakesOf(closing)))
       this.stakes.set(keyOf(stake.outpoint), stake);
   }
@@ -68,12 +66,12 @@ export class Holdings {
   /** Returns the transaction that opened a channel, if a block of this life holds it. */
   fundingOf(data: ChannelData): Mined | undefined {
     const { funding } = onFirstFunding(data);
-    return funding && this.#blocks.find(displayTxid(funding.txid));
+    return funding && this.#world.blocks.find(displayTxid(funding.txid));
   }
 
   /** Returns the transaction in a block that the node takes for the end of a channel. */
   closingOf({ fundingSpend }: ChannelData): Mined | undefined {
-    return fundingSpend && this.#blocks.find(Transaction.fromBuffer(fundingSpend.transaction).getId());
+    return fundingSpend && this.#world.blocks.find(Transaction.fromBuffer(fundingSpend.transaction).getId());
   }
 
   /** Returns what each cooperative close with a neighbour has cost the victim. */
@@ -100,13 +98,13 @@ export class Holdings {
     const toRemotes = new Set(
       outputs.flatMap(({ kind, outpoint }) => (kind === 'to_remote' && outpoint ? keyOf(outpoint) : [])),
     );
-    return this.#blocks.mined.filter(({ txid, transaction, spends }) => {
+    return this.#world.blocks.mined.filter(({ txid, transaction, spends }) => {
       if (!this.#owner.self.broadcasts.has(txid) || transaction.ins.some(({ witness }) => isOfFunding(witness)))
         return false;
       // The `to_remote` of a zero-fee commitment has the form of a coin.
       const isCoin = ({ script }: { script: Uint8Array }, place: number): boolean =>
         script.length === P2WPKH_BYTES && !toRemotes.has(spends[place] ?? '');
-      return this.#chain
+      return this.#world.mesh.chain
         .spentBy(transaction)
         .filter(isCoin)
         .every(({ script }) => wallet.owns(script));
@@ -119,7 +117,7 @@ export class Holdings {
     return this.#owner.snapshots.flatMap(({ data }) => {
       const mined = data.dualFunding && this.fundingOf(data);
       if (data.dualFunding === undefined || mined === undefined) return [];
-      const [spent, change] = [this.#chain.spentBy(mined.transaction), mined.transaction.outs.filter(isOwn)];
+      const [spent, change] = [this.#world.mesh.chain.spentBy(mined.transaction), mined.transaction.outs.filter(isOwn)];
       const coins = spent.filter(isOwn);
       if (coins.length === 0 || coins.length === spent.length) return [];
       const paidSat = sumOf(coins.map(({ value }) => value)) - sumOf(change.map(({ value }) => value));
@@ -129,7 +127,7 @@ export class Holdings {
   }
 
   feeSat({ transaction }: Mined): Sat {
-    return this.#chain.feeSat(transaction);
+    return this.#world.mesh.chain.feeSat(transaction);
   }
 
   /** The victim pays what the neighbour does not. */
@@ -140,7 +138,7 @@ export class Holdings {
   /** Blocks have paid this to the owner's outside address and to cold storage. */
   get withdrawnSat(): Sat {
     const owner = this.#owner;
-    const outputs = this.#blocks.mined.flatMap(({ transaction }) => transaction.outs);
+    const outputs = this.#world.blocks.mined.flatMap(({ transaction }) => transaction.outs);
     return sumOf(
       outputs.flatMap(({ script, value }) => (owner.isWithdrawal(script) || owner.isCold(script) ? value : [])),
     );
@@ -148,12 +146,12 @@ export class Holdings {
 
   /** The chain has these unspent outputs for the wallet. */
   get coins(): (Outpoint & { readonly amountSat: Sat })[] {
-    return this.coinsAt(this.#blocks.height);
+    return this.coinsAt(this.#world.blocks.height);
   }
 
   coinsAt(last: number): (Outpoint & { readonly amountSat: Sat })[] {
     const { wallet } = this.#owner.self.node;
-    this.#received ??= this.#blocks.mined.flatMap(({ transaction, txid, height }) =>
+    this.#received ??= this.#world.blocks.mined.flatMap(({ transaction, txid, height }) =>
       transaction.outs.flatMap(({ script, value: amountSat }, outputIndex) =>
         script.length === P2WPKH_BYTES && wallet.owns(script)
           ? { txid: txidOf(txid), outputIndex, amountSat, height }
@@ -161,7 +159,7 @@ export class Holdings {
       ),
     );
     return this.#received.filter(
-      (coin) => coin.height <= last && (this.#blocks.spender(coin)?.height ?? Infinity) > last,
+      (coin) => coin.height <= last && (this.#world.blocks.spender(coin)?.height ?? Infinity) > last,
     );
   }
 
@@ -187,7 +185,7 @@ export class Holdings {
   /** Lists the unspent outputs that are the victim's. When a life is over, the neighbours have taken what they can. */
   get unswept(): Stake[] {
     return [...this.stakes.values()].filter(
-      ({ outpoint, kind }) => kind !== 'shared_anchor' && this.#blocks.spender(outpoint) === undefined,
+      ({ outpoint, kind }) => kind !== 'shared_anchor' && this.#world.blocks.spender(outpoint) === undefined,
     );
   }
 
@@ -202,7 +200,7 @@ export class Holdings {
     if (trimmedHtlcs.some(({ paymentHash }) => equals(paymentHash, payment.hash))) return 'miner';
     const output = htlcs.find(({ htlc }) => equals(htlc.paymentHash, payment.hash));
     if (output === undefined) return offChain;
-    const spender = this.#blocks.spender(commitment.outpoint(output));
+    const spender = this.#world.blocks.spender(commitment.outpoint(output));
     if (spender === undefined) return isIncoming ? 'peer' : 'victim';
     return this.#owner.self.broadcasts.has(spender.txid) ? 'victim' : 'peer';
   }
@@ -216,7 +214,7 @@ export class Holdings {
       const stake = { outpoint: commitment.outpoint({ index }), amountSat, kind, closing };
       if (kind !== 'htlc')
         return [balance, anchor, 'shared_anchor'].includes(kind) || (isRevoked && kind === 'to_local') ? [stake] : [];
-      const spender = this.#blocks.spender(stake.outpoint);
+      const spender = this.#world.blocks.spender(stake.outpoint);
       const isByOwner = spender !== undefined && this.#owner.self.broadcasts.has(spender.txid) === commitment.isVictims;
       if (!isByOwner || !(commitment.isVictims || isRevoked)) return [stake];
       // BOLT 3, "HTLC-Timeout and HTLC-Success Transactions": the output has the index of the input.

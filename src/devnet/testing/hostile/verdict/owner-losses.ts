@@ -13,9 +13,8 @@ import type { Stream } from '../../../../lightning/streams/stream.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
 import { isJunk } from '../payments.ts';
 import * as bounds from './bounds.ts';
-import { accountOf, netMsat, type Evidence, type Loss } from './evidence.ts';
+import { accountOf, isZeroFee, netMsat, type Evidence, type Loss } from './evidence.ts';
 import { lostHtlc } from './lost-htlcs.ts';
-import { isZeroFee } from './zero-fee.ts';
 
 const OWN_OUTPUTS: ReadonlySet<OutputRow['kind']> = new Set([
   'to_local',
@@ -33,10 +32,10 @@ export class OwnerLosses {
   readonly #seenWhole: ReadonlySet<string>;
 
   constructor(evidence: Evidence) {
-    const { statement, everybody, payments } = evidence;
+    const { statement, owners, payments } = evidence;
     this.#evidence = evidence;
     this.#channels = statement.channels.filter(({ data }) =>
-      everybody.some(({ nodeId }) => nodeId === hexOf(data.remoteNodeId)),
+      owners.some(({ nodeId }) => nodeId === hexOf(data.remoteNodeId)),
     );
     this.#seenWhole = new Set(payments.flatMap(({ kind, hash }) => (kind === 'onward' ? [] : hexOf(hash))));
   }
@@ -185,7 +184,7 @@ export class OwnerLosses {
   }
 
   #cheats(peer: string): boolean {
-    return this.#evidence.everybody.some(({ nodeId, member }) => nodeId === peer && !member.isHonest);
+    return this.#evidence.owners.some(({ nodeId, member }) => nodeId === peer && !member.isHonest);
   }
 
   #dueMsat(event: FeedEvent): Msat {

@@ -8,7 +8,7 @@ import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import { WALLET } from '../../../../features/accounting/entry.ts';
 import { inputsOf, keyOf, type Mined } from '../blocks.ts';
-import { accountOf, netMsat, type Evidence } from './evidence.ts';
+import { accountOf, isZeroFee, netMsat, type Evidence } from './evidence.ts';
 
 type Comparison = readonly [what: string, gotMsat: Msat, leastMsat: Msat, mostMsat?: Msat];
 
@@ -85,10 +85,17 @@ export function recordFaults(evidence: Evidence): string[] {
         ? []
         : `${owner.name}: ${what} is ${gotMsat} msat, expected ${expected}`;
     }),
+    ...statement.channels.flatMap(({ data }) => zeroFeeFaults(owner.name, data)),
     ...untold.map((hash) => `${owner.name}: the feed lacks a payment, ${hash.slice(0, 8)}`),
     ...paidTwice.map(([label]) => `${owner.name} was paid twice for its ${label}`),
   ];
 }
+
+/** No feerate may have any effect on a channel with zero-fee commitments. */
+const zeroFeeFaults = (name: string, data: ChannelData): string[] =>
+  isZeroFee(data) && (data.feeratePerKw > 0 || data.feeUpdates.length > 0 || data.failure?.code.startsWith('fee'))
+    ? [`${name} has a feerate in its zero-fee channel ${data.channelIndex}, or has failed it over one`]
+    : [];
 
 /** The wallet lists the coins that the chain has for it, but for those that a transaction of its own is about to spend. */
 function coinsComparison({ owner, holdings, statement }: Evidence): Comparison {
@@ -144,13 +151,13 @@ function rangeOf(evidence: Evidence, { data, value }: ChannelSnapshot): [Msat, M
 }
 
 function peersRow(
-  { tactics, everybody }: Evidence,
+  { tactics, owners }: Evidence,
   data: ChannelData,
 ): (ChannelData & Pick<ChannelSnapshot, 'htlcs'>) | undefined {
   const peer = hexOf(data.remoteNodeId);
   const context = tactics.find((each) => each.peer.nodeId === peer)?.peer.context;
   if (context !== undefined) return { ...context.data, htlcs: [...context.htlcs.rows()] };
-  const ends = everybody.find(({ nodeId }) => nodeId === peer)?.snapshots;
+  const ends = owners.find(({ nodeId }) => nodeId === peer)?.snapshots;
   const end = ends?.find((each) => each.data.funding !== undefined && accountOf(each.data) === accountOf(data));
   return end && { ...end.data, htlcs: end.htlcs };
 }

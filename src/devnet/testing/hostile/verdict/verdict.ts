@@ -14,7 +14,6 @@ import { NeighbourLosses } from './neighbour-losses.ts';
 import { OwnerLosses } from './owner-losses.ts';
 import { recordFaults } from './records.ts';
 import { BESIDE_THE_SUM, ROWS } from './rows.ts';
-import { zeroFeeFaults } from './zero-fee.ts';
 
 export interface Verdict {
   readonly faults: readonly string[];
@@ -69,7 +68,6 @@ export function judge(evidence: Evidence): Verdict {
     ...moneyFaults(name, losses, limits),
     ...(missingSat > roundingSat ? [`${name} lacks ${missingSat} sat that no fee and no bound explains`] : []),
     ...near.faults,
-    ...zeroFeeFaults(evidence),
     ...owner.locks.faults,
     ...left.flatMap(({ kind, amountSat }) =>
       amountSat < SWEEPABLE_SAT ? [] : `${name} never swept its ${kind} of ${amountSat} sat`,

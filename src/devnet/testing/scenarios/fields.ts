@@ -102,3 +102,16 @@ export function varied(schema: z.ZodType, value: unknown, dice: Dice): unknown {
   );
   return { ...(value as object), [key]: varied(schema.shape[key], (value as Record<string, unknown>)[key], dice) };
 }
+
+/** Lists the values that lack one field or one item of this one, at any depth. A schema may refuse them. */
+export function lesser(value: unknown): unknown[] {
+  if (typeof value !== 'object' || value === null) return [];
+  if (Array.isArray(value))
+    return value.flatMap((item, index) => [
+      value.toSpliced(index, 1),
+      ...lesser(item).map((each) => value.with(index, each)),
+    ]);
+  return Object.entries(value).flatMap(([key, item]) =>
+    [undefined, ...(item === true ? [false] : []), ...lesser(item)].map((each) => ({ ...value, [key]: each })),
+  );
+}
