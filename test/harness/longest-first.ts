@@ -22,7 +22,6 @@ const LONGEST = [
   'e2e/nat-light',
   'simulation/failover',
   'unit/adapters/postgres/postgres-log',
-  'simulation/whole-product',
 ];
 
 function rankOf({ moduleId }: TestSpecification): number {

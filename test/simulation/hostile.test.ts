@@ -64,6 +64,13 @@ describe('a sequence', () => {
     expect(MOVES.map(({ kind }) => kind).filter((kind) => !kinds.has(kind))).toEqual([]);
   });
 
+  it('plays as the docs show it', LONG, async () => {
+    const file = join(scratch(), 'padding.json');
+    writeFileSync(file, /```json\n([^`]*)```/.exec(readFileSync('docs/devnet/scenarios.md', 'utf8'))![1]!);
+    const { status, out } = await simulate(file);
+    expect([status, out]).toEqual([0, expect.stringMatching(/with 483 HTLC outputs[^]*nothing but fees is lost/)]);
+  });
+
   it('is refused by the line that is wrong', async () => {
     const file = join(scratch(), 'wrong.json');
     writeFileSync(file, sequenceText(sequenceWith([[0, { kind: 'junk', peer: 'dave', sat: 400, count: 484 }]])));

@@ -21,7 +21,7 @@ describe('a written life', { timeout: 120_000 }, () => {
       [10, { kind: 'forceClose', peer: 'dave' }],
     ]);
     const blockOf = (what: string) =>
-      Number(new RegExp(`block +(\\d+) +the block holds \\w+: ${what}`).exec(story)?.[1]);
+      Number(new RegExp(`block +(\\d+) +\\w+ is confirmed: ${what}`).exec(story)?.[1]);
     expect(blockOf('bob spends remote_anchor') - blockOf("dave's commitment"), story).toBeGreaterThan(100);
   });
 

@@ -44,7 +44,7 @@ describe('a tactic that costs money with anchors costs none with zero-fee commit
       ],
       { isPlayedOut: true },
     );
-    expect(anchors.story).toMatch(/the block holds \w+: bob's commitment with alice/);
+    expect(anchors.story).toMatch(/is confirmed: bob's commitment with alice/);
     expect(anchors.feesSat).toBeGreaterThan(0);
     expect([zeroFee.feesSat, zeroFee.lostSat, zeroFee.effects?.['forward']]).toEqual([0, 0, 1]);
   });

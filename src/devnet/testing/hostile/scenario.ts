@@ -13,7 +13,7 @@ function scenarioOf(
   const world: World<Sequence> = {
     isOneRun,
     stepsOf: (seed) => stepsOfLife(planOf(seed)),
-    play: (seed, options) => playLife(planOf(seed), options),
+    play: async (seed, options) => ({ ...(await playLife(planOf(seed), options)), seed }),
     space: {
       ...{ schema: sequenceSchema, draw: planOf, play: playLife, simplerThan, textOf: sequenceText },
       vary: (sequence, other, guidance, random) => variationOf(sequence, other, guidance, features, random),
