@@ -20,8 +20,7 @@ describe('a written life', { timeout: 120_000 }, () => {
       [10, pin('dave', 'two')],
       [10, { kind: 'forceClose', peer: 'dave' }],
     ]);
-    const blockOf = (what: string) =>
-      Number(new RegExp(`block +(\\d+) +\\w+ is confirmed: ${what}`).exec(story)?.[1]);
+    const blockOf = (what: string) => Number(new RegExp(`block +(\\d+) +\\w+ is confirmed: ${what}`).exec(story)?.[1]);
     expect(blockOf('bob spends remote_anchor') - blockOf("dave's commitment"), story).toBeGreaterThan(100);
   });
 

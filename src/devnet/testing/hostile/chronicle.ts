@@ -61,7 +61,11 @@ export class Chronicle {
       const floor = floorPerKw > 0 ? `, and the mempool ${perVbyte(floorPerKw)}` : '';
       this.#tell(`blocks ask ${perVbyte(askedPerKw)}${floor}`);
     }
-    for (const each of mined) this.#tell(`${each.txid.slice(0, 8)} is confirmed: ${this.#describe(each)}`);
+    for (const each of mined) {
+      // The neighbours identify the transaction later, and by then a reorg may have removed its inputs.
+      const fee = `, for a fee of ${this.#mesh.chain.feeSat(each.transaction)} sat`;
+      this.#mesh.trace(() => `${each.txid.slice(0, 8)} is confirmed: ${this.#describe(each, fee)}`);
+    }
   }
 
   end(name: string, { losses, summary }: Verdict): void {
@@ -89,7 +93,7 @@ export class Chronicle {
       .join('\n');
   }
 
-  #describe({ txid, transaction, spends }: Mined): string {
+  #describe({ txid, transaction, spends }: Mined, fee: string): string {
     for (const { peer, closing } of this.#tactics) {
       const splice = peer.splices.get(txid);
       if (splice !== undefined)
@@ -106,7 +110,7 @@ export class Chronicle {
     });
     const who = this.#mesh.nodes.find(({ broadcasts }) => broadcasts.has(txid))?.name ?? 'a neighbour';
     const what = taken.length > 0 ? taken.slice(0, 4).join(', ') : inputsOf(transaction);
-    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}, for a fee of ${this.#mesh.chain.feeSat(transaction)} sat`;
+    return `${who} spends ${what}${taken.length > 4 ? ' and more' : ''}${fee}`;
   }
 
   #tell(line: string): void {
