@@ -1,0 +1,228 @@
+import { describe, expect, it, vi } from 'vitest';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { checkKeptCoins, CoinSupply } from '../../../../src/bitcoin/sweep/coin-supply.ts';
+import { anchorJob, claimJob, costSat } from '../../../../src/bitcoin/sweep/job.ts';
+import type { ChannelClaim, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
+import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
+import { bytes, fake, notedLog } from '../../../harness/chain/fakes.ts';
+import { claimOf, commitmentOf, htlcClaimOf, leaving, roundWith, sweepOf } from '../../../harness/sweep/fakes.ts';
+
+const urgent = (id: number, amountSat = 100_000n, blocks = 10, channelIndex = id) =>
+  htlcClaimOf(id, amountSat, leaving(blocks), channelIndex);
+/** An HTLC transaction costs this much at the estimate of 1,000 sat/kw, and a split 440 sat. */
+const COST_SAT = costSat(claimJob([urgent(1)]), 1_000);
+
+/** `utxos` has the amounts by id. Those that no sweep holds are unconfirmed change. */
+function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmedSat = 0n) {
+  const all = Object.entries(utxos).map(([id, amountSat]) => ({
+    id: Number(id),
+    txid: displayTxid(bytes(Number(id))),
+    outputIndex: 0,
+    amountSat,
+  }));
+  const find = ({ txid }: { txid: string }) => all.find((each) => each.txid === txid)!;
+  const made: object[] = [];
+  const book = {
+    split: sweeps.find(({ claimed }) => claimed.length === 0),
+    active: () => sweeps.filter(({ claimed }) => claimed.length > 0),
+    takerOf: (key: string) => sweeps.find(({ claimed }) => claimed[0]?.key === key),
+    release: vi.fn(() => void (book.split = undefined)) as () => void,
+    make: (_details: object, _replaced: unknown, build: () => object) => made[made.push(build()) - 1],
+  };
+  const wallet = {
+    coinSat: (utxo: { txid: string }) => find(utxo).amountSat,
+    ownChange: () =>
+      all.filter(({ id }) => !sweeps.some(({ transaction }) => transaction.ins.some(({ hash }) => hash[0] === id))),
+    balance: () => ({ confirmedSat }),
+    isBuiltOn: vi.fn(() => false),
+    buildSplit: vi.fn(
+      ({
+        coin,
+        pieces,
+        leastFeeSat,
+      }: {
+        coin: { txid: string };
+        pieces: number;
+        leastFeeSat: (weight: number) => bigint;
+      }) => ({ id: find(coin).id, pieces, feeSat: 440n, leastFeeSat: leastFeeSat(440) }),
+    ),
+  };
+  const { logger, lines } = notedLog();
+  const supply = new CoinSupply(fake({ book, wallet, logger }));
+  function provide(short: ChannelClaim[], others: ChannelClaim[] = [], height = 100) {
+    supply.provide(
+      short.map((claim) => ({ job: claimJob([claim]), feeratePerKw: 1_000 })),
+      roundWith([...short, ...others], [], height),
+    );
+    return made.splice(0);
+  }
+  return { supply, provide, book, wallet, lines, made };
+}
+
+describe('a split of unconfirmed change', () => {
+  it.each([
+    [
+      'has a piece for each job, and two more',
+      { 11: 1_000_000n },
+      [urgent(1), urgent(2)],
+      [{ id: 11, pieces: 4, leastFeeSat: 0n, feeratePerKw: 1_000 }],
+    ],
+    ['has 25 pieces at most', { 99: 1_000_000n }, Array.from({ length: 24 }, (_, id) => urgent(id)), [{ pieces: 25 }]],
+    ['has pieces of four times the fee', { 11: 8n * COST_SAT }, [urgent(1)], [{ pieces: 2 }]],
+    ['has no smaller ones', { 11: 8n * COST_SAT - 1n }, [urgent(1)], [{ pieces: 1 }]],
+    ['takes the largest UTXO', { 11: 50_000n, 12: 90_000n, 13: 70_000n }, [urgent(1)], [{ id: 12 }]],
+    ['is made if that pays for the split and the job', { 11: COST_SAT + 441n }, [urgent(1)], [{ pieces: 1 }]],
+    ['is not made of less', { 11: COST_SAT + 440n }, [urgent(1)], []],
+    ['is not made for a job that can wait', { 11: 1_000_000n }, [urgent(1, 100_000n, 19)], []],
+    ['may cost a quarter of what is at stake', { 11: 1_000_000n }, [urgent(1, 1_760n)], [{ id: 11 }]],
+    ['may not cost more', { 11: 1_000_000n }, [urgent(1, 1_759n)], []],
+  ])('%s', (_name, utxos, claims, splits) => {
+    const { provide, lines } = supplyOf(fake(utxos));
+    expect(provide(claims)).toMatchObject(splits);
+    expect(lines.filter((line) => line.startsWith('error'))).toEqual([]);
+  });
+
+  it('counts the confirmed UTXOs and those that the job holds, but must pay for itself', () => {
+    const splitsOf = (changeSat: bigint, confirmedSat: bigint) =>
+      supplyOf({ 11: changeSat, 12: 100n }, [sweepOf([1], [12])], confirmedSat).provide([urgent(1)]).length;
+    expect([splitsOf(COST_SAT + 141n, 200n), splitsOf(COST_SAT + 140n, 200n), splitsOf(440n, 9_000n)]).toEqual([
+      1, 0, 0,
+    ]);
+  });
+
+  it.each([
+    [new WalletError('insufficient_funds', 'dust'), 0],
+    [new Error('a fault'), 1],
+  ])('takes the next UTXO after %s', (error, errors) => {
+    const { provide, wallet, lines } = supplyOf({ 11: 50_000n, 12: 90_000n });
+    wallet.buildSplit.mockImplementationOnce(() => {
+      throw error;
+    });
+    expect(provide([urgent(1)])).toMatchObject([{ id: 11 }]);
+    expect(lines.filter((line) => line.startsWith('error'))).toHaveLength(errors);
+  });
+});
+
+describe('a split replaces the sweep that holds a UTXO', () => {
+  const [LARGE, SMALL] = [1_000_000n, 2n * COST_SAT + 1_000n];
+
+  it.each([
+    ['if both get a piece', LARGE, urgent(1), urgent(2, 200_000n, 3), 1],
+    ['not in the last two blocks of that sweep', LARGE, urgent(1, 200_000n), urgent(2, 100_000n, 2), 0],
+    ['then too for more at stake in its last blocks', LARGE, urgent(1, 200_000n, 1), urgent(2, 100_000n, 2), 1],
+    ['not then for less', LARGE, urgent(1, 50_000n, 1), urgent(2, 100_000n, 1), 0],
+    ['again once its deadline has passed', LARGE, urgent(1), urgent(2, 200_000n, 0), 1],
+    ['if the only piece goes to more at stake', SMALL, urgent(1, 200_000n), urgent(2), 1],
+    ['not if it goes to less', SMALL, urgent(1, 50_000n), urgent(2), 0],
+    ['not if the fee of the replacement leaves too little', COST_SAT + 1_000n, urgent(1, 200_000n), urgent(2), 0],
+    ['not if the two would share a transaction again', SMALL, urgent(1, 200_000n), urgent(2, 100_000n, 10, 1), 0],
+  ])('%s', (_name, amountSat, short, holder, count) => {
+    const splits = supplyOf({ 11: amountSat }, [sweepOf([2], [11])]).provide([short], [holder]);
+    expect(splits).toMatchObject(Array.from({ length: count }, () => ({ leastFeeSat: 1_112n })));
+  });
+
+  it.each([
+    [10, [], 1_760n, true],
+    [10, [], 1_759n, false],
+    [19, [], 1_760n, false],
+    [10, [sweepOf([], [12])], 1_760n, false],
+  ])(
+    'whose UTXO the mempool has in another transaction, if it is urgent and no split waits (%#)',
+    (blocks, splits, amountSat, isSplit) => {
+      const { supply, made } = supplyOf({ 11: LARGE }, splits);
+      const job = claimJob([urgent(1, amountSat, blocks)]);
+      expect([
+        supply.reclaimCoin(sweepOf([1]), job, roundWith([])),
+        supply.reclaimCoin(sweepOf([1], [11]), job, roundWith([])),
+      ]).toEqual([false, isSplit]);
+      expect(made).toMatchObject(isSplit ? [{ id: 11, pieces: 1 }] : []);
+    },
+  );
+});
+
+describe('a split that waits', () => {
+  it.each([
+    [1_001, 100, []],
+    [1_001, 101, [1_252]],
+    [300, 101, [1_000]],
+    [240_000, 101, [250_000]],
+  ])(
+    'at %i sat/kw rises by a quarter with each block, at least to the estimate (height %i)',
+    (feeratePerKw, height, rates) => {
+      const { provide } = supplyOf({ 11: 1_000_000n, 12: 2_000_000n }, [sweepOf([], [11], { feeratePerKw })]);
+      expect(provide([urgent(1)], [], height)).toMatchObject(rates.map((rate) => ({ id: 11, feeratePerKw: rate })));
+    },
+  );
+
+  it('is left to the wallet once that builds on it', () => {
+    const { provide, wallet } = supplyOf({ 11: 1_000_000n, 12: 50_000n }, [sweepOf([], [11])]);
+    wallet.isBuiltOn.mockReturnValue(true);
+    expect(provide([urgent(1)], [], 101)).toMatchObject([{ id: 12 }]);
+  });
+});
+
+it.each([
+  [
+    'waits while the wallet has less than is urgently at stake',
+    htlcClaimOf(1, 9_000n),
+    [urgent(2, 100_000n, 18)],
+    99_999n,
+    true,
+  ],
+  ['does not if it has as much', htlcClaimOf(1, 9_000n), [urgent(2)], 100_000n, false],
+  ['does not for a later deadline', htlcClaimOf(1, 9_000n), [urgent(2, 100_000n, 19)], 0n, false],
+  ['does not for one that has long passed', htlcClaimOf(1, 9_000n), [urgent(2, 100_000n, -19)], 0n, false],
+  [
+    'does not for a claim that pays for itself',
+    htlcClaimOf(1, 9_000n),
+    [claimOf(2, { deadline: leaving(5) })],
+    0n,
+    false,
+  ],
+  ['does not if it pays for itself', claimOf(1), [urgent(2)], 0n, false],
+  ['unlike one with a deadline', urgent(1, 9_000n, 99), [urgent(2)], 0n, false],
+])('a job without a deadline %s', (_name, claim, others, confirmedSat, waits) => {
+  expect(supplyOf({}, [], confirmedSat).supply.mustWait(claimJob([claim]), roundWith(others))).toBe(waits);
+});
+
+// All HTLCs need 9,000 sat, and those of the job's channel 2,000 of them.
+describe('a fee must leave in the wallet', () => {
+  const share = { neededSat: 2_000n, othersSat: 3_000n, largerSat: 4_000n, baseSat: 1_000n, isBacked: true };
+  function cpfp(members: object = {}) {
+    const parent = commitmentOf(1, { deadline: leaving(10), valueAtStakeSat: 4_000n, ...members });
+    return { ...anchorJob({ channelIndex: 1, claim: parent.anchor! }, parent, roundWith([])), paddingBudgetSat: 500n };
+  }
+
+  it.each([
+    ['what backs the channels before its own', claimJob([urgent(1)]), 1_000n, {}, 100_000n, 3_000n],
+    ['beyond its base fees, what larger channels need', claimJob([urgent(1, 100n)]), 1_001n, {}, 100_000n, 4_000n],
+    ['without a deadline, what all HTLCs need', claimJob([htlcClaimOf(1, 9_000n)]), 1_000n, {}, 100_000n, 9_000n],
+    ['for its own channel at most half of the wallet', claimJob([htlcClaimOf(1, 9_000n)]), 1_000n, {}, 3_000n, 8_500n],
+    ['no more for a CPFP transaction within its rights', cpfp(), 2_500n, {}, 100_000n, 4_000n],
+    ['what all other channels need for one beyond them', cpfp(), 2_501n, {}, 100_000n, 7_000n],
+    ['as much for the padding of an unbacked channel', cpfp(), 2_001n, { isBacked: false }, 100_000n, 7_000n],
+    ["as much for a peer's obstacle", cpfp({ displacedSat: 9_000n }), 1_000n, {}, 100_000n, 7_000n],
+    ['the fees of the HTLC transactions that follow', cpfp({ numHtlcTransactions: 1 }), 1_000n, {}, 100_000n, 4_104n],
+    [
+      'these too if no other channel needs as much',
+      cpfp({ numHtlcTransactions: 1 }),
+      1_000n,
+      { othersSat: 1_104n },
+      100_000n,
+      2_208n,
+    ],
+  ])('%s', (_name, job, feeSat, own, availableSat, keptSat) => {
+    const check = (leftSat: bigint) => () => {
+      const reserve = {
+        enforcement: () => ({ neededSat: 9_000n, shares: new Map([[1, { ...share, ...own }]]) }),
+        availableSat: () => availableSat,
+        afterSweepSat: () => leftSat,
+      };
+      checkKeptCoins(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), feeSat);
+    };
+    expect(check(keptSat)).not.toThrow();
+    expect(check(keptSat - 1n)).toThrow(
+      expect.objectContaining({ code: 'insufficient_funds', details: { neededSat: feeSat + keptSat, availableSat } }),
+    );
+  });
+});
