@@ -95,6 +95,14 @@ describe('the reserve for the fees of channels', () => {
     expect(wallet.feeReserve().availableSat).toBe(0n);
   });
 
+  it('counts such change in the amount that a refusal names', () => {
+    const { rig, wallet } = rigOf(1, 100_000n, 20_000n);
+    rig.send(pay(wallet, 50_000n).transaction);
+    const sendableSat = failure(() => pay(wallet, 65_000n)).details.sendableSat as bigint;
+    expect(failure(() => pay(wallet, sendableSat + 1n)).code).toBe('fee_reserve');
+    expect(pay(wallet, sendableSat).changeSat).toBe(10_000n);
+  });
+
   it('is not left to the change of a slower transaction', () => {
     const { rig, wallet } = rigOf(1, 100_000n, 20_000n);
     rig.send(pay(wallet, 50_000n, 253).transaction);
