@@ -1,8 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
 import { StorageError } from '../../../src/common/storage/database.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import {
+  blockHandlers,
   channelWorld,
   networkHandlers,
   releasePeer,
@@ -34,6 +37,15 @@ it('each part of a node hears of channels and blocks if it follows them, and is 
   expect(methods.flatMap((unheard) => unheard())).toEqual(['peerStreams.changed']);
 });
 
+it('a node opens a channel with anchors by default, although its peer takes zero-fee commitments', async () => {
+  const mesh = await Mesh.create({ seed: 'default format', nodes: ['alice', 'bob'] });
+  onTestFinished(() => mesh.end());
+  const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+  expect(hasFeature(alice.node.peers.features(bob.nodeId), 'zero_fee_commitments')).toBe(true);
+  expect(Array.from(alice.node.channels.all(), ({ data }) => formatOf(data))).toEqual(['anchors']);
+});
+
 /** Returns parts that note each call as "part.method". These members take the place of theirs. */
 function notingParts(members: Record<string, object> = {}) {
   const calls: string[] = [];
@@ -52,6 +64,41 @@ function notingParts(members: Record<string, object> = {}) {
   );
   return { parts: fake<NodeParts>(parts), calls };
 }
+
+it('a node knows its state and the chain before it meets a peer, and tells its features of each stage', async () => {
+  const heard: string[] = [];
+  const stages = ['loaded', 'beforePeers', 'afterPeers', 'chainCurrent', 'stop'];
+  const feature = Object.fromEntries(stages.map((stage) => [stage, () => void heard.push(stage)]));
+  const done = async () => {};
+  const { parts, calls } = notingParts({
+    features: { feature },
+    tasks: { signal: new AbortController().signal },
+    channels: channelsOf([]),
+    options: { database: { get: () => undefined } },
+    reserve: { update: done },
+    fees: { update: done },
+    dualFundings: { watch: done },
+    trustedFundings: { watch: done },
+    streamFunder: { resume: done },
+  });
+  const node = new NodeLifecycle(parts);
+  await node.start();
+  blockHandlers(parts).onCurrent();
+  await node.stop();
+  expect(heard).toEqual(stages);
+  const order = [
+    'payments.start',
+    'doubts.start',
+    'towers.start',
+    'follower.start',
+    'options.network.start',
+    'peers.dialNamed',
+    'signingDelay.finish',
+    'dispatcher.stop',
+    'options.network.stop',
+  ];
+  expect(calls.filter((each) => order.includes(each))).toEqual(order);
+});
 
 describe('a node that is stopped while it starts', () => {
   it.each([

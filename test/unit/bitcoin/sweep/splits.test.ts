@@ -26,7 +26,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     split: sweeps.find(({ claimed }) => claimed.length === 0),
     active: () => sweeps.filter(({ claimed }) => claimed.length > 0),
     takerOf: (key: string) => sweeps.find(({ claimed }) => claimed[0]?.key === key),
-    release: vi.fn(() => void (book.split = undefined)) as () => void,
+    release: (): void => void (book.split = undefined),
     make: (_details: object, _replaced: unknown, build: () => object) => made[made.push(build()) - 1],
   };
   const wallet = {
