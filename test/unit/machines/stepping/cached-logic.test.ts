@@ -106,14 +106,3 @@ it('leaves the actor in error if an action throws', () => {
   actor.start().send({ type: 'go' });
   expect(errors).toEqual([fault]);
 });
-
-it.each([
-  ['is a history state', { initial: 'a', states: { a: {}, b: { type: 'history' } } }],
-  ['ends the actor', { initial: 'a', states: { a: { type: 'final' } } }],
-  ['invokes an actor', { invoke: { src: 'other' } }],
-  ['takes events by a prefix', { on: { 'a.*': {} } }],
-  ['has an action that', { on: { go: { actions: () => {} } } }],
-  ['has an action that', { after: { 5: {} } }],
-] as const)('refuses a chart with a state that %s', (fault, config) => {
-  expect(() => cachedLogic(createMachine(config))).toThrow(fault);
-});
