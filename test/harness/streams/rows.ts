@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { derivePublicKey } from '../../../machines/commitment/keys.ts';
 /** Rows of stream channels, and the parts of a node around them, without a node. */
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';

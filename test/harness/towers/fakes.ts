@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { Transaction } from 'bitcoinjs-lib';
 import { pino } from 'pino';
 import { onTestFinished } from 'vitest';

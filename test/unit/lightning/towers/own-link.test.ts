@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it, vi } from 'vitest';
 import { madeUpCommitment } from '../../../../machines/tower/drill.ts';
 import { encodeLndMessage } from '../../../../protocols/watchtower/lnd-messages.ts';

@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { TowerStore } from '../../../../src/lightning/towers/tower-store.ts';

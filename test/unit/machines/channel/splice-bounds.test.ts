@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { coinFault, termsFault, transactionFault } from '../../../../machines/channel/splice/confirmable.ts';

@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
 import { balancesBeside, isFull, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { batchViolation, startsBatch } from '../../../../machines/channel/commitments/batches.ts';

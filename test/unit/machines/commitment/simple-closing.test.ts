@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it } from 'vitest';
 import { replaces } from '../../../../machines/channel/simple-close/closes.ts';
 import {

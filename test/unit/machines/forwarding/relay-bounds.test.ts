@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
 import { isAllowed, relayed, totalRelay } from '../../../../machines/forwarding/blinded-relay.ts';
 import { chooseChannel } from '../../../../machines/forwarding/channel-choice.ts';

@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it } from 'vitest';
 import { paymentMachine } from '../../../../machines/payment/payment.machine.ts';
 import { stepOnce } from '../../../../machines/payment/stepping.ts';

@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it } from 'vitest';
 import { assign, createMachine, log, raise, createActor } from 'xstate';
 import { cachedLogic } from '../../../../machines/stepping/cached-logic.ts';

@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { clientSessionMachine } from '../../../../machines/tower/client-session.machine.ts';

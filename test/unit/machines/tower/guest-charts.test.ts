@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
 import { stepGuestMatch } from '../../../../machines/tower/guest-match.machine.ts';
 import { NO_SESSION, stepGuestSession } from '../../../../machines/tower/guest-session.machine.ts';

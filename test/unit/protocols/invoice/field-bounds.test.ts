@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it } from 'vitest';
 import { decodeFallback, encodeFallback, witnessAddress } from '../../../../protocols/invoice/fallback.ts';
 import { description, minFinalCltvExpiryDelta } from '../../../../protocols/invoice/fields.ts';

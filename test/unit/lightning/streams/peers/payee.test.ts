@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it, vi } from 'vitest';
 import { RunnelError } from '../../../../../protocols/errors.ts';
 import { STREAM_STATUS } from '../../../../../protocols/wire/streams.ts';

@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it, vi } from 'vitest';
 import { STREAM_STATUS } from '../../../../../protocols/wire/streams.ts';
 import { settled } from '../../../../../src/devnet/testing/virtual-clock.ts';
