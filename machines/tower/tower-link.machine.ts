@@ -68,6 +68,8 @@ export const towerLinkMachine = setup({
       context.emit({ type: 'setTimer', delayMs: context.retryMs });
       return { retryMs: Math.min(2 * context.retryMs, LONGEST_RETRY_MS) };
     }),
+    // The tower may have lost its data meanwhile, and a drill of no channel would pass.
+    forgetCover: assign({ hasRevocation: false }),
     noteProblem: assign(({ event }) =>
       'problem' in event ? { problem: event.problem, isRefused: event.type === 'refused' } : {},
     ),
@@ -102,7 +104,7 @@ export const towerLinkMachine = setup({
         dialling: {
           description: 'The node connects, and both ends prove their keys. (BOLT 8, "Handshake Exchange")',
           tags: 'waiting',
-          entry: [wait(ANSWER_MS), emit('dial')],
+          entry: [wait(ANSWER_MS), emit('dial'), 'forgetCover'],
           on: { connected: 'comparing', timer: silent },
         },
         comparing: {

@@ -322,14 +322,17 @@ describe("the link to the owner's tower", () => {
     expect(tower.count('drill')).toBe(1);
   });
 
-  it('breaks off a drill with its connection, and repeats it on the next', async () => {
+  it.each([
+    ['kept', [standing(), unknown()]],
+    ['lost', []],
+  ])('breaks off a drill with its connection, and repeats it if the tower has %s its data', async (_, standings) => {
     const { link, tower, connections, pass } = linked(({ client }) => client.live.push(secondChannel()));
     tower.replies.drill = () => [];
     const check = link.check();
     await pass();
     connections[0].handlers.onEnd('it hung up');
     expect(await check).toMatchObject({ channels: 2, failure: 'the connection was lost during the check' });
-    Object.assign(tower, { replies: {}, standings: [standing(), unknown()] });
+    Object.assign(tower, { replies: {}, standings });
     await pass(500);
     expect(tower.count('drill')).toBe(3);
   });
