@@ -117,7 +117,7 @@ export const MOVES = [
   move('spike', { times: whole(2, 40, 2), riseBlocks: whole(1, 12, 1), blocks: whole(6, 432, 144, 432) }, 12),
   move('noEstimates', { blocks: whole(6, 200) }, 1),
   move('wait', { minutes }, 3),
-  move('reorg', { depth: oneOf(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
+  move('reorg', { depth: oneOf<number>(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
   move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
   move('rollback', { states: mostly(whole(1, 12), 1, 1, 2, 3), offline: maybe(peer, 60) }, 14, 'old database'),
   // The victim's owner.

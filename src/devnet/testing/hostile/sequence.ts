@@ -198,11 +198,11 @@ const anyStake = ({ moves }: Sequence, random: Seeded): number =>
 
 /**
  * Draws a sequence that has the `fixed` features, and some of the others. A few features lead deeper than many, so most
- * sequences have up to two. One in fifty has nearly all, so that they meet.
+ * sequences have up to two. One in a hundred has nearly all, so that they meet.
  */
 export function sequenceOf(seed: number, others: readonly Feature[], fixed: readonly Feature[] = []): Sequence {
   const random = new Seeded(`sequence ${seed}`);
-  const hasMost = random.chance(2);
+  const hasMost = random.chance(1);
   const features = [...fixed, ...others.filter((each) => random.chance(hasMost ? 85 : (USUAL_PERCENT[each] ?? 4)))];
   const dice: Dice = { random, cast: () => [], nearby: [] };
   const drawn = { ...draw(circumstances.omit({ members: true }), dice), ...walletOf(dice) };

@@ -52,6 +52,8 @@ const CLOSE_PERCENT = 85;
 const FRESH_RUNS = 6;
 /** Any run costs this much, for the start of its nodes and its verdict. */
 const BASE_COST = 80;
+/** A slower sequence gets few variations, so it displaces no quick one that is less close to the same loss. */
+const SLOW_COST = 2_000;
 const MAX_SIMPLIFYING_RUNS = 150;
 
 /** The fewer moves a sequence has, the more of its variations change one that matters. */
@@ -111,11 +113,12 @@ export class Corpus {
     let isNew = false;
     for (const kind of ['reached', 'closeness'] as const) {
       for (const [name, value] of Object.entries(entry[kind])) {
-        const holder = this.#best[kind].get(name);
+        const key = kind === 'closeness' && entry.cost > SLOW_COST ? `${name}, slowly` : name;
+        const holder = this.#best[kind].get(key);
         const held = holder?.[kind][name] ?? -Infinity;
         isNew ||= value > held;
         if (value > held || (value === held && sizeOf(entry) < 0.9 * sizeOf(holder ?? entry)))
-          this.#best[kind].set(name, entry);
+          this.#best[kind].set(key, entry);
       }
     }
     return isNew;
