@@ -7,6 +7,7 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import type { Block } from '../../../../src/bitcoin/chain/chain.ts';
 import type { Movement } from '../../../../src/bitcoin/wallet/history.ts';
 import { WalletError, type Wallet } from '../../../../src/bitcoin/wallet/wallet.ts';
+import { branches } from '../../../harness/branches.ts';
 import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../../harness/wallet/fixtures.ts';
 
 type Step =
@@ -183,8 +184,9 @@ function ownedByBlocks(blocks: readonly Block[]): Map<string, bigint> {
 
 describe('after whatever happened to the chain', () => {
   it("the wallet's coins are those of the final chain", () => {
+    const { taken, expectEnough } = branches({ confirmed: 15, beingSpent: 3 });
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+      fc.property(fc.array(step, { minLength: 20, maxLength: 40, size: 'max' }), (steps) => {
         const scenario = new Scenario();
         for (const each of steps) scenario.run(each);
         const { wallet, chain } = scenario;
@@ -198,6 +200,8 @@ describe('after whatever happened to the chain', () => {
           (outpoint) => !confirmed.some((coin) => outpoint === `${coin.txid}:${coin.outputIndex}`),
         );
         for (const outpoint of missing) expect(waiting.has(outpoint)).toBe(true);
+        taken('confirmed', confirmed.length > 0);
+        taken('beingSpent', missing.length > 0);
 
         // A wallet that saw the final chain alone, and is told of what waits, is the same.
         const fresh = newWallet(openDatabase({ path: ':memory:' }), 60);
@@ -222,6 +226,7 @@ describe('after whatever happened to the chain', () => {
       }),
       { numRuns: 150 },
     );
+    expectEnough();
   });
 
   it('the history of the wallet adds up to its balance: property', () => {

@@ -17,6 +17,7 @@ import type { CommitmentSpec } from '../../../../machines/commitment/spec.ts';
 import { transactionHash, witnessSighash } from '../../../../machines/commitment/transaction-hash.ts';
 import { CryptoError } from '../../../../protocols/crypto/crypto-error.ts';
 import { SIGHASH_ALL, SIGHASH_SINGLE_ANYONECANPAY } from '../../../../protocols/crypto/witness-signature.ts';
+import { branches } from '../../../harness/branches.ts';
 import {
   alice,
   anySpec,
@@ -151,8 +152,22 @@ describe('trimming', () => {
 
 describe('output order', () => {
   it('does not depend on the order of the HTLCs, and is that of BOLT 3', () => {
+    const { taken, expectEnough } = branches({ byExpiry: 20 });
+    // Offered HTLCs with one amount and one hash have the same script, so only their expiry orders them.
+    const withTwins = anySpec.map((spec) => {
+      const twins = [503, 500].map((cltvExpiry, at) =>
+        htlc({
+          id: BigInt(20 + at),
+          direction: 'offered',
+          amountMsat: 5_000_000n,
+          paymentHash: htlc({ id: 0n }).paymentHash,
+          cltvExpiry,
+        }),
+      );
+      return specOf([...spec.htlcs, ...twins], spec.feeratePerKw);
+    });
     fc.assert(
-      fc.property(anyFormat, anySpec, fc.infiniteStream(fc.nat()), (format, spec, random) => {
+      fc.property(anyFormat, fc.oneof(anySpec, withTwins), fc.infiniteStream(fc.nat()), (format, spec, random) => {
         const built = build(spec, { format });
         const keyed = spec.htlcs.map((one) => [random.next().value, one] as const);
         const shuffled = keyed.sort(([a], [b]) => a - b).map(([, one]) => one);
@@ -172,9 +187,11 @@ describe('output order', () => {
           expect(byScript).toBeLessThanOrEqual(0);
           if (byScript < 0 || output.kind !== 'htlc' || next.kind !== 'htlc') continue;
           expect(output.htlc.cltvExpiry).toBeLessThanOrEqual(next.htlc.cltvExpiry);
+          taken('byExpiry', output.htlc.cltvExpiry !== next.htlc.cltvExpiry);
         }
       }),
     );
+    expectEnough();
   });
 
   it('puts HTLCs that are equal in all but their id in the order of these', () => {

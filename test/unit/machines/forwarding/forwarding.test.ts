@@ -16,6 +16,7 @@ import {
 } from '../../../../machines/forwarding/rules.ts';
 import { signChannelUpdate } from '../../../../protocols/gossip/channel-update.ts';
 import { BADONION } from '../../../../protocols/onion/failures.ts';
+import { branches } from '../../../harness/branches.ts';
 import { ignored, reactionOf, unanswered, type Reaction } from '../../../harness/payment/chart-fixtures.ts';
 
 const HEIGHT = 1_000;
@@ -126,34 +127,31 @@ describe('what is checked before an HTLC is forwarded', () => {
     expect(failure(large)).toEqual({ type: 'temporary_channel_failure', channelUpdate: update });
   });
 
-  it('never lets an HTLC pass for less than its fee, nor with less time than its delta', () => {
-    const amount = fc.bigInt({ min: 0n, max: 10_000_000n });
-    const expiry = fc.integer({ min: 0, max: 4_000 });
+  it('lets an HTLC pass exactly if it has its fee and its CLTV delta', () => {
+    const { taken, expectEnough } = branches({ passes: 40, lacksOnlyFee: 10, lacksOnlyDelta: 10 });
+    const margin = fc.constantFrom(-1_000, -1, 0, 1, 500);
     fc.assert(
       fc.property(
-        amount,
-        amount,
-        expiry,
-        expiry,
-        fc.integer({ min: 0, max: 5_000 }),
-        fc.integer({ min: 0, max: 1_000_000 }),
-        (a, b, x, y, feeBaseMsat, ppm) => {
-          const policy = { ...channel.policy, feeBaseMsat, feeProportionalMillionths: ppm };
-          const passes =
-            forwardingFailure(
-              { amountMsat: a, cltvExpiry: x },
-              { amountMsat: b, cltvExpiry: y },
-              { ...channel, policy },
-              HEIGHT,
-            ) === undefined;
-          if (passes) {
-            expect(a - b).toBeGreaterThanOrEqual(BigInt(feeBaseMsat));
-            expect((a - b - BigInt(feeBaseMsat)) * 1_000_000n).toBeGreaterThan(b * BigInt(ppm) - 1_000_000n);
-            expect(x - y).toBeGreaterThanOrEqual(40);
-          }
+        fc.bigInt({ min: 10n, max: 5_000_000n }),
+        fc.record({ feeBaseMsat: fc.nat(5_000), feeProportionalMillionths: fc.nat(1_000_000) }),
+        margin,
+        margin,
+        (amountMsat, fees, spareMsat, spareBlocks) => {
+          const feeMsat = BigInt(fees.feeBaseMsat) + (amountMsat * BigInt(fees.feeProportionalMillionths)) / 1_000_000n;
+          const found = failure({
+            incoming: { amountMsat: amountMsat + feeMsat + BigInt(spareMsat), cltvExpiry: 1_140 + spareBlocks },
+            outgoing: { amountMsat },
+            channel: { policy: { ...channel.policy, ...fees } },
+          });
+          expect(taken('passes', found === undefined)).toBe(spareMsat >= 0 && spareBlocks >= 0);
+          if (taken('lacksOnlyFee', spareMsat < 0 && spareBlocks >= 0)) expect(found?.type).toBe('fee_insufficient');
+          if (taken('lacksOnlyDelta', spareMsat >= 0 && spareBlocks < 0))
+            expect(found?.type).toBe('incorrect_cltv_expiry');
         },
       ),
+      { numRuns: 200 },
     );
+    expectEnough();
   });
 });
 
@@ -365,20 +363,27 @@ describe('the chart of a forwarding circuit', () => {
   });
 
   it('settles its incoming HTLC one way only, in whatever order, unless the chain changes its mind', () => {
-    const anyEvent = fc.constantFrom<CircuitEvent>(...Object.values(events));
+    const { taken, expectEnough } = branches({ fulfilled: 40, settled: 15 });
+    const anyEvent = fc.oneof(
+      fc.constantFrom<CircuitEvent>(...Object.values(events)),
+      fc.constantFrom<CircuitEvent>(events.htlcFulfilled, events.htlcFulfilled, events.htlcPaid),
+    );
     fc.assert(
-      fc.property(fc.array(anyEvent, { maxLength: 30 }), (sequence) => {
+      fc.property(fc.array(anyEvent, { maxLength: 30 }), fc.nat(3), (sequence, start) => {
         const { actor, emitted } = begun();
+        if (start > 0) actor.send(events.htlcOffered);
         for (const event of sequence) actor.send(event);
         const decided = emitted.map(({ type }) => type).filter((type) => type.endsWith('Incoming'));
         // A failure may be followed by a preimage, which is the better end; never the other way round.
         const firstPreimage = decided.indexOf('fulfillIncoming');
-        if (firstPreimage >= 0) expect(decided.slice(firstPreimage)).not.toContain('failIncoming');
+        if (taken('fulfilled', firstPreimage >= 0)) expect(decided.slice(firstPreimage)).not.toContain('failIncoming');
         expect(emitted.filter(({ type }) => type === 'offerHtlc')).toHaveLength(1);
         const state = String(actor.getSnapshot().value) as CircuitState;
-        if (state === 'settled') expect(decided).toContain('fulfillIncoming');
+        if (taken('settled', state === 'settled')) expect(decided).toContain('fulfillIncoming');
       }),
+      { numRuns: 300 },
     );
+    expectEnough();
   });
 
   it('leaves nothing live once both its HTLCs have ended, in whatever order, and tells a loss from a failure', () => {

@@ -11,6 +11,7 @@ import {
   type PartArrived,
 } from '../../../../machines/invoice/invoice.ts';
 import { lateHeightOf, MPP_TIMEOUT_MS, partFailure } from '../../../../machines/invoice/rules.ts';
+import { branches } from '../../../harness/branches.ts';
 import { ignored, reactionOf, unanswered, type Reaction } from '../../../harness/payment/chart-fixtures.ts';
 
 const HEIGHT = 800;
@@ -339,14 +340,16 @@ describe('the chart of an invoice', () => {
   });
 
   it('takes all parts or none: none is both fulfilled and failed, and none is fulfilled before the sum is there', () => {
+    const { taken, expectEnough } = branches({ paid: 25, unpaid: 25 });
+    const anyPart = fc
+      .record({
+        id: fc.bigInt({ min: 0n, max: 1_000n }),
+        amount: fc.constantFrom(100n, 300n, 500n, 700n),
+        total: fc.constantFrom(1_000n, 1_000n, 1_000n, 1_500n),
+      })
+      .map(({ id, amount, total }): InvoiceEvent => arrival(id, amount, payment(total)));
     const anyEvent = fc.oneof(
-      fc
-        .record({
-          id: fc.bigInt({ min: 0n, max: 1_000n }),
-          amount: fc.constantFrom(100n, 300n, 500n, 700n),
-          total: fc.constantFrom(1_000n, 1_000n, 1_000n, 1_500n),
-        })
-        .map(({ id, amount, total }): InvoiceEvent => arrival(id, amount, payment(total))),
+      { arbitrary: anyPart, weight: 6 },
       fc.constantFrom<InvoiceEvent>(
         events.mppTimeout,
         events.blockHeight,
@@ -357,7 +360,7 @@ describe('the chart of an invoice', () => {
       fc.constant<InvoiceEvent>({ type: 'settle', blockHeight: HEIGHT, nowMs: NOW }),
     );
     fc.assert(
-      fc.property(fc.array(anyEvent, { maxLength: 25 }), fc.boolean(), (sequence, isHold) => {
+      fc.property(fc.array(anyEvent, { maxLength: 25, size: 'max' }), fc.boolean(), (sequence, isHold) => {
         const seen = new Set<string>();
         const unique = sequence.filter((event) => {
           if (event.type !== 'partArrived') return true;
@@ -380,13 +383,16 @@ describe('the chart of an invoice', () => {
             event.type === 'partArrived' && fulfilled.includes(event.part.id) ? total + event.part.amountMsat : total,
           0n,
         );
-        if (fulfilled.length > 0) expect(sum).toBeGreaterThanOrEqual(1_000n);
+        if (taken('paid', fulfilled.length > 0)) expect(sum).toBeGreaterThanOrEqual(1_000n);
+        taken('unpaid', fulfilled.length === 0 && failed.size > 0);
         const state = String(actor.getSnapshot().value);
         const outstanding = unique.filter(
           (event) => event.type === 'partArrived' && !fulfilled.includes(event.part.id) && !failed.has(event.part.id),
         );
         if (state !== 'collecting' && state !== 'held') expect(outstanding).toEqual([]);
       }),
+      { numRuns: 200 },
     );
+    expectEnough();
   });
 });

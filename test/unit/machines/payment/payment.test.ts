@@ -10,6 +10,7 @@ import {
   type PaymentPurpose,
 } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
+import { branches } from '../../../harness/branches.ts';
 import { ignored, reactionOf, unanswered, type Reaction } from '../../../harness/payment/chart-fixtures.ts';
 
 const route: Route = {
@@ -228,23 +229,30 @@ describe('the chart of a payment', () => {
   );
 
   it('has never more out than it is to pay, and ends only when nothing is', () => {
+    const { taken, expectEnough } = branches({ waiting: 20, probed: 10, ending: 100 });
+    const anyRoutes = fc.integer({ min: 1, max: 3 }).map((parts) => ({ type: 'routes', parts }) as const);
+    const anyAnswer = fc
+      .record({
+        part: fc.constantFrom(0, 0, 0, 1, 1, 2, 3, 4, 5),
+        mayRetry: fc.boolean(),
+        isUnknownToPayee: fc.boolean(),
+      })
+      .chain(({ part: number, mayRetry, isUnknownToPayee }) =>
+        fc.constantFrom<PaymentEvent>(
+          { type: 'htlcOffered', part: number, htlc },
+          { type: 'htlcFulfilled', part: number, paymentPreimage: preimage },
+          failed({ part: number, mayRetry: mayRetry && !isUnknownToPayee, isUnknownToPayee }),
+        ),
+      );
     const anyEvent = fc.oneof(
       fc.constantFrom<PaymentEvent>(events.search, events.noRoute),
-      fc.integer({ min: 1, max: 3 }).map((parts) => ({ type: 'routes', parts }) as const),
-      fc
-        .record({ part: fc.nat({ max: 5 }), mayRetry: fc.boolean(), isUnknownToPayee: fc.boolean() })
-        .chain(({ part: number, mayRetry, isUnknownToPayee }) =>
-          fc.constantFrom<PaymentEvent>(
-            { type: 'htlcOffered', part: number, htlc },
-            { type: 'htlcFulfilled', part: number, paymentPreimage: preimage },
-            failed({ part: number, mayRetry: mayRetry && !isUnknownToPayee, isUnknownToPayee }),
-          ),
-        ),
+      { arbitrary: anyRoutes, weight: 3 },
+      { arbitrary: anyAnswer, weight: 6 },
     );
     fc.assert(
       fc.property(
         fc.constantFrom<PaymentPurpose>('payment', 'probe'),
-        fc.array(anyEvent, { maxLength: 60 }),
+        fc.array(anyEvent, { maxLength: 25, size: 'max' }),
         (purpose, sequence) => {
           const { actor } = reactionOf(
             (emit) => createPayment({ ...payment, purpose, maxAttempts: 8 }, emit),
@@ -264,10 +272,11 @@ describe('the chart of a payment', () => {
             const state = String(actor.getSnapshot().value) as PaymentState;
             const data = dataOf(actor);
             expect(sumOut(data)).toBeLessThanOrEqual(payment.amountMsat);
-            if (state === 'waiting') expect(sumOut(data)).toBe(payment.amountMsat);
+            if (taken('waiting', state === 'waiting')) expect(sumOut(data)).toBe(payment.amountMsat);
             if (state === 'succeeded' || state === 'failed' || state === 'probed') expect(out(data)).toEqual([]);
-            if (state === 'probed') expect(purpose).toBe('probe');
-            if (state === 'failing' || state === 'settling') expect(out(data).length).toBeGreaterThan(0);
+            if (taken('probed', state === 'probed')) expect(purpose).toBe('probe');
+            if (taken('ending', state === 'failing' || state === 'settling'))
+              expect(out(data).length).toBeGreaterThan(0);
             expect(data.paymentPreimage !== undefined).toBe(state === 'succeeded' || state === 'settling');
             expect(data.failure !== undefined).toBe(state === 'failed' || state === 'failing');
           }
@@ -275,5 +284,6 @@ describe('the chart of a payment', () => {
       ),
       { numRuns: 500 },
     );
+    expectEnough();
   });
 });
