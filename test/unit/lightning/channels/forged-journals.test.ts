@@ -19,7 +19,7 @@ function journalOf() {
 
 /** Gives the entries valid hashes, as a forger would. */
 function chained(entries: Fake[]) {
-  let hash = GENESIS;
+  let hash: Uint8Array = GENESIS;
   return entries.map((entry) => ({ entry, hash: (hash = hashEntry(hash, entryText(entry))) }));
 }
 

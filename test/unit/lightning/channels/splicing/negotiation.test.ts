@@ -28,7 +28,7 @@ const terms = {
 const channelOf = ({ data, ...rest }: Fake = {}, index = 1) =>
   fakeChannel(index, { data: { ...terms, ...data }, ...rest });
 const coin = { txid: filled(3), outputIndex: 1, amountSat: 9_000n };
-const p2wpkh = Uint8Array.of(0, 20, ...filled(1, 20));
+const p2wpkh: Uint8Array = Uint8Array.of(0, 20, ...filled(1, 20));
 const attempt = (more = {}) => ({
   funding: { txid: filled(7), outputIndex: 0 },
   isInitiator: true,
