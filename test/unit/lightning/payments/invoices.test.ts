@@ -39,6 +39,7 @@ function setUp() {
       randomBytes: (size) => filled(++count + 100, size),
       later: (work) => work(),
       presentTurn: turn,
+      jit: () => ({ allowedFeeMsat: () => 100n, invoiceChanged: () => {} }),
       publish: ({ invoice, amountMsat }) => done.push(invoice?.status ?? `loss of ${amountMsat}`),
       onMoney: ({ type, amountMsat = '' }) => done.push(`${type} ${amountMsat}`.trim()),
       onSettled: () => done.push('settled'),
@@ -67,14 +68,14 @@ function setUp() {
     expect(commit()).toEqual(['open']);
     return paymentHash;
   };
-  const arrive = (paymentHash: Uint8Array, id: number, amountMsat = 1_000n, more = {}) => {
+  const arrive = (paymentHash: Uint8Array, id: number, amountMsat = 1_000n, more = {}, extraFeeMsat?: bigint) => {
     const paymentData = { paymentSecret: store.rows.get(hexOf(paymentHash))?.data.paymentSecret, totalMsat: 1_000n };
     const payload = { amtToForwardMsat: amountMsat, outgoingCltvValue: 700, paymentData, ...more };
     invoices.arrived(
       fake({
         channelIndex: 1,
         sharedSecret: filled(1),
-        htlc: { id: BigInt(id), amountMsat, cltvExpiry: 700, paymentHash },
+        htlc: { id: BigInt(id), amountMsat, cltvExpiry: 700, paymentHash, extraFeeMsat },
         payload,
       }),
     );
@@ -103,6 +104,15 @@ describe('an invoice', () => {
       undefined,
     ]);
     expect(clock.nextDueMs).toBe(4_600_000);
+  });
+
+  it.each<Fake[]>([
+    [100n, 'fulfill 0'],
+    [101n, expect.stringContaining('fail 0')],
+  ])('lets an LSP deduct the agreed fee of 100 msat, and no more: %s', (feeMsat: bigint, answer: Fake) => {
+    const { create, arrive, commit } = setUp();
+    arrive(create(), 0, 1_000n - feeMsat, { amtToForwardMsat: 1_000n }, feeMsat);
+    expect(commit()[0]).toEqual(answer);
   });
 
   it('reports what the chain takes back of its payment', () => {
