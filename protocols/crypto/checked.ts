@@ -65,6 +65,7 @@ export function checked(implementation: Secp256k1['implementation'], library: Se
     verify: verifier(library.verify),
     signSchnorr(hash, secretKey) {
       expectBytes(hash, HASH);
+      expectBytes(secretKey, SECRET_KEY);
       expectSecretKey(secretKey);
       return attempt(() => library.signSchnorr(hash, secretKey));
     },
