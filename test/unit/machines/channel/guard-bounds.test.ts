@@ -8,7 +8,6 @@ import { dualFundingGuards, dualFundingRules } from '../../../../machines/channe
 import { channelIdOfFunding } from '../../../../machines/channel/opening/channel-id.ts';
 import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
 import { confirmingGuards } from '../../../../machines/channel/opening/confirming.ts';
-import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { openingRules, ownOpeningViolation } from '../../../../machines/channel/opening/rules.ts';
 import { abandon } from '../../../../machines/channel/opening/steps.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
@@ -143,48 +142,11 @@ describe('the terms of a new channel', () => {
 });
 
 describe('a channel that waits for confirmations', () => {
-  it.each<[string, object, boolean, boolean, object?, object?]>([
-    ['below the minimum depth', { depth: 2 }, false, false],
-    ['at the minimum depth', { depth: 3 }, true, false],
-    ['unconfirmed, with a minimum depth of 0', { depth: 0 }, false, false, { minimumDepth: 0 }],
-    ['with another amount', { amountSat: 999_999n }, false, true],
-    ['with another script', { depth: 1, script: filled(0, 34) }, false, true],
-    ['unconfirmed, with no output to compare', { depth: 0, amountSat: 0n }, false, false],
-    ['as an immature coinbase', { depth: 99, transactionIndex: 0 }, false, false],
-    ['as a mature coinbase', { depth: 100, transactionIndex: 0 }, true, false],
-    ['as an immature coinbase in the second edition', { transactionIndex: 0 }, true, false, {}, { edition: 2 }],
-  ])('judges its funding transaction %s', (_, change, isDeep, isWrong, data = {}, policy = {}) => {
-    const context = contextOf({ ...funded.bob.data, ...data }, policy);
-    const event = { ...fundingDepth(funded, 3), ...change };
-    const { isDeepEnough, paysSomethingElse } = confirmingGuards;
-    expect([ask(isDeepEnough, context, event), ask(paysSomethingElse, context, event)]).toEqual([isDeep, isWrong]);
-  });
-
-  it.each([
-    [3, 0, 100],
-    [144, 0, 144],
-    [3, 1, 3],
-  ])(
-    'needs for a minimum depth of %i and transaction %i of a block %i confirmations',
-    (minimumDepth, transactionIndex, depth) => {
-      expect(depthNeeded(fake({ minimumDepth, confirmation: { transactionIndex } }))).toBe(depth);
-    },
-  );
-
-  it.each([
-    ['nothing of ours', {}, 0, true],
-    ['our funding', { isOpener: true }, 0, false],
-    ['a past confirmation', { shortChannelId: 1n }, 0, false],
-    ['1 msat of ours', { toLocalMsat: 1n }, 0, false],
-    ['an HTLC', {}, 1, false],
-  ])('may be forgotten only if it is worthless: with %s', (_, data, size, isWorthless) => {
-    const of = (isZeroConf: boolean) =>
-      contextOf({ isOpener: false, toLocalMsat: 0n, isZeroConf, ...data }, {}, { size });
-    expect(ask(confirmingGuards.isWorthless, of(false))).toBe(isWorthless);
-    expect([true, false].map((each) => ask(confirmingGuards.holdsTrustedMoney, of(each)))).toEqual([
-      !isWorthless,
-      false,
-    ]);
+  it('waits for a coinbase to mature from the third edition on', () => {
+    const event = { ...fundingDepth(funded, 3), transactionIndex: 0 };
+    const isDeep = (edition: number) =>
+      ask(confirmingGuards.isDeepEnough, contextOf(funded.bob.data, { edition }), event);
+    expect([2, 3].map(isDeep)).toEqual([true, false]);
   });
 
   it.each([

@@ -4,7 +4,7 @@ import { decisions } from '../../../harness/channel/decisions.ts';
 const OFFLINE = '!connection.offline';
 const REFUSED = 'stay: warnOfViolation dropOrFail';
 
-describe('a channel that opens (BOLT 2, "Channel Establishment v1" and "v2")', () => {
+describe('a channel that opens (BOLT 2, "Channel Establishment v1" and "Channel Establishment v2")', () => {
   // prettier-ignore
   decisions('lifecycle', [
     ['tells the peer why it gives up', 'opening.awaitingFunding', 'fail openingTimedOut fundingUnavailable', '', 'abandoned: sendError abandon'],

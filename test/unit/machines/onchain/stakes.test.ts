@@ -32,9 +32,9 @@ function busyPair(format?: 'zero_fee'): ChannelPair {
   const pair = new ChannelPair({ format });
   reachNormal(pair, { pushMsat: 300_000_000n });
   for (const amountSat of [20_000n, 30_000n, 354n, 353n]) addHtlc(pair.alice, amountSat * 1_000n, 2);
-  for (const amountSat of [4_000n, 5_000n]) addHtlc(pair.bob, amountSat * 1_000n);
+  for (const amountSat of [5_000n, 4_000n]) addHtlc(pair.bob, amountSat * 1_000n);
   pair.settle();
-  pair.alice.send(fulfil(0n));
+  pair.alice.send(fulfil(1n));
   return pair;
 }
 const upstream = (id: bigint) => (id === 1n ? undefined : 541);
