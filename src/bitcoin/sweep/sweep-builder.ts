@@ -21,13 +21,15 @@ import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
 import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
-import { feeOf, replacementFee } from './fee-policy.ts';
+import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
 import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
 
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
+/** The UTXOs of a replacement are chosen again at most so often. */
+const REPLACEMENT_ROUNDS = 3;
 /** Nodes relay a transaction of version 3 up to this weight (BIP 431, rule 4). */
 const MAX_TRUC_WEIGHT = 40_000;
 
@@ -108,15 +110,17 @@ export class SweepBuilder {
     let funded = this.#addFunds(job, feeratePerKw, extraFeeSat, replaced);
     if (replaced === undefined) return funded;
     // BIP 125, rules 3 and 4: a replacement pays the whole earlier fee, and the relay of the new transaction. Its own
-    // feerate must rise too, so each further UTXO makes it more expensive. The fee never falls below the wanted one
-    // here. It grows with each round, so the loop ends at the latest when the wallet throws.
-    for (let extraSat = 0n; !suffices(funded, replaced);) {
+    // feerate must rise too, so each further UTXO makes it more expensive. These rounds keep at least the wanted fee.
+    for (let round = 0, extraSat = 0n; round < REPLACEMENT_ROUNDS && !suffices(funded, replaced); round++) {
       const { weight } = funded;
       const neededSat = replacementFee(old(replaced), weight) - feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
       extraSat = maxOf(neededSat, extraSat) + feeOf(ROUNDING_WEIGHT, INCREMENTAL_FEERATE_PER_KW);
       funded = this.#addFunds(job, INCREMENTAL_FEERATE_PER_KW, extraSat, replaced);
     }
-    return funded;
+    if (suffices(funded, replaced)) return funded;
+    // The UTXOs hardly pay for themselves at that feerate, and each round would add only one of them.
+    const leastPerKw = feerateOf(replaced.feeSat, replaced.transaction.weight()) + INCREMENTAL_FEERATE_PER_KW;
+    return this.#addFunds(job, leastPerKw, feeOf(ROUNDING_WEIGHT, leastPerKw), replaced);
   }
 
   #addFunds(job: Job, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {

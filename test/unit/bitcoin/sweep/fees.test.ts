@@ -1,6 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays/to-string';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { ChannelClaim } from '../../../../src/bitcoin/sweep/sweeper.ts';
 import { spend, TestChain } from '../../../harness/chain/fixtures.ts';
 import {
@@ -209,6 +209,21 @@ describe('our commitment', () => {
     }
     expect(rig.mempool().map(({ ins }) => ins.length)).toEqual([1, 3]);
     expect(feerates[1]).toBeGreaterThanOrEqual(1_450);
+  });
+
+  it('does not try hundreds of small UTXOs one by one for a replacement that they cannot pay', async () => {
+    const rig = new SweepRig({ coinsSat: [] });
+    for (let count = 0; count < 8; count++) rig.deposit(...Array<bigint>(25).fill(871n));
+    const closing = rig.close({ owner: 'us', htlcs: [htlcOf(0n, 'received', 140_000n, 900)] });
+    const bump = bumpOf(closing, { deadline: rig.height + 100, valueAtStakeSat: 140_000n });
+    rig.feeratePerKw = 2_600;
+    await rig.update([], [bump]);
+    pass(rig);
+    const addFunds = vi.spyOn(rig.wallet, 'addFunds');
+    rig.feeratePerKw = 3_300;
+    await rig.update([], [bump]);
+    expect(addFunds.mock.calls.length).toBeGreaterThan(1);
+    expect(addFunds.mock.calls.length).toBeLessThan(60);
   });
 
   it('is raised above the estimate by up to half of its HTLC, also if the padding costs more than that', async () => {
