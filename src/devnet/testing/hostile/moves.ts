@@ -98,7 +98,7 @@ export const MOVES = [
   move('repeat', { peer: villain, back: whole(1, 8) }, 1),
   move('quiesce', { peer }, 0.5),
   move('shutdown', { peer, percent }, 1.5),
-  move('error', { peer: villain }, 4),
+  move('error', { peer: villain }, 10),
   move('offline', { peer }, 6),
   move('comeBack', { peer }, 2),
   move(

@@ -45,6 +45,9 @@ const SPARE_BLOCKS = 6;
 /** Junk HTLCs have this payment hash, whose preimage nobody knows, and expire so late that no run waits for them. */
 const [JUNK_HASH, JUNK_BLOCKS] = [new Uint8Array(32).fill(1), 1_000];
 
+/** Full channels take long to play. After so many HTLCs, each move adds only one. */
+const HTLCS_PER_RUN = 1_500;
+
 export const isJunk = ({ paymentHash }: Pick<HtlcDetails, 'paymentHash'>): boolean => equals(paymentHash, JUNK_HASH);
 
 /** An honest payee withholds nothing, and answers well before the expiry. */
@@ -59,6 +62,7 @@ export class Payments {
   readonly #victim: MeshNode;
   readonly #random: Seeded;
   readonly #noteEffect: Note;
+  #htlcsLeft = HTLCS_PER_RUN;
 
   constructor(mesh: Mesh, victim: MeshNode, note: Note) {
     this.#noteEffect = note;
@@ -89,7 +93,7 @@ export class Payments {
       onionRoutingPacket: new Uint8Array(1_366),
     };
     const { size } = from.context.htlcs;
-    if (from.isUsable) from.tell(...Array.from({ length: count }, () => offer));
+    if (from.isUsable) from.tell(...Array.from({ length: this.#allowed(count) }, () => offer));
     if (from.context.htlcs.size > size) this.#noteEffect('junk');
   }
 
@@ -112,7 +116,7 @@ export class Payments {
       amountMsat: amountMsat + forwardingFeeMsat(amountMsat, policy),
       expiry: expiry + policy.cltvExpiryDelta,
     };
-    const length = amountMsat > 0n ? Math.min(count, Number(from.spendableMsat / amountMsat)) : 0;
+    const length = amountMsat > 0n ? this.#allowed(Math.min(count, Number(from.spendableMsat / amountMsat))) : 0;
     const offers = Array.from({ length }, () => {
       const preimage = this.#random.bytes(32);
       const payment = this.#note('forward', sha256(preimage), answerOf(to, answer, blocks));
@@ -126,7 +130,7 @@ export class Payments {
     const amountMsat = minOf(wantedMsat, from.spendableMsat);
     if (!from.isUsable || amountMsat <= 0n) return;
     const { payments } = this.#victim.node;
-    const length = Math.min(count, Number(from.spendableMsat / amountMsat));
+    const length = this.#allowed(Math.min(count, Number(from.spendableMsat / amountMsat)));
     const made = Array.from({ length }, () => payments.createInvoice({ amountMsat, description: 'goods' }));
     const expiry = this.#mesh.chain.height + blocks;
     const offers = ((await this.#whileUp(Promise.all(made))) ?? []).map(({ invoice = '' }) => {
@@ -192,6 +196,12 @@ export class Payments {
     const begun = this.#victim.node.payments.keysend({ nodeId: to.nodeId, amountMsat });
     const { paymentHash } = (await this.#whileUp(begun)) ?? {};
     if (paymentHash !== undefined) this.#note('send', paymentHash, answerOf(to, answer));
+  }
+
+  #allowed(count: number): number {
+    const allowed = Math.min(count, Math.max(this.#htlcsLeft, 1));
+    this.#htlcsLeft -= allowed;
+    return allowed;
   }
 
   #whileUp<Result>(work: Promise<Result>): Promise<Result | undefined> {
