@@ -173,6 +173,7 @@ describe('the repair of a database', () => {
        CREATE TABLE journal_checkpoints (channel_index INTEGER, sequence INTEGER); INSERT INTO journal_checkpoints VALUES (0, 2), (0, 4)`,
       (sql, _, before) => (sql.includes('sequence < ?') ? read(before) : undefined),
     );
+    writeFileSync(`${path}.repairing`, 'left by a crash');
     copySoundParts(database, { finding: '', isCacheHit, isJournalHit });
     const copy = openDatabase({ path: `${path}.repairing`, readonly: true });
     const rows = ['rates', 'journal', 'journal_checkpoints'].map((table) =>
@@ -203,6 +204,15 @@ describe('the repair of a database', () => {
     ]);
     expect(() => copied(false, true, below(5))).toThrow('the end of the journal');
     expect(existsSync(`${path}.repairing`)).toBe(false);
+  });
+
+  it('gives up on a row that breaks a constraint of its table', () => {
+    const database = inMemory(
+      'CREATE TABLE t (n CHECK (n > 0)); PRAGMA ignore_check_constraints = ON; INSERT INTO t VALUES (0)',
+    );
+    expect(() => copySoundParts(database, { finding: '', isCacheHit: false, isJournalHit: false })).toThrow(
+      'invalid row',
+    );
   });
 
   it('cuts no journal short because the disk fails', () => {
@@ -236,6 +246,11 @@ describe('the check in the background', () => {
     const found: string[] = [];
     const database = inMemory(TABLES, (sql) => (sql.includes(part) ? damage() : undefined));
     expect([stepsOf(database, {}, found), found]).toEqual([steps, [finding]]);
+  });
+
+  it('takes no other error for damage', () => {
+    const database = inMemory(TABLES, (sql) => (sql.includes('FROM "a"') ? fail('storage_constraint') : undefined));
+    expect(() => stepsOf(database)).toThrow('storage_constraint');
   });
 
   /** Each read of rows seems to take `tookMs`. */

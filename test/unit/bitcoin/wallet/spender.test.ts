@@ -108,6 +108,34 @@ describe('a payment of the wallet', () => {
   });
 });
 
+describe('the split of the fee reserve into three UTXOs, which costs 248 sat,', () => {
+  const paid = (reserveSat: bigint) => spenderOf([utxo(1, 100_000n)], reserveSat).fund([9_000n]);
+  const shapeOf = ({ transaction: { outs }, feeSat }: Fake) => ({
+    outputs: outs.length,
+    totalSat: outs.reduce((sum: bigint, { value }: Fake) => sum + value, feeSat),
+  });
+
+  it('is paid only from change that the reserve does not need', () => {
+    const { changeSat, feeSat } = paid(0n);
+    const payments = [248n, 247n, 0n].map((spareSat) => paid(changeSat - spareSat));
+    expect(payments.map(shapeOf)).toEqual([4, 2, 2].map((outputs) => ({ outputs, totalSat: 100_000n })));
+    expect(payments.map((each) => each.feeSat - feeSat)).toEqual([248n, 0n, 0n]);
+    expect(thrownBy(() => paid(changeSat + 1n))).toMatchObject({
+      code: 'fee_reserve',
+      details: { sendableSat: 8_999n },
+    });
+  });
+
+  it('is left out where it would push a payment of everything below the dust limit', () => {
+    const sent = (amountSat: bigint) => spenderOf([utxo(1, amountSat)], 30_000n).sendAll();
+    const leastSat = 30_000n + sent(100_000n).feeSat + 294n;
+    expect([leastSat, leastSat - 1n].map((amountSat) => shapeOf(sent(amountSat)))).toEqual([
+      { outputs: 4, totalSat: leastSat },
+      { outputs: 2, totalSat: leastSat - 1n },
+    ]);
+  });
+});
+
 it('change is spendable only if it is ours alone, uncontested, and fewer than 25 transactions deep', () => {
   const ancestries = [{ count: 24 }, { count: 25 }, { count: 1, isOwn: false }, { count: 1 }];
   const all = ancestries.map((_, number) => utxo(number, 1n, { blockHeight: undefined }));
