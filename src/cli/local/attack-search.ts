@@ -148,15 +148,15 @@ export function searchText(result: SearchResult, space: Space, backend: string):
   ];
   if (failure === undefined) return lines.join('\n');
   return [
-    ...[
-      ...lines,
-      '',
-      'The shortest sequence that was found to fail:',
-      space.textOf(failure.sequence),
-      'What is wrong:',
-    ],
+    ...lines,
+    '',
+    'The shortest sequence that was found to fail:',
+    space.textOf(failure.sequence),
+    'What is wrong:',
     ...failure.faults.slice(0, SHOWN_FAULTS).map((fault) => `  ${fault}`),
-    ...['', 'This plays it again, with the whole story:', `  runnel simulate ${shellWord(failure.file)}${backend}`],
+    '',
+    'This plays it again, with the whole story:',
+    `  runnel simulate ${shellWord(failure.file)}${backend}`,
     ...auditsText(failure.audits),
   ].join('\n');
 }

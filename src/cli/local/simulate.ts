@@ -100,7 +100,13 @@ export const simulateVerb: LocalVerb = {
     const attacks = await import('./attack-search.ts');
     if (searchMs !== undefined && space !== undefined) {
       const result = await attacks.searchForAttacks({
-        ...{ space, players, folder, options: { chainBackend }, seed: first, durationMs: searchMs, maxRuns: count },
+        space,
+        players,
+        folder,
+        options: { chainBackend },
+        seed: first,
+        durationMs: searchMs,
+        maxRuns: count,
         nodes: planOf(scenario, first).topology.nodes.map((node) => node.name),
         keepsGoing: options['keepGoing'] === true,
         progress: (text) => progress.show(text),

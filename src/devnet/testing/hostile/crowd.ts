@@ -16,7 +16,11 @@ export function openChannel(world: World, name: string, { sat, isZeroFee, asksNo
   const signer = signerOf(name);
   const data = newChannelData({
     ...variedType([], isZeroFee ? 'zero_fee' : 'anchors'),
-    ...{ channelIndex: 0, isOpener: true, announce: false, openedAtHeight: blocks.height, localAlias: 1n },
+    channelIndex: 0,
+    isOpener: true,
+    announce: false,
+    openedAtHeight: blocks.height,
+    localAlias: 1n,
     localNodeId: signer.node.nodeId,
     remoteNodeId: bytesOf(victim.nodeId),
     chainHash: bytesOf(CHAIN_HASHES.regtest),

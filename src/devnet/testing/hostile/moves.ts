@@ -44,6 +44,7 @@ const updates = ['commitment_signed', 'revoke_and_ack', 'update_fulfill_htlc'] a
 const fulfil = oneOf('update_fulfill_htlc');
 const signing = ['tx_add_input', 'tx_add_output', 'tx_complete', 'commitment_signed', 'tx_signatures'] as const;
 const splicing = ['stfu', 'splice_ack', 'start_batch', 'splice_locked'] as const;
+const rare = ['channel_ready', 'funding_signed', 'shutdown', 'lsps'] as const;
 const others = ['update_fail_htlc', 'channel_reestablish', 'warning'] as const;
 /** A stall begins after so many messages of a type have passed, or `at` so many of any type. `only` lets other types pass. */
 const stall = { peer, passed: mostly(whole(0, 3), 0), way: maybe(oneOf('in'), 75), only: flag(8) };
@@ -73,6 +74,11 @@ const move = <const Kind extends string, Shape extends z.ZodRawShape>(
   ...features: Feature[]
 ) => ({ schema: z.strictObject({ kind: z.literal(kind), ...shape, ...timing }), kind, weight, features });
 
+const terms = { isZeroFee: flag(50), asksNoReserve: flag(40) };
+const way = oneOf('in', ...spliceWays);
+const spliced = { peer, sat: whole(1_000, 2_000_000), isOut: flag(45), input };
+const burdens = { payouts: maybe(whole(1, 250, 250), 50), lockBlocks: maybe(whole(1, 400_000_000), 7) };
+const psbtEndings = ['broadcast', 'cancel', 'cancelAndBroadcast'] as const;
 const opening = { owner, peer: owner, sat: capacitySat, percent: maybe(percent, 65) };
 const pushSat = mostly(whole(0, 1_000_000), 0);
 const request = {
@@ -101,12 +107,7 @@ export const MOVES = [
   move('error', { peer: villain }, 10),
   move('offline', { peer }, 6),
   move('comeBack', { peer }, 2),
-  move(
-    'crowd',
-    { count: whole(1, 24, 1, 12), sat: capacitySat, isZeroFee: flag(50), asksNoReserve: flag(40) },
-    16,
-    'crowd',
-  ),
+  move('crowd', { count: whole(1, 24, 1, 12), sat: capacitySat, ...terms }, 16, 'crowd'),
   // A neighbour's transactions. `claim` takes HTLC outputs, and `cycle` spends the fee input of its transactions otherwise.
   move('broadcast', { peer, which, to, ...weight, ...again }, 7),
   move('claim', { peer: villain, to, ...weight, ...again }, 3),
@@ -125,22 +126,9 @@ export const MOVES = [
   move('forceClose', { peer }, 3),
   move('withdraw', { percent: oneOf(10, 50, 90, 100), owner: maybe(owner, 30) }, 2),
   // Splices with neighbours. A `decoy` is an output that looks like the victim's anchor.
-  move(
-    'splice',
-    { peer: anyPeer, way: oneOf('in', ...spliceWays), sat: whole(1_000, 1_000_000, 100_000), percent },
-    10,
-    'splices',
-  ),
+  move('splice', { peer: anyPeer, way, sat: whole(1_000, 1_000_000, 100_000), percent }, 10, 'splices'),
   move('bumpSplice', { peer, percent }, 3, 'splices'),
-  move(
-    'peerSplice',
-    {
-      ...{ peer, sat: whole(1_000, 2_000_000), isOut: flag(45), input, decoy: flag(10), percent },
-      ...{ payouts: maybe(whole(1, 250, 250), 50), lockBlocks: maybe(whole(1, 400_000_000), 7) },
-    },
-    14,
-    'splices',
-  ),
+  move('peerSplice', { ...spliced, decoy: flag(10), percent, ...burdens }, 14, 'splices'),
   move('peerBumpSplice', { peer, percent }, 3, 'splices'),
   move(
     'withhold',
@@ -170,19 +158,9 @@ export const MOVES = [
   // Their owners give commands. The wallet of `openByPsbt` may broadcast the funding transaction, also after a cancel.
   move('open', { ...opening, pushSat }, 20, 'dual funding', 'offers'),
   move('openZeroConf', { ...opening, pushSat }, 14, 'zeroConf'),
-  move(
-    'openByPsbt',
-    { ...opening, ending: oneOf('send', 'send', 'broadcast', 'cancel', 'cancelAndBroadcast') },
-    12,
-    'psbt',
-  ),
+  move('openByPsbt', { ...opening, ending: oneOf('send', 'send', ...psbtEndings) }, 12, 'psbt'),
   move('close', { owner, peer: owner, force: oneOf(true, false), percent: maybe(percent, 50) }, 6, ...OPENING),
-  move(
-    'spliceWith',
-    { ...opening, way: oneOf('in', ...spliceWays), sat: z.union([sat, capacitySat, oneOf('all')]) },
-    3,
-    ...OPENING,
-  ),
+  move('spliceWith', { ...opening, way, sat: z.union([sat, capacitySat, oneOf('all')]) }, 3, ...OPENING),
   move('bumpfee', { owner, percent: maybe(percent, 70) }, 3, ...OPENING, 'splices', 'cold'),
   move('consolidate', { owner, percent: maybe(percent, 70) }, 1, ...OPENING, 'cold'),
   move('openStream', opening, 12, 'streams'),
@@ -193,15 +171,7 @@ export const MOVES = [
   move('garble', {}, 3, 'tower'),
   // A machine fails in place of sending its n-th next message, or a whole node cheats: see `Tricks`.
   move('outage', { owner, message: whole(1, 9), minutes }, 3, ...OPENING, 'streams'),
-  move(
-    'fallSilent',
-    {
-      owner: cheater,
-      at: z.union([fulfil, oneOf(...updates, ...signing, 'channel_ready', 'funding_signed', 'shutdown', 'lsps')]),
-    },
-    8,
-    ...OPENING,
-  ),
+  move('fallSilent', { owner: cheater, at: z.union([fulfil, oneOf(...updates, ...signing, ...rare)]) }, 8, ...OPENING),
   move('resume', { owner: cheater }, 2, ...OPENING),
   move('bribe', { owner: cheater }, 8, ...OPENING, 'streams'),
   move('attach', { owner: cheater, ...descendants }, 6, ...OPENING),

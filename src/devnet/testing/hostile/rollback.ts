@@ -1,5 +1,5 @@
 /** Starts the victim from an older database, and judges by backup.md which revoked commitments it may then broadcast. */
-import { hexOf } from '../../../../protocols/hex.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
@@ -16,6 +16,8 @@ export class Rollback {
   readonly #copies: { readonly image: DatabaseImage; readonly backup: string | undefined }[] = [];
   /** Since the first rollback the owner has force closed on these peers, or they have had the chance to lie. */
   readonly #provoked = new Set<string>();
+  /** The victim had broadcast these before the last rollback, and so cannot know that it must not revoke them. */
+  #earlier: ReadonlySet<string> = new Set();
 
   constructor(world: World, keepsCopies: boolean) {
     this.#world = world;
@@ -41,6 +43,7 @@ export class Rollback {
     victim.self.crash();
     Object.assign(victim.self, { database: mesh.world.databases.take(copy.image), backup: copy.backup });
     this.hasHappened = true;
+    this.#earlier = new Set(victim.self.broadcasts);
     await victim.start();
     note('rollback');
   }
@@ -57,10 +60,11 @@ export class Rollback {
     return neighbours.flatMap(({ name, commitments, context: { data } }) => {
       const revoked = commitments.filter(({ isVictims, number }) => isVictims && number < data.remoteRevocations);
       return revoked.flatMap(({ built, request, number }): Loss[] => {
-        if (!victim.self.broadcasts.has(hexOf(built.txid.toReversed()))) return [];
+        const txid = displayTxid(built.txid);
+        if (!victim.self.broadcasts.has(txid)) return [];
         const htlcsSat = toSatFloor(sumOf(request.spec.htlcs.map(({ amountMsat }) => amountMsat)));
-        const isAllowed =
-          this.hasHappened && (this.#provoked.has(name) || mayRiskOldState(htlcsSat, data.fundingSatoshis));
+        const isUnknowing = this.#provoked.has(name) || this.#earlier.has(txid);
+        const isAllowed = isUnknowing || (this.hasHappened && mayRiskOldState(htlcsSat, data.fundingSatoshis));
         const what = `by its revoked commitment ${number} with ${name}, whose HTLCs are ${htlcsSat} of ${data.fundingSatoshis} sat`;
         return [{ what, amountSat: toSatFloor(data.toRemoteMsat), row: isAllowed ? 'old database' : undefined }];
       });

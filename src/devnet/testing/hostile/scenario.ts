@@ -15,7 +15,11 @@ function scenarioOf(
     stepsOf: (seed) => stepsOfLife(planOf(seed)),
     play: async (seed, options) => ({ ...(await playLife(planOf(seed), options)), seed }),
     space: {
-      ...{ schema: sequenceSchema, draw: planOf, play: playLife, simplerThan, textOf: sequenceText },
+      schema: sequenceSchema,
+      draw: planOf,
+      play: playLife,
+      simplerThan,
+      textOf: sequenceText,
       vary: (sequence, other, guidance, random) => variationOf(sequence, other, guidance, features, random),
     },
   };

@@ -31,8 +31,14 @@ const USUAL_PERCENT: Partial<Record<Feature, number>> = {
 };
 /** The other moves of these features need a channel, so a sequence begins with the move that opens one. */
 const OPENED_BY: Partial<Record<Feature, Kind>> = {
-  ...{ crowd: 'crowd', selling: 'invoice', buying: 'buy', zeroConf: 'openZeroConf' },
-  ...{ psbt: 'openByPsbt', streams: 'openStream', 'dual funding': 'open', offers: 'open' },
+  crowd: 'crowd',
+  selling: 'invoice',
+  buying: 'buy',
+  zeroConf: 'openZeroConf',
+  psbt: 'openByPsbt',
+  streams: 'openStream',
+  'dual funding': 'open',
+  offers: 'open',
 };
 /** A node goes on chain so long before an HTLC expires, and a forward's incoming HTLC expires so much later. */
 const [FULFILMENT_BLOCKS, EXPIRY_DELTA] = [18, 80];

@@ -2,7 +2,7 @@
 import { fork } from 'node:child_process';
 import type { ChainBackend } from '../../cluster/choices.ts';
 import { programPath } from '../../cluster/programs.ts';
-import type { Playable, Space } from './guided.ts';
+import type { Playable } from './guided.ts';
 import { planOf } from './plan.ts';
 import { play, type Outcome, type PlayOptions } from './play.ts';
 import type { Scenario } from './scenario.ts';
@@ -38,10 +38,11 @@ export interface Failure {
 }
 
 export const localPlayer = (scenario: Scenario, options: PlayOptions): Player => ({
-  play: (what) =>
-    typeof what === 'number'
-      ? play(scenario, planOf(scenario, what), options)
-      : (scenario.world?.space as Space).play(what, options),
+  play(what) {
+    if (typeof what === 'number') return play(scenario, planOf(scenario, what), options);
+    if (scenario.world?.space === undefined) throw new TypeError('expected a scenario with an attacker');
+    return scenario.world.space.play(what, options);
+  },
 });
 
 /** Returns a player in a process of its own, which loads the scenario by its name. */

@@ -88,7 +88,9 @@ export function membersOf(features: ReadonlySet<Feature>, dice: Dice): Member[] 
     );
     const coinsSat = name === PROVIDER ? [8_000_000, 8_000_000] : draw(member.shape.coinsSat, dice);
     return {
-      ...{ name, isHonest, coinsSat: names.length > 1 ? coinsSat : [] },
+      name,
+      isHonest,
+      coinsSat: names.length > 1 ? coinsSat : [],
       ...Object.fromEntries(settings),
       ...(has('zeroConf') && { takesZeroConf: true }),
       ...(opensZeroFee && { opensZeroFee }),

@@ -116,7 +116,9 @@ export function lostHtlc(
     };
   };
   const row = rowOf({
-    ...{ amountSat, channels, others: all.filter((each) => !channels.includes(each) && each.numClaims > 0) },
+    amountSat,
+    channels,
+    others: all.filter((each) => !channels.includes(each) && each.numClaims > 0),
     estimatePerKw: weather.at(arrival.height).soonPerKw,
     utxosSat: holdings
       .coinsAt(arrival.height)

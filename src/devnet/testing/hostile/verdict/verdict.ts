@@ -61,7 +61,9 @@ export function judge(evidence: Evidence): Verdict {
   const left = isPlayedOut ? [...holdings.unswept, ...far.unswept] : [];
   const limits = [
     { name: 'the highest sum that it showed as at risk', amountSat: riskedSat, maxSat: shownSat + roundingSat },
-    ...[...htlcLimits(losses), ...near.limits, ...feeLimits(evidence)],
+    ...htlcLimits(losses),
+    ...near.limits,
+    ...feeLimits(evidence),
     ...budgetLimits(evidence, losses, (payment) => near.isPaid(payment)),
   ];
   const faults = [
@@ -87,10 +89,10 @@ export function judge(evidence: Evidence): Verdict {
   };
 }
 
-export const judgeRollback = (losses: readonly Loss[]): Verdict => ({
-  ...{ losses, faults: moneyFaults(VICTIM, losses, []), limits: [], numPaid: 0 },
-  summary: `${VICTIM} has broadcast ${losses.length} revoked commitments`,
-});
+export function judgeRollback(losses: readonly Loss[]): Verdict {
+  const summary = `${VICTIM} has broadcast ${losses.length} revoked commitments`;
+  return { losses, faults: moneyFaults(VICTIM, losses, []), limits: [], numPaid: 0, summary };
+}
 
 /** Names each loss that no row allows, and each bound that is exceeded. */
 export function moneyFaults(node: string, losses: readonly Loss[], limits: readonly Limit[]): string[] {
