@@ -64,8 +64,8 @@ describe('twelve empty channels that an attacker fails', () => {
   });
 
   it.each([0n, 4_900_000n])('hold one UTXO at a time, and stop no payment (our balance: %d msat)', async (pushMsat) => {
-    const { mesh, node, payer } = await attacked({ pushMsat });
-    expect(confirmedSat(node)).toBe(150_000n);
+    const { mesh, node, payer } = await attacked({ pushMsat, utxosSat: Array<bigint>(4).fill(130_000n) });
+    expect(confirmedSat(node)).toBe(390_000n);
     expect(await pays(mesh, payer, node, 300_000_000n)).toBe('succeeded');
   });
 

@@ -19,9 +19,9 @@ import { pays } from '../harness/opening/trio.ts';
 const LONG = { timeout: 600_000, tags: 'long' };
 const RICH = [12_000_000n];
 /** security.md: what a large HTLC needs in each of its channels at the reserve's lowest feerate, 10 sat/vB. */
-const NEEDED_SAT = { anchors: 215_060n, 'zero-fee': 65_500n };
+const NEEDED_SAT = { anchors: 215_060n, 'zero-fee': 89_470n };
 /** The outgoing channel of a forward has that HTLC's output beside those of its peer. */
-const forwardSat = (format: Format): bigint => 2n * NEEDED_SAT[format] + 430n;
+const forwardSat = (format: Format): bigint => 2n * NEEDED_SAT[format] + (format === 'anchors' ? 430n : 720n);
 /** The sweep of the HTLC transaction's output comes on top, and is no part of the reserve. */
 const SWEEP_SAT = 1_500n;
 
@@ -60,7 +60,7 @@ describe('an HTLC of 15,000,000 sat', () => {
     });
   });
 
-  it.each([[[80_000n]], [[45_000n, 45_000n]]])(
+  it.each([[[104_000n]], [[90_000n, 24_000n]]])(
     'keeps its reserve of %s sat while peers pad other channels, whose small HTLCs expire first',
     LONG,
     async (utxosSat) => {
@@ -127,7 +127,7 @@ describe('an HTLC of 15,000,000 sat', () => {
 
 describe('a backed HTLC within channel.max_unbacked_sat', () => {
   it('stays backed while the node enforces a smaller one behind padding', LONG, async () => {
-    const { mesh, node, attack } = await besiege(['decoy', 'payer'], [80_000n]);
+    const { mesh, node, attack } = await besiege(['decoy', 'payer'], [104_000n]);
     await attack('decoy', 100_000n, 113);
     await mesh.mine(1);
     await attack('payer', 130_000n, 0);
@@ -140,12 +140,12 @@ describe('a backed HTLC within channel.max_unbacked_sat', () => {
     );
     const { anchor } = channelOf(node, mesh.named('decoy')).bump!;
     expect(node.node.sweeper.status(anchor!.outpoint)?.feeSat ?? 0n).toBeLessThanOrEqual(
-      80_000n - NEEDED_SAT['zero-fee'],
+      104_000n - NEEDED_SAT['zero-fee'],
     );
   });
 
   it('gets its padding paid, although another padded channel needs the rest of the wallet', LONG, async () => {
-    const { mesh, attack } = await besiege(['decoy', 'payer'], [73_000n]);
+    const { mesh, attack } = await besiege(['decoy', 'payer'], [97_000n]);
     const race = await attack('payer', 40_000n, 113);
     await mesh.mine(1);
     await attack('decoy', 30_000n, 113);
@@ -234,6 +234,30 @@ describe('a node that cannot pay for the largest commitment', () => {
     expect([alarms(node), await pays(mesh, payer, node, 300_000_000n)]).toEqual([[], 'succeeded']);
   });
 
+  it('needs the reserve of a zero-fee channel in one UTXO, which a withdrawal then leaves whole', async () => {
+    const mesh = await meshOf('single', ['payer', 'node'], { zeroFee: true });
+    const [payer, node] = [mesh.named('payer'), mesh.named('node')];
+    await openBetween(mesh, payer, node, 1_000_000n, 0n);
+    await withCoins(mesh, node, [60_000n, 60_000n, 60_000n]);
+    expect(await pays(mesh, payer, node, 300_000_000n)).toBe('failed');
+    await mesh.mine(1);
+    expect(node.node.alarms.list()[0]?.message).toMatch(/too small.*deposit at least 89470 sat in one payment/);
+    mesh.chain.fund([{ script: node.node.wallet.newAddress().script, amountSat: 89_470n }]);
+    await mesh.everybodySees();
+    await mesh.runFor(3_600_000);
+    const holder = new Holder(node);
+    const hash = await mesh.outcome(mesh.pay(payer, node, 300_000_000n));
+    await mesh.until('the HTLC is committed', () => holder.holds(hash));
+    const { address } = payer.node.wallet.newAddress();
+    payer.crash();
+    await holder.answer(mesh, hash);
+    const { wallet } = node.node;
+    const send = (amountSat: bigint | 'all') =>
+      wallet.rehearse(() => wallet.buildSend({ address, amountSat, feeratePerKw: 253, reference: 'it' })).transaction;
+    expect(send('all').outs.flatMap(({ script, value }) => (wallet.owns(script) ? value : []))).toEqual([89_470n]);
+    expect(send(70_000n).ins).toHaveLength(2);
+  });
+
   it('has counted what a padding peer takes, and raises an alarm in time for a deposit', async () => {
     const { lostSat, shown, earlyAlarms } = (await padAfterPreimage(
       worst({ ...poor, way: 'forward', sat: 249_000n }),
@@ -251,7 +275,7 @@ describe('a node that cannot pay for the largest commitment', () => {
     const [payer, node] = [mesh.named('payer'), mesh.named('node')];
     await openBetween(mesh, payer, node, 1_000_000n, 0n);
     await withCoins(mesh, node, [neededSat]);
-    expect(node.node.reserve.neededForSat(900_000_000n)).toBe(neededSat);
+    expect(node.node.reserve.neededFor(900_000_000n)).toContain(`${neededSat} sat in confirmed`);
     expect(await pays(mesh, payer, node, 900_000_000n)).toBe('succeeded');
   });
 });
@@ -273,12 +297,10 @@ describe('a wallet of 200 UTXOs of 1,000 sat', () => {
     expect(played).toMatchObject({ isInTime: true });
   });
 
-  it('backs a zero-fee channel only with the twelve UTXOs that fit into a CPFP transaction', LONG, async () => {
-    const play = (eachSat: bigint) =>
-      padAfterPreimage(
-        worst({ ...small, format: 'zero-fee', sat: 900_000n, utxosSat: Array<bigint>(200).fill(eachSat) }),
-      );
-    expect(await play(5_900n)).toBeUndefined();
-    expect(await play(6_000n)).toMatchObject({ isInTime: true });
+  it('backs a zero-fee channel only together with one UTXO that can outbid any pin', LONG, async () => {
+    const play = (largeSat: bigint) =>
+      padAfterPreimage(worst({ ...small, format: 'zero-fee', sat: 900_000n, utxosSat: [largeSat, ...small.utxosSat] }));
+    expect(await play(89_469n)).toBeUndefined();
+    expect(await play(89_470n)).toMatchObject({ isInTime: true });
   });
 });

@@ -260,7 +260,7 @@ describe('a zero-fee channel', () => {
   it('enforces a payment with its only UTXO, which the CPFP transaction of another channel holds', async () => {
     const mesh = await meshOf('one coin', ['opener', 'accepter', 'other'], { zeroFee: true });
     const [opener, accepter, other] = [mesh.named('opener'), mesh.named('accepter'), mesh.named('other')];
-    await withCoins(mesh, accepter, [80_000n]);
+    await withCoins(mesh, accepter, [104_000n]);
     await openBetween(mesh, opener, accepter, 1_000_000n, 0n);
     await openBetween(mesh, other, accepter, 20_000n, 0n);
     const pair = {
@@ -281,6 +281,6 @@ describe('a zero-fee channel', () => {
     await mesh.chain.setFees({ estimate: ESTIMATE });
     expect(await isInTime(pair, expiry)).toBe(true);
     await finish(pair, ASKED);
-    expect(walletSat(accepter)).toBeGreaterThan(940_000n);
+    expect(walletSat(accepter)).toBeGreaterThan(964_000n);
   });
 });

@@ -66,7 +66,7 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
       const isJudged = made.status !== 'open' || made.unpayable === true;
       const result = isJudged ? made : { ...inboundNotes(node, made, caller), ...made };
       if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
-      const reserveWarning = `the node will refuse this payment: until the wallet has ${node.reserve.neededForSat(amountMsat)} sat in confirmed UTXOs to enforce it, the node takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send funds to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
+      const reserveWarning = `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce it, the node takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send funds to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
       return { ...result, reserveWarning };
     };
   return {

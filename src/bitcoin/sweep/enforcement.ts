@@ -4,7 +4,7 @@
  *
  * The worst move is to pad a commitment. A peer adds as many HTLC outputs as the channel allows, and signs. Once we have
  * revoked, the padded commitment is our only one, while the peer keeps a small one. It can also pin a zero-fee commitment
- * with a large CPFP transaction. The answer includes both from the moment that we accept an HTLC. So nothing that the peer
+ * with a CPFP transaction: see `pinWeight`. The answer includes both from the moment that we accept an HTLC. So nothing that the peer
  * sends later can raise it, and `revoke_and_ack` never has to wait. docs/internals/decisions.md explains why it must not.
  */
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
@@ -85,6 +85,8 @@ export interface Enforcement {
   readonly unbackedMsat: Msat;
   /** The sum of the shares' `neededSat`. */
   readonly neededSat: Sat;
+  /** Each zero-fee channel that must be backed needs its amount of these in a single UTXO. */
+  readonly singlesSat: readonly Sat[];
   /** The fees if every peer does its worst. */
   readonly worstSat: Sat;
 }
@@ -104,7 +106,11 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
   const availableSat = worthForFees(utxos, feeratePerKw, maxInputs);
   let leftSat = availableSat - sumOf(costs.map(({ baseSat }) => baseSat));
   const isBaseCovered = leftSat >= 0n;
-  const fitting = costs.filter(({ worstPaddingSat }) => (leftSat -= worstPaddingSat) >= 0n);
+  const takeSingle = singleTaker(utxos);
+  const numFitting = costs.findIndex(
+    (cost) => (leftSat -= cost.worstPaddingSat) < 0n || !takeSingle(singleSatOf(cost)),
+  );
+  const fitting = numFitting < 0 ? costs : costs.slice(0, numFitting);
   const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
   const requiredSat = sumOf(fitting.slice(0, numRequired).map(worstSatOf));
   const shares = new Map<number, ChannelShare>();
@@ -135,9 +141,32 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
     coversUnpadded: availableSat >= sumOf(costs.map(({ unpaddedSat }) => unpaddedSat)),
     unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
     neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
+    singlesSat: costs.slice(0, numRequired).flatMap((cost) => singleSatOf(cost) || []),
     worstSat: sumOf(costs.map(worstSatOf)),
   };
 }
+
+/** Returns a function that takes an amount from one of these UTXOs, and tells whether any had so much left. */
+function singleTaker(utxos: EnforcementTerms['utxos']): (amountSat: Sat) => boolean {
+  const leftSat = utxos.map(({ amountSat }) => amountSat);
+  return (amountSat) => {
+    const index = leftSat.findIndex((each) => each >= amountSat);
+    if (index >= 0) leftSat[index] = (leftSat[index] ?? 0n) - amountSat;
+    return index >= 0 || amountSat === 0n;
+  };
+}
+
+/** Tells whether each of these amounts can be paid from a single UTXO. One UTXO may pay several. */
+export const paysSingles = (utxos: EnforcementTerms['utxos'], singlesSat: readonly Sat[]): boolean =>
+  singlesSat.every(singleTaker(utxos));
+
+/**
+ * Returns the weight that a pin adds to a zero-fee commitment. The pin may be as large as nodes relay. Or it is tiny, and
+ * pays almost enough for the whole commitment. A replacement must exceed the pin's own feerate (Bitcoin Core's
+ * "Mempool Replacements", rule 6). So our 151 vB with one UTXO pay 1.64 times as much as the peer's 92 vB, and a further
+ * input would cost more than most UTXOs are worth.
+ */
+const pinWeight = (weight: number): number => Math.max(MAX_TRUC_CHILD_WEIGHT, Math.ceil((2 * weight) / 3));
 
 /** Returns the weight of a commitment with so many HTLC outputs, its CPFP transaction, and so many HTLC transactions. */
 export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numClaims: number): number =>
@@ -145,11 +174,10 @@ export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numC
 
 /**
  * Returns the most that the node pays for the part of a package that its peer controls: the HTLC outputs after the first
- * in a commitment of this weight, and the largest CPFP transaction that can pin a zero-fee commitment.
+ * in a commitment of this weight, and the worst pin of a zero-fee commitment.
  */
 export function paddingBudgetSat(format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat {
-  const pinWeight = format === 'zero_fee' ? MAX_TRUC_CHILD_WEIGHT : 0;
-  return paddingSat(format, weight + pinWeight, stakeSat, feeratePerKw);
+  return paddingSat(format, weight + (format === 'zero_fee' ? pinWeight(weight) : 0), stakeSat, feeratePerKw);
 }
 
 /** Returns the same without a pin. */
@@ -166,6 +194,8 @@ type ChannelCost = ChannelOutputs &
   Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'presentPaddingSat' | 'worstPaddingSat'> & { readonly unpaddedSat: Sat };
 
 const worstSatOf = ({ baseSat, worstPaddingSat }: ChannelCost): Sat => baseSat + worstPaddingSat;
+
+const singleSatOf = (cost: ChannelCost): Sat => (cost.format === 'zero_fee' && cost.outputs ? worstSatOf(cost) : 0n);
 
 function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): ChannelCost[] {
   const sums = new Map<number, { channel: ChannelOutputs; stakeMsat: Msat; numClaims: number }>();

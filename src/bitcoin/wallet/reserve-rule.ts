@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
-import type { Enforcement } from '../sweep/enforcement.ts';
+import { paysSingles, type Enforcement } from '../sweep/enforcement.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
 import { without, type Coins } from './coins.ts';
@@ -91,8 +91,12 @@ export class ReserveRule {
   /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */
   keptCoins(): Coin[] {
     const reserveSat = this.neededSat();
+    const { singlesSat = [] } = this.enforcement() ?? {};
+    const all = largestFirst(this.#coins.confirmed());
+    const single = all.findLast((coin) => paysSingles([coin], singlesSat));
     const kept: Coin[] = [];
-    for (const coin of largestFirst(this.#coins.confirmed()).reverse())
+    for (const coin of single === undefined ? all : [single]) if (!paysSingles(kept, singlesSat)) kept.push(coin);
+    for (const coin of without(all, kept).toReversed())
       if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.worthSat(kept) < reserveSat) kept.push(coin);
     return kept;
   }
@@ -114,7 +118,14 @@ export class ReserveRule {
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#coins.ownChange(), coins).filter(isTimely);
     const own = without(coins, confirmed).every(isTimely) ? [{ amountSat: changeSat }] : [];
-    return this.worthSat([...left, ...change, ...own]);
+    const utxos = [...left, ...change, ...own];
+    // Only the largest UTXO counts if the transaction would take what a zero-fee channel needs in a single one.
+    return this.worthSat(this.paysSingles(utxos) ? utxos : largestFirst(utxos).slice(0, 1));
+  }
+
+  /** Tells whether the HTLCs in zero-fee channels would have the single UTXOs that they need. */
+  paysSingles(utxos: readonly { readonly amountSat: Sat }[]): boolean {
+    return paysSingles(utxos, this.enforcement()?.singlesSat ?? []);
   }
 
   /**

@@ -192,8 +192,11 @@ export class Spender {
 
   /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */
   #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, leastCount = 0) {
-    const reserveSat = this.#options.reserve.neededSat();
-    const amountsSat = reserveCoins(reserveSat, selection.changeSat, this.#untouched(selection), leastCount);
+    const { reserve } = this.#options;
+    const untouched = this.#untouched(selection);
+    const pieces = reserveCoins(reserve.neededSat(), selection.changeSat, untouched, leastCount);
+    const cut = [...pieces, selection.changeSat - total(pieces)].map((amountSat) => ({ amountSat }));
+    const amountsSat = reserve.paysSingles([...untouched, ...cut]) ? pieces : [];
     const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
     const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
     const count = selection.coins.length;

@@ -239,7 +239,7 @@ function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat):
 
 const unbacked = ({ reserve }: BuyerParts, amountMsat: Msat): Obstacle => ({
   kind: 'lasting',
-  reason: `yet, since the node takes at most ${reserve.maxUnbackedSat} sat at a time until the wallet has ${reserve.neededForSat(amountMsat)} sat in confirmed UTXOs to enforce it`,
+  reason: `yet, since the node takes at most ${reserve.maxUnbackedSat} sat at a time until the wallet has ${reserve.neededFor(amountMsat)} to enforce it`,
   advice: 'send funds to an address of `runnel newaddress`, or raise channel.max_unbacked_sat',
 });
 

@@ -3,12 +3,13 @@ import { FORMATS } from '../../../machines/commitment/formats.ts';
 import type { HtlcLocation, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
-import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { maxOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import {
   enforcement,
   FEERATE_MULTIPLE,
   forceCloseWeight,
+  paysSingles,
   type ChannelOutputs,
   type Enforcement,
   type EnforcementTerms,
@@ -52,6 +53,8 @@ const UNKNOWN_CHANNEL: ChannelOutputs = {
   outputs: { now: 1, max: FORMATS.anchors.maxAcceptedHtlcs },
 };
 
+type Need = Pick<Enforcement, 'neededSat' | 'singlesSat'>;
+
 export interface FeeReserveOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
   readonly accepted: () => readonly AcceptedHtlc[];
@@ -73,7 +76,7 @@ export class FeeReserve {
   /** These channels were not backed when the node accepted its latest HTLC. A restart orders all channels anew. */
   #unbacked: ReadonlySet<number> | undefined;
   /** The latest refused HTLC needed this much. */
-  #refusal: { readonly neededSat: Sat; blocksLeft: number } | undefined;
+  #refusal: (Need & { blocksLeft: number }) | undefined;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
@@ -146,12 +149,12 @@ export class FeeReserve {
     if (!isOverLimit && (after.coversUnpadded || !isForward)) return undefined;
     const remedy = isOverLimit ? `, or raise channel.max_unbacked_sat to ${toSatCeil(after.unbackedMsat)}` : '';
     const more = isForward ? ' (a forward needs a reserve in both its channels)' : '';
-    return `${this.#shortage(after.neededSat)}${more}${remedy}`;
+    return `${this.#shortage(after)}${more}${remedy}`;
   }
 
   /** Must be called when the node refuses an HTLC for a `fault`. The next block raises an alarm. */
-  refused({ neededSat }: Enforcement): void {
-    this.#refusal = { neededSat, blocksLeft: REFUSAL_BLOCKS };
+  refused({ neededSat, singlesSat }: Enforcement): void {
+    this.#refusal = { neededSat, singlesSat, blocksLeft: REFUSAL_BLOCKS };
   }
 
   /** Returns how many UTXOs can pay for a commitment of any of the node's channels. */
@@ -198,11 +201,12 @@ export class FeeReserve {
     return isTaken ? wantedMsat : maxOf(toleratedMsat, 0n);
   }
 
-  /** Returns what the wallet must have, so that the node takes a further payment of this amount. */
-  neededForSat(amountMsat: Msat): Sat {
-    return this.#withPayment(amountMsat)
-      .map(({ neededSat }) => neededSat)
-      .reduce(minOf);
+  /** Says what the wallet must have, so that the node takes a further payment of this amount. */
+  neededFor(amountMsat: Msat): string {
+    const { neededSat, singlesSat } = this.#withPayment(amountMsat).reduce((a, b) =>
+      b.neededSat < a.neededSat ? b : a,
+    );
+    return `${neededSat} sat in confirmed UTXOs${singlesSat.length > 0 ? ` (${sumOf(singlesSat)} sat in a single one)` : ''}`;
   }
 
   /** Returns how much more the wallet must keep, so that the node forwards these accepted HTLCs over a new channel. */
@@ -232,11 +236,10 @@ export class FeeReserve {
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
     const refusal = this.#refusal;
-    if (refusal !== undefined && (refusal.blocksLeft-- === 0 || refusal.neededSat <= wallet().availableForFeesSat()))
-      this.#refusal = undefined;
+    if (refusal !== undefined && (refusal.blocksLeft-- === 0 || this.#isMet(refusal))) this.#refusal = undefined;
     if (warning === undefined) {
       if (this.#refusal === undefined) return alarms.clear('fee_reserve_low', 'wallet');
-      const message = `the node has refused an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal.neededSat)}`;
+      const message = `the node has refused an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal)}`;
       return alarms.raise('fee_reserve_low', 'wallet', { message, isMild: true });
     }
     // Others expect a node with public channels to forward, which it cannot without coins.
@@ -249,10 +252,21 @@ export class FeeReserve {
     alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
   }
 
-  #shortage(neededSat: Sat): string {
-    const availableSat = this.#options.wallet().availableForFeesSat();
+  #isMet({ neededSat, singlesSat }: Need): boolean {
+    const wallet = this.#options.wallet();
+    return neededSat <= wallet.availableForFeesSat() && paysSingles(wallet.reserve.utxos(), singlesSat);
+  }
+
+  #shortage({ neededSat, singlesSat }: Need): string {
+    const wallet = this.#options.wallet();
+    const availableSat = wallet.availableForFeesSat();
     const depositSat = neededSat - availableSat + feeOf(INPUT_WEIGHT, this.#feeratePerKw);
-    return `the wallet has ${availableSat} of the ${neededSat} sat that it may need to enforce it: deposit at least ${depositSat} sat`;
+    const has = `the wallet has ${availableSat} of the ${neededSat} sat that it may need to enforce it`;
+    if (paysSingles(wallet.reserve.utxos(), singlesSat)) return `${has}: deposit at least ${depositSat} sat`;
+    const advice = `deposit at least ${maxOf(depositSat, sumOf(singlesSat))} sat in one payment`;
+    return availableSat < neededSat
+      ? `${has}: ${advice}`
+      : `the wallet's UTXOs are too small to enforce it in a zero-fee channel: run \`runnel consolidate\`, or ${advice}`;
   }
 
   #atStake(accepted?: readonly AcceptedHtlc[]): HtlcAtStake[] {

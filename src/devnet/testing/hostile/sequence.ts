@@ -44,7 +44,7 @@ const OPENED_BY: Partial<Record<Feature, Kind>> = {
 const [FULFILMENT_BLOCKS, EXPIRY_DELTA] = [18, 80];
 
 const names = z.array(oneOf(...NEIGHBOURS)).max(NEIGHBOURS.length);
-const coinSat = whole(2_000, 12_000_000, 10_000, 30_000, 65_500, 100_000, 215_060, 430_550, 12_000_000);
+const coinSat = whole(2_000, 12_000_000, 10_000, 30_000, 89_470, 100_000, 215_060, 430_550, 12_000_000);
 
 const circumstances = z.strictObject({
   /** The seed decides the delays of messages and the noise of the fee market. */

@@ -211,7 +211,7 @@ describe('the fee reserve', () => {
   ])('%s', (_name, beforeMsat, unbackedMsat, coversUnpadded, isForward, words) => {
     const fault = reserveOf([], 10_000n).reserve.fault(
       () => fake({ unbackedMsat: beforeMsat }),
-      fake({ unbackedMsat, coversUnpadded, neededSat: 20_000n }),
+      fake({ unbackedMsat, coversUnpadded, neededSat: 20_000n, singlesSat: [] }),
       isForward,
     );
     expect(fault).toEqual(words && expect.stringMatching(words));
@@ -231,9 +231,12 @@ describe('the fee reserve', () => {
     const slots = (maxAcceptedHtlcs: number, index: number, lifecycle = 'normal') =>
       fakeChannel({ local: { ...LOCAL, maxAcceptedHtlcs } }, { index, lifecycle });
     const others = [slots(40, 2), slots(20, 3), slots(50, 4), slots(1, 5, 'confirming')];
-    expect(reserveOf(others).reserve.neededForSat(300_000_000n)).toBe(15_970n);
+    expect(reserveOf(others).reserve.neededFor(300_000_000n)).toBe('15970 sat in confirmed UTXOs');
     const { reserve } = reserveOf([...others, receiving(300_000_000n)], 22_030n, [incoming(300_000_000n)]);
-    expect([reserve.neededForSat(300_000_000n), reserve.receivableMsat(300_000_000n)]).toEqual([22_030n, 300_000_000n]);
+    expect([reserve.neededFor(300_000_000n), reserve.receivableMsat(300_000_000n)]).toEqual([
+      '22030 sat in confirmed UTXOs',
+      300_000_000n,
+    ]);
   });
 
   it('expects the worst of a new channel over which an accepted HTLC is to go on', () => {
@@ -294,7 +297,7 @@ describe('the alarm about the fee reserve', () => {
     'stays mildly for a day after a refused HTLC, unless the wallet has enough by then (%i sat)',
     async (walletSat, expected) => {
       const { reserve, alarms } = reserveOf([], walletSat);
-      reserve.refused(fake({ neededSat: 50_000n }));
+      reserve.refused(fake({ neededSat: 50_000n, singlesSat: [] }));
       let blocks = 0;
       for (let each = 0; each < 150; each++)
         blocks += await reserve.update().then(() => alarms.list().filter(({ isMild }) => isMild).length);

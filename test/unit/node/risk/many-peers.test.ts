@@ -156,7 +156,7 @@ it('keeps the reserve of a forward that its outgoing channel has yet to offer', 
 
 it('takes the backing from no HTLC when peers settle others', () => {
   const hub = new Hub();
-  hub.walletSat = 240_000n;
+  hub.walletSat = 300_000n;
   const cheap = ['a', 'b', 'c'].map((peer) =>
     hub.open(peer, { ...CONFIRMED, ...variedType([], 'zero_fee'), local: { ...SIDE, maxAcceptedHtlcs: 114 } }),
   );

@@ -23,7 +23,7 @@ export const [LAST_BLOCKS, BLOCKS_TO_CONFIRM] = [18, 12];
 
 /** A CPFP transaction and an HTLC transaction weigh this much with one UTXO and its change. */
 export const [CHILD_WEIGHT, HTLC_CLAIM_WEIGHT] = [720, 1_110];
-export const [HTLC_OUTPUT_WEIGHT, INPUT_WEIGHT, PIN_WEIGHT] = [172, 272, 4_000];
+export const [HTLC_OUTPUT_WEIGHT, INPUT_WEIGHT] = [172, 272];
 export const [PENALTY_WEIGHT, STREAM_CLOSING_WEIGHT] = [620, 750];
 /** No claim is made whose output would be smaller. */
 export const LEAST_OUTPUT_SAT = 330n;
@@ -36,6 +36,9 @@ export const feeSat = (weight: number, feeratePerKw: number): Sat =>
 
 export const commitmentWeight = (numHtlcs: number): number => 1_124 + numHtlcs * HTLC_OUTPUT_WEIGHT;
 
+/** To outbid the pin of a zero-fee commitment costs as much as this further weight. */
+export const pinWeight = (numHtlcs: number): number => Math.max(4_000, Math.ceil((2 * commitmentWeight(numHtlcs)) / 3));
+
 /** The table gives its figures at 10 sat/vB, and they grow with the feerate. */
 const scaled = (sat: number, feeratePerKw: number): Sat => feeSat(sat / 2.5, feeratePerKw);
 
@@ -45,12 +48,18 @@ export const smallHtlcSat = (formats: readonly Format[], feeratePerKw: number): 
 
 /** Returns what the wallet must have to back HTLCs in one channel. The node pays only so much for padding. */
 export const backingSat = (format: Format, htlcsSat: Sat, feeratePerKw: number): Sat =>
-  minOf(scaled(format === 'anchors' ? 215_060 : 65_500, feeratePerKw), maxOf(htlcsSat, UNBACKED_SAT));
+  minOf(scaled(format === 'anchors' ? 215_060 : 89_470, feeratePerKw), maxOf(htlcsSat, UNBACKED_SAT));
 
 /** Only so many UTXOs fit into a CPFP transaction, and each beyond the third counts less the fee for its input. */
 export function usableSat(utxosSat: readonly Sat[], formats: readonly Format[], feeratePerKw: number): Sat {
   const largest = utxosSat.toSorted((a, b) => Number(b - a)).slice(0, formats.includes('zero_fee') ? 12 : 140);
   return sumOf(largest.map((sat, index) => (index < 3 ? sat : maxOf(sat - feeSat(INPUT_WEIGHT, feeratePerKw), 0n))));
+}
+
+/** Each zero-fee channel needs its amount in a single UTXO, of which another channel may use the rest. */
+export function paysSingles(utxosSat: readonly Sat[], [sat, ...others]: readonly Sat[]): boolean {
+  const [largest = 0n, ...rest] = utxosSat.toSorted((a, b) => Number(b - a));
+  return sat === undefined || (largest >= sat && paysSingles([largest - sat, ...rest], others));
 }
 
 /** Returns the feerate that the fee reserve must be able to pay, by the estimate for 6 blocks when an HTLC comes. */
@@ -65,7 +74,7 @@ export const highestFeeratePerKw = (estimatePerKw: number): number => Math.max(1
 
 /** A CPFP transaction may pay the estimate for a peer's padding and pin beyond its budget, up to this or the HTLCs. */
 export function paddingSat(numHtlcs: number, isZeroFee: boolean, htlcsSat: Sat, estimatePerKw: number): Sat {
-  const weight = (numHtlcs - 1) * HTLC_OUTPUT_WEIGHT + (isZeroFee ? PIN_WEIGHT : 0);
+  const weight = (numHtlcs - 1) * HTLC_OUTPUT_WEIGHT + (isZeroFee ? pinWeight(numHtlcs) : 0);
   return numHtlcs === 0 ? 0n : minOf(feeSat(weight, estimatePerKw), maxOf(htlcsSat, UNBACKED_SAT));
 }
 

@@ -42,7 +42,11 @@ export function rowOf({ amountSat, channels, others, estimatePerKw, utxosSat, bl
   const backingSat = (some: readonly ChannelFacts[]): Sat =>
     sumOf(some.map(({ format, stakeSat }) => bounds.backingSat(format, stakeSat, reservePerKw)));
   const backs = (utxos: readonly Sat[], some: readonly ChannelFacts[]): boolean =>
-    bounds.usableSat(utxos, formats, reservePerKw) >= backingSat(some);
+    bounds.usableSat(utxos, formats, reservePerKw) >= backingSat(some) &&
+    bounds.paysSingles(
+      utxos,
+      some.map((each) => (each.format === 'zero_fee' ? backingSat([each]) : 0n)),
+    );
   // A node forwards only if it could at least pay for an unpadded commitment.
   const unpaddedSat = feeSat(bounds.commitmentWeight(0) + bounds.HTLC_CLAIM_WEIGHT, reservePerKw);
   const mayAccept = channels.length === 1 || sumOf(utxosSat) >= minOf(unpaddedSat, amountSat);
@@ -55,7 +59,7 @@ export function rowOf({ amountSat, channels, others, estimatePerKw, utxosSat, bl
     if (channels.some((each) => feeSat(paddingWeight(each), askedPerKw) > maxOf(each.stakeSat, bounds.UNBACKED_SAT)))
       return 'padding';
     const weights = channels.map(({ numOutputs, numClaims, format }) => {
-      const childWeight = bounds.CHILD_WEIGHT + (format === 'zero_fee' ? bounds.PIN_WEIGHT : 0);
+      const childWeight = bounds.CHILD_WEIGHT + (format === 'zero_fee' ? bounds.pinWeight(numOutputs) : 0);
       return bounds.commitmentWeight(numOutputs) + childWeight + numClaims * bounds.HTLC_CLAIM_WEIGHT;
     });
     const neededSat =
@@ -63,8 +67,11 @@ export function rowOf({ amountSat, channels, others, estimatePerKw, utxosSat, bl
         weights.reduce((a, b) => a + b, fundingWeight),
         askedPerKw,
       ) + backingSat(others);
-    const pays = (utxos: readonly Sat[]): boolean => bounds.usableSat(utxos, formats, askedPerKw) >= neededSat;
-    if (pays(wallet.utxosSat)) return undefined;
+    const singlesSat = weights.map((weight, index) =>
+      formats[index] === 'zero_fee' ? feeSat(weight, askedPerKw) : 0n,
+    );
+    const usableSat = bounds.usableSat(wallet.utxosSat, formats, askedPerKw);
+    if (usableSat >= neededSat && bounds.paysSingles(wallet.utxosSat, singlesSat)) return undefined;
     if (!backs(utxosSat, channels)) return mayAccept ? 'without coins' : undefined;
     if (askedPerKw > reservePerKw) return 'over reserve';
     if (wallet.committedSat.length > 0) return 'coins in a splice';
