@@ -136,7 +136,8 @@ export class Spender {
     const confirmed = this.#options.coins.confirmed();
     const { reserve } = this.#options;
     const usual = this.#select(confirmed, outputs, feeratePerKw, isZeroConf);
-    if (reserve.worthSat(without(confirmed, usual.coins)) >= reserve.neededSat()) return usual;
+    const left = without(confirmed, usual.coins);
+    if (reserve.worthSat(left) >= reserve.neededSat() && reserve.paysSingles(left)) return usual;
     try {
       return this.#select(without(confirmed, reserve.keptCoins()), outputs, feeratePerKw, isZeroConf);
     } catch (error) {
