@@ -4,8 +4,9 @@
  *
  * The worst move is to pad a commitment. A peer adds as many HTLC outputs as the channel allows, and signs. Once we have
  * revoked, the padded commitment is our only one, while the peer keeps a small one. It can also pin a zero-fee commitment
- * with a CPFP transaction: see `pinWeight`. The answer includes both from the moment that we accept an HTLC. So nothing that the peer
- * sends later can raise it, and `revoke_and_ack` never has to wait. docs/internals/decisions.md explains why it must not.
+ * with a CPFP transaction: see `pinWeight`. The answer includes both from the moment that we accept an HTLC. So nothing
+ * that the peer sends later can raise it, and `revoke_and_ack` never has to wait.
+ * docs/internals/decisions.md explains why it must not.
  */
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';

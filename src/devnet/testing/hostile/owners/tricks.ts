@@ -47,7 +47,7 @@ export class Tricks {
   /** The node has broadcast these at some height, and no miner has been paid for them yet. */
   readonly #broadcast = new Map<string, { readonly transaction: Transaction; readonly height: number }>();
   /** The node's transactions that pay a channel's funding or a stream channel from its wallet. */
-  readonly #fundings: Transaction[] = [];
+  readonly #fundingTransactions: Transaction[] = [];
   #outage: { message: number; readonly minutes: number } | undefined;
   #silentAt: string | undefined;
   #abortsAt: string | undefined;
@@ -178,7 +178,7 @@ export class Tricks {
   }
 
   #releaseFunding(): void {
-    const funding = this.#fundings.find((each) => this.#world.blocks.favourIfValid(each));
+    const funding = this.#fundingTransactions.find((each) => this.#world.blocks.favourIfValid(each));
     if (funding === undefined) return;
     this.#tell(`gives its funding ${funding.getId()} to a miner`);
     this.#world.note('releaseFunding');
@@ -202,8 +202,8 @@ export class Tricks {
     const isFunding =
       (isFromWallet && transaction.outs.some(({ script }) => script.length === PURSE_OUTPUT.length)) ||
       [...channels.all()].some(({ data }) => isOpeningTogether(data) && attemptWithTxid(data, transaction.getHash()));
-    const isNew = this.#fundings.at(-1)?.getId() !== transaction.getId();
-    if (isFunding && isNew) this.#fundings.push(transaction);
+    const isNew = this.#fundingTransactions.at(-1)?.getId() !== transaction.getId();
+    if (isFunding && isNew) this.#fundingTransactions.push(transaction);
     if (!isFunding && !this.#broadcast.has(transaction.getId()))
       this.#broadcast.set(transaction.getId(), { transaction, height: this.#world.blocks.height });
     if (isFunding && isNew && this.#hidesFundings) this.#world.note('hideFunding');
@@ -214,7 +214,7 @@ export class Tricks {
   #spendFunding(): void {
     const { blocks, note } = this.#world;
     const { wallet } = this.owner.node;
-    const funding = this.#fundings.at(-1);
+    const funding = this.#fundingTransactions.at(-1);
     if (funding === undefined || blocks.find(funding.getId()) !== undefined) return;
     const coins = wallet.coinsSpentBy(funding);
     const inputs = funding.ins.flatMap(({ hash, index }, place) =>
