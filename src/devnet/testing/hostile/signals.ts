@@ -6,6 +6,7 @@ import type { StateValue } from 'xstate';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { holdsCoins } from '../../../lightning/channels/splicing/own-coins.ts';
 import type { Guidance } from '../scenarios/guided.ts';
 import type { Owner } from './owners/owner.ts';
 import { commitmentWeight, feeSat, mayRiskOldState, smallHtlcSat, UNBACKED_SAT, usableSat } from './verdict/bounds.ts';
@@ -68,7 +69,7 @@ export class Signals implements Guidance {
   }
 
   /** Must be called before blocks come. Only such HTLCs count whose loss security.md would not allow anyway. */
-  measure({ node, member, arrivals }: Owner, { blocks: { height }, market, rollback }: World): void {
+  measure({ node, member, arrivals }: Owner, { blocks: { height }, market, rollback, neighbours }: World): void {
     const askedPerKw = market.askedPerKw();
     const { wallet, channels, alarms, risk } = node;
     // The fullest wallet so far counts, since the node may spend its UTXOs for good reasons.
@@ -94,6 +95,11 @@ export class Signals implements Guidance {
         this.approach('stake in a revoked state', (10 * Number(stakeSat + 1n)) / Number(data.fundingSatoshis));
       for (const { transaction, isInitiator } of lifecycle === 'failed' ? (data.splices ?? []) : [])
         if (!isInitiator) this.approach("size of a peer's splice", transaction.length / LARGE_SPLICE_BYTES);
+      const peer = neighbours.find(({ nodeId }) => nodeId === channel.nodeId)?.isHonest ? 'an honest' : 'any';
+      if (data.splices?.some(({ contribution }) => contribution.inputs.length > 0))
+        this.approach(`UTXOs locked in a splice with ${peer} peer`, holdsCoins(channel) ? 1 : 0.5);
+      if (data.isZeroConf && data.isOpener && !isConfirmed && arrivals.size > 0)
+        this.approach('blocks without its own funding transaction', (height - data.openedAtHeight) / 100);
       const areSmall = owed.every(({ amountMsat }) => toSatFloor(amountMsat) < smallHtlcSat(['anchors'], askedPerKw));
       if (areSmall || (lifecycle !== 'failed' && isConfirmed)) continue;
       const niche = `${isConfirmed ? '' : ', unconfirmed'}${data.splices ? ', spliced' : ''}${market.isSpiking ? ', in a spike' : ''}`;

@@ -77,12 +77,9 @@ export class Suspense {
 
   /** Lists what is contested beside the payments that neighbours see whole. */
   get #spans(): Span[] {
-    const spans = this.#world.honest.flatMap((owner) => [
-      ...this.#htlcSpans(owner),
-      ...this.#streamSpans(owner),
-      ...lockSpans(owner),
-    ]);
-    return spans.filter(({ last }) => this.#world.blocks.height < last);
+    return this.#world.honest
+      .flatMap((owner) => [...this.#htlcSpans(owner), ...this.#streamSpans(owner), ...lockSpans(owner)])
+      .filter(({ last }) => this.#world.blocks.height < last);
   }
 
   #htlcSpans({ node }: Owner): Span[] {

@@ -113,12 +113,13 @@ export class Tricks {
   }
 
   /**
-   * Must be called before each block. A miner that is bribed takes the node's transactions whatever they pay. It takes
-   * an unconfirmed funding for a commitment only when all HTLCs upstream have expired.
+   * Must be called before each block. A miner that is bribed takes the node's transactions whatever they pay. Every
+   * cheater bribes one when all HTLCs upstream have expired, and only then for an unconfirmed funding transaction.
    */
   beforeBlock(): void {
     const { blocks, note } = this.#world;
     const made = [...this.#broadcast.values()];
+    this.#bribes ||= made.some((each) => blocks.height >= each.height + LATE_BLOCKS);
     for (const { transaction, height } of this.#bribes ? made : []) {
       const isCommitment = isOfFunding(transaction.ins[0]?.witness ?? []);
       const funding = isCommitment && blocks.height >= height + LATE_BLOCKS && blocks.parentOf(transaction);
