@@ -75,6 +75,19 @@ describe('an HTLC of 15,000,000 sat', () => {
     },
   );
 
+  it('keeps its single UTXO while small UTXOs pay for the padded commitment of another channel', LONG, async () => {
+    const { mesh, node, attack } = await besiege(['decoy', 'payer'], [90_000n, ...Array(11).fill(9_000n)]);
+    const race = await attack('decoy', 120_000n, 80);
+    await mesh.mine(1);
+    await attack('payer', 15_000_000n, 113);
+    await mesh.chain.setFees({ estimate: 1_250 });
+    while (channelOf(node, mesh.named('decoy')).lifecycle === 'normal') await mineOnly(mesh);
+    await mesh.runFor(1_000);
+    const freeSat = node.node.wallet.reserve.utxos().map(({ amountSat }) => amountSat);
+    expect(freeSat).toEqual([90_000n, ...Array(8).fill(9_000n)]);
+    expect(await race(5)).toBe(true);
+  });
+
   it.each(['a decoy is closed first', 'the estimate rises by a fifth'])(
     'yields nothing to small HTLCs in cheaper channels if %s',
     LONG,

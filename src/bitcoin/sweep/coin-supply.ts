@@ -3,7 +3,8 @@ import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import type { Spending } from '../wallet/reserve-rule.ts';
-import type { ChannelShare } from './enforcement.ts';
+import { paysSingles } from '../wallet/singles.ts';
+import { backedSinglesSat, type ChannelShare } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
@@ -114,8 +115,12 @@ export class CoinSupply {
   /** Returns the coins that may be split for the most important job, the largest first. */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
+    const { singlesSat = [] } = wallet.reserve.enforcement() ?? {};
+    // If no free UTXO has what a zero-fee channel needs in a single one, a piece must have it.
+    const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
     const sourceOf = (coin: Outpoint, holder: Sweep | undefined): Source => {
-      const pieceSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
+      const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
+      const pieceSat = wallet.coinSat(coin) < singleSat ? marginSat : maxOf(marginSat, singleSat);
       // The holder needs a piece too, and one is left for the next job.
       const pieces = Math.min(Number(wallet.coinSat(coin) / pieceSat), numJobs + 2, MAX_PIECES);
       return { coin, pieces: Math.max(pieces, 1), holder };
@@ -183,8 +188,9 @@ export class CoinSupply {
  */
 export function checkKeptCoins({ reserve }: SweepWallet, job: Job, spending: Spending, feeSat: Sat): void {
   const { feeratePerKw } = spending;
-  const { neededSat: allSat = 0n, shares = new Map<number, ChannelShare>() } = reserve.enforcement() ?? {};
-  const share = shares.get(job.claims[0]?.channelIndex ?? -1);
+  const [all, channelIndex] = [reserve.enforcement(), job.claims[0]?.channelIndex ?? -1];
+  const { neededSat: allSat = 0n, shares = new Map<number, ChannelShare>() } = all ?? {};
+  const share = shares.get(channelIndex);
   const canWait = job.deadline === undefined;
   const entitledSat = job.hasteBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
   const mustYield = canWait || (job.parent && (feeSat > entitledSat || paysForObstacle(job, feeratePerKw)));
@@ -195,7 +201,7 @@ export function checkKeptCoins({ reserve }: SweepWallet, job: Job, spending: Spe
   const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
   // The fee itself is not held against the reserve: UTXOs that are worth nothing at its feerate may well pay this one.
-  if (keptSat <= reserve.afterSweepSat(spending)) return;
+  if (keptSat <= reserve.afterSweepSat(spending, backedSinglesSat(all, channelIndex))) return;
   const message = `the fee and the claims of the HTLCs in flight need ${feeSat + othersSat + ownSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }

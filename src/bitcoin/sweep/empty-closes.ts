@@ -1,6 +1,7 @@
 import { BLOCKS_A_DAY, maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { without } from '../wallet/coins.ts';
+import { backedSinglesSat } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import type { Job } from './job.ts';
 import type { SweepBook } from './sweep-book.ts';
@@ -71,7 +72,8 @@ export class EmptyCloses {
     const wallet = this.#wallet;
     const left = without(confirmedUtxos(wallet), utxos);
     const takenSat = sumOf(utxos.map((utxo) => wallet.coinSat(utxo)));
-    return wallet.reserve.worthSat(left) >= maxOf(wallet.reserve.neededSat(), takenSat);
+    const leftSat = wallet.reserve.worthSat(left, backedSinglesSat(wallet.reserve.enforcement()));
+    return leftSat >= maxOf(wallet.reserve.neededSat(), takenSat);
   }
 
   #isWaiting(anchor: string): boolean {

@@ -12,6 +12,7 @@ import type { ChannelFormat } from '../../../machines/channel/opening/channel-ty
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import { maxFeeInputs, worthForFees } from '../wallet/fee-reserve.ts';
+import { Singles } from '../wallet/singles.ts';
 import { feeOf } from './fee-policy.ts';
 
 /** The node asks at this multiple of its estimate, so that feerates may rise after it has accepted an HTLC. */
@@ -76,6 +77,10 @@ export interface ChannelShare {
   readonly largerSat: Sat;
   /** The wallet must keep this much for the channel, or the unbacked HTLCs would exceed their limit. */
   readonly neededSat: Sat;
+  /** It must keep this part in a single UTXO. */
+  readonly singleSat: Sat;
+  /** The channel leaves to the others what they need, divided by this. */
+  readonly margin: bigint;
 }
 
 export interface Enforcement {
@@ -107,9 +112,9 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
   const availableSat = worthForFees(utxos, feeratePerKw, maxInputs);
   let leftSat = availableSat - sumOf(costs.map(({ baseSat }) => baseSat));
   const isBaseCovered = leftSat >= 0n;
-  const takeSingle = singleTaker(utxos);
+  const singles = new Singles(utxos);
   const numFitting = costs.findIndex(
-    (cost) => (leftSat -= cost.worstPaddingSat) < 0n || !takeSingle(singleSatOf(cost)),
+    (cost) => (leftSat -= cost.worstPaddingSat) < 0n || !singles.keep(singleSatOf(cost)),
   );
   const fitting = numFitting < 0 ? costs : costs.slice(0, numFitting);
   const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
@@ -129,6 +134,8 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
       othersSat: othersSat / margin,
       largerSat: largerSat / margin,
       neededSat,
+      singleSat: isRequired ? singleSatOf(cost) : 0n,
+      margin,
       ...cost,
     });
     if (fits) earlierSat += worstSatOf(cost);
@@ -142,24 +149,18 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
     coversUnpadded: availableSat >= sumOf(costs.map(({ unpaddedSat }) => unpaddedSat)),
     unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
     neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
-    singlesSat: costs.slice(0, numRequired).flatMap((cost) => singleSatOf(cost) || []),
+    singlesSat: [...shares.values()].flatMap(({ singleSat }) => singleSat || []),
     worstSat: sumOf(costs.map(worstSatOf)),
   };
 }
 
-/** Returns a function that takes an amount from one of these UTXOs, and tells whether any had so much left. */
-function singleTaker(utxos: EnforcementTerms['utxos']): (amountSat: Sat) => boolean {
-  const leftSat = utxos.map(({ amountSat }) => amountSat);
-  return (amountSat) => {
-    const index = leftSat.findIndex((each) => each >= amountSat);
-    if (index >= 0) leftSat[index] = (leftSat[index] ?? 0n) - amountSat;
-    return index >= 0 || amountSat === 0n;
-  };
+/** Returns what the backed channels need in single UTXOs, and a transaction of this channel or of the wallet must leave. */
+export function backedSinglesSat(all: Enforcement | undefined, channelIndex: number = -1): Sat[] {
+  const margin = all?.shares.get(channelIndex)?.margin ?? 1n;
+  return [...(all?.shares ?? [])].flatMap(([index, { isBacked, singleSat }]) =>
+    index !== channelIndex && isBacked && singleSat > 0n ? singleSat / margin : [],
+  );
 }
-
-/** Tells whether each of these amounts can be paid from a single UTXO. One UTXO may pay several. */
-export const paysSingles = (utxos: EnforcementTerms['utxos'], singlesSat: readonly Sat[]): boolean =>
-  singlesSat.every(singleTaker(utxos));
 
 /**
  * Returns the weight that a pin adds to a zero-fee commitment. The pin may be as large as nodes relay. Or it is tiny, and

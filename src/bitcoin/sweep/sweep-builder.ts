@@ -19,7 +19,7 @@ import { dustLimit } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
-import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
+import { backedSinglesSat, MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
@@ -138,6 +138,7 @@ export class SweepBuilder {
       feeratePerKw,
       extraFeeSat,
       keep: replaced === undefined ? [] : coinsOf(replaced),
+      singlesSat: backedSinglesSat(this.#wallet.reserve.enforcement(), job.claims[0]?.channelIndex),
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;

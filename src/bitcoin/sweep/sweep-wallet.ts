@@ -28,6 +28,8 @@ export interface FundsRequest {
   readonly extraFeeSat: Sat;
   /** Coins to take before all others if they are still free: those of the transaction that this one replaces. */
   readonly keep: readonly Outpoint[];
+  /** Each of these amounts must remain in a single UTXO, which may be the change. */
+  readonly singlesSat?: readonly Sat[];
 }
 
 export interface FundedInputs {
@@ -79,7 +81,10 @@ export interface SweepWallet {
   addFunds(request: FundsRequest): FundedInputs;
   /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
-  readonly reserve: Pick<ReserveRule, 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat'>;
+  readonly reserve: Pick<
+    ReserveRule,
+    'utxos' | 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat'
+  >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): UnspentCoin[];
   /** Returns the unconfirmed coins that nobody else can take back. */

@@ -11,8 +11,10 @@ import {
   type Payment,
   type Selection,
 } from './coin-selection.ts';
+import { without } from './coins.ts';
 import { WalletError } from './errors.ts';
 import type { Coin } from './records.ts';
+import { paysSingles, Singles } from './singles.ts';
 import { REPLACEABLE, unsignedTransaction } from './transaction-builder.ts';
 
 /** A transaction that needs coins to pay its fee. */
@@ -23,6 +25,7 @@ export interface Shortage {
   readonly feeratePerKw: number;
   /** The fee beyond what the feerate asks for the weight. */
   readonly extraFeeSat: Sat;
+  readonly needsChange?: boolean;
 }
 
 /** `weight` is the largest weight of the signed transaction. */
@@ -30,7 +33,7 @@ export type AddedFunds = Selection & { readonly weight: number };
 
 /** Makes a transaction that coins of `confirmed` pay for: see `SweepWallet.addFunds`. */
 export function withFunds(
-  { inputs, outputs, lockTime, feeratePerKw, extraFeeSat, keep }: FundsRequest,
+  { inputs, outputs, lockTime, feeratePerKw, extraFeeSat, keep, singlesSat = [] }: FundsRequest,
   confirmed: readonly Coin[],
   changeScript: () => Uint8Array,
 ): FundedInputs {
@@ -38,16 +41,25 @@ export function withFunds(
     ({ txid, outputIndex }) => confirmed.find((coin) => coin.txid === txid && coin.outputIndex === outputIndex) ?? [],
   );
   const others = confirmed.filter((coin) => !kept.includes(coin));
-  const { coins, feeSat, changeSat, weight } = selectFunds(
-    { inputs, outputs, feeratePerKw, extraFeeSat },
-    kept,
-    others,
-  );
+  const shortage = { inputs, outputs, feeratePerKw, extraFeeSat };
+  const { coins, feeSat, changeSat, weight } = selectBeside(singlesSat, shortage, kept, others);
   const change = changeSat === 0n ? [] : [{ script: changeScript(), amountSat: changeSat }];
   const added = coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
   const allInputs = [...inputs, ...added.map((coin) => ({ ...coin, sequence: REPLACEABLE }))];
   const transaction = unsignedTransaction(allInputs, [...outputs, ...change], lockTime);
   return { transaction, feeSat, weight, coins: added };
+}
+
+/** Chooses as `selectFunds` does. If need be, a UTXO that holds any of `singlesSat` pays only with what it has beyond them. */
+function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Coin[], others: Coin[]): AddedFunds {
+  const [all, usual] = [[...first, ...others], selectFunds(shortage, first, others)];
+  if (paysSingles([...without(all, usual.coins), { amountSat: usual.changeSat }], singlesSat)) return usual;
+  const singles = new Singles(all);
+  for (const amountSat of singlesSat) singles.keep(amountSat);
+  const reduced = (coin: Coin): Coin => ({ ...coin, amountSat: coin.amountSat - singles.keptSat(coin) });
+  const funds = selectFunds({ ...shortage, needsChange: true }, first.map(reduced), others.map(reduced));
+  const coins = without(all, without(all, funds.coins));
+  return { ...funds, coins, changeSat: funds.changeSat + sumOf(coins) - sumOf(funds.coins) };
 }
 
 /**
@@ -96,7 +108,8 @@ function complete(shortage: Shortage, coinCount: number, coinsSat: Sat): Omit<Ad
   const changeSat = leftSat - changeFeeSat;
   if (changeSat >= CHANGE_DUST_SAT) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
   const weight = weightOf(shortage, coinCount, false);
-  if (outputs.length === 0 || leftSat < feeFor(weight, feeratePerKw) + extraFeeSat) return undefined;
+  if (outputs.length === 0 || shortage.needsChange || leftSat < feeFor(weight, feeratePerKw) + extraFeeSat)
+    return undefined;
   return { feeSat: leftSat, changeSat: 0n, weight };
 }
 

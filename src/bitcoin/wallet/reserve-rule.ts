@@ -1,13 +1,14 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
-import { paysSingles, type Enforcement } from '../sweep/enforcement.ts';
+import { backedSinglesSat, type Enforcement } from '../sweep/enforcement.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
 import { without, type Coins } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { MAX_FEE_INPUTS, RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
 import type { Coin, Outpoint } from './records.ts';
+import { paysSingles } from './singles.ts';
 import type { WalletOptions } from './types.ts';
 
 /** What a new transaction does to the wallet's coins. */
@@ -77,15 +78,20 @@ export class ReserveRule {
     this.#utxos = undefined;
   }
 
-  worthSat(utxos: readonly { readonly amountSat: Sat }[]): Sat {
+  /**
+   * Returns what these UTXOs can pay in fees. If they lack what zero-fee channels need in single UTXOs, only the largest
+   * counts. That is less than these channels need, so every comparison with the reserve then fails.
+   */
+  worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
+    if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
     // Most wallets have so few UTXOs that the formats of the channels do not matter.
     const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
     return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
   }
 
   /** Returns what the wallet can pay in fees after a transaction of the sweeper, whose change counts. */
-  afterSweepSat({ coins, changeSat }: Spending): Sat {
-    return this.worthSat([...without(this.#coins.confirmed(), coins), { amountSat: changeSat }]);
+  afterSweepSat({ coins, changeSat }: Spending, singlesSat: readonly Sat[]): Sat {
+    return this.worthSat([...without(this.#coins.confirmed(), coins), { amountSat: changeSat }], singlesSat);
   }
 
   /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */
@@ -106,7 +112,9 @@ export class ReserveRule {
    * change does not count, since the peer can keep a splice out of the blocks.
    */
   sparesHtlcs(coins: readonly Outpoint[], channelIndex: number): boolean {
-    return this.worthSat(without(this.#coins.confirmed(), coins)) >= this.htlcNeedSat(channelIndex);
+    const others = [...(this.enforcement()?.shares ?? [])].filter(([index]) => index !== channelIndex);
+    const singlesSat = others.map(([, { singleSat }]) => singleSat);
+    return this.worthSat(without(this.#coins.confirmed(), coins), singlesSat) >= this.htlcNeedSat(channelIndex);
   }
 
   /** Returns what counts for the reserve after the transaction. */
@@ -118,9 +126,7 @@ export class ReserveRule {
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#coins.ownChange(), coins).filter(isTimely);
     const own = without(coins, confirmed).every(isTimely) ? [{ amountSat: changeSat }] : [];
-    const utxos = [...left, ...change, ...own];
-    // Only the largest UTXO counts if the transaction would take what a zero-fee channel needs in a single one.
-    return this.worthSat(this.paysSingles(utxos) ? utxos : largestFirst(utxos).slice(0, 1));
+    return this.worthSat([...left, ...change, ...own], this.enforcement()?.singlesSat);
   }
 
   /** Tells whether the HTLCs in zero-fee channels would have the single UTXOs that they need. */
@@ -138,7 +144,7 @@ export class ReserveRule {
     const left = without(confirmed, coins);
     if (left.length === confirmed.length) return;
     const reserveSat = this.htlcNeedSat();
-    const leftSat = this.worthSat([...left, { amountSat: changeSat }]);
+    const leftSat = this.worthSat([...left, { amountSat: changeSat }], backedSinglesSat(this.enforcement()));
     if (leftSat >= reserveSat) return;
     const message = `this fee would leave ${leftSat} of the ${reserveSat} sat that the HTLCs in flight may need for their claims: name a lower feerate, deposit more, or wait until they have ended`;
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });

@@ -9,7 +9,6 @@ import {
   enforcement,
   FEERATE_MULTIPLE,
   forceCloseWeight,
-  paysSingles,
   type ChannelOutputs,
   type Enforcement,
   type EnforcementTerms,
@@ -24,6 +23,7 @@ import {
   RESERVE_PER_CHANNEL_SAT,
   worthForFees,
 } from '../../bitcoin/wallet/fee-reserve.ts';
+import { paysSingles } from '../../bitcoin/wallet/singles.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -194,11 +194,16 @@ export class FeeReserve {
   /** Returns the largest further payment up to `wantedMsat` that the wallet could enforce, or the node takes unbacked. */
   receivableMsat(wantedMsat: Msat): Msat {
     if (wantedMsat < LEAST_OUTPUT_MSAT) return wantedMsat;
-    const before = this.enforcement();
-    const toleratedMsat = toMsat(this.maxUnbackedSat) - before.unbackedMsat;
-    if (wantedMsat <= toleratedMsat) return wantedMsat;
-    const isTaken = this.#withPayment(wantedMsat).some((after) => this.fault(() => before, after, false) === undefined);
-    return isTaken ? wantedMsat : maxOf(toleratedMsat, 0n);
+    const [htlcs, allowedMsat] = [this.#atStake(), toMsat(this.maxUnbackedSat)];
+    // The fee for one more claim can cost all other HTLCs their backing, so only this much is certain to be taken.
+    const certainMsat = maxOf(allowedMsat - sumOf(htlcs.map(({ amountMsat }) => amountMsat)), 0n);
+    if (wantedMsat <= certainMsat) return wantedMsat;
+    const before = this.#enforcement(htlcs, { last: this.#unbacked });
+    const isTaken = (amountMsat: Msat): boolean =>
+      this.#withPayment(amountMsat, htlcs).some((after) => this.fault(() => before, after, false) === undefined);
+    if (isTaken(wantedMsat)) return wantedMsat;
+    const leftMsat = allowedMsat - before.unbackedMsat;
+    return certainMsat < leftMsat && leftMsat < wantedMsat && isTaken(leftMsat) ? leftMsat : certainMsat;
   }
 
   /** Says what the wallet must have, so that the node takes a further payment of this amount. */
@@ -290,8 +295,7 @@ export class FeeReserve {
   }
 
   /** Tries a further payment in the channels that suit it best: the one with the most at stake, and the cheapest. */
-  #withPayment(amountMsat: Msat): Enforcement[] {
-    const htlcs = this.#atStake();
+  #withPayment(amountMsat: Msat, htlcs: readonly HtlcAtStake[] = this.#atStake()): Enforcement[] {
     const [busiest] = this.#enforcement(htlcs).shares.keys();
     const open = [...this.#options.channels.all()]
       .filter(({ lifecycle }) => lifecycle === 'normal')

@@ -17,6 +17,7 @@ export interface WalletChainOptions {
   readonly seed?: number;
   readonly reserveSat?: () => bigint;
   readonly htlcNeedSat?: () => bigint;
+  readonly enforcement?: () => typeof NO_HTLCS;
   readonly gapLimit?: number;
   readonly waitingCloses?: () => readonly PaidTransaction[];
 }
@@ -52,6 +53,7 @@ export class WalletChain {
       network: 'regtest',
       gapLimit,
       ...(reserveSat && { reserveSat }),
+      ...(this.#options.enforcement && { enforcement: this.#options.enforcement }),
       ...(htlcNeedSat && { enforcement: () => ({ ...NO_HTLCS, neededSat: htlcNeedSat() }) }),
       ...(waitingCloses && { waitingCloses }),
     });

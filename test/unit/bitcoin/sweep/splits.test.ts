@@ -34,6 +34,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     ownChange: () =>
       all.filter(({ id }) => !sweeps.some(({ transaction }) => transaction.ins.some(({ hash }) => hash[0] === id))),
     balance: () => ({ confirmedSat }),
+    reserve: { enforcement: vi.fn(), utxos: () => [{ amountSat: confirmedSat }] },
     isBuiltOn: vi.fn(() => false),
     buildSplit: vi.fn(
       ({
@@ -80,6 +81,16 @@ describe('a split of unconfirmed change', () => {
     const { provide, lines } = supplyOf(fake(utxos));
     expect(provide(claims)).toMatchObject(splits);
     expect(lines.filter((line) => line.startsWith('error'))).toEqual([]);
+  });
+
+  it.each([
+    ['has pieces of what a zero-fee channel needs in a single UTXO', 200_000n, 89_469n, 2],
+    ['need not if a free UTXO has that amount', 200_000n, 89_470n, 3],
+    ['need not if no piece could have it', 89_469n, 0n, 3],
+  ])('%s', (_name, changeSat, freeSat, pieces) => {
+    const { provide, wallet } = supplyOf({ 11: changeSat }, [], freeSat);
+    wallet.reserve.enforcement.mockReturnValue({ singlesSat: [89_470n] });
+    expect(provide([urgent(1)])).toMatchObject([{ pieces }]);
   });
 
   it('counts the confirmed UTXOs and those that the job holds, but must pay for itself', () => {

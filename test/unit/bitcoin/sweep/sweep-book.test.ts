@@ -34,6 +34,7 @@ function bookWith(...sweeps: Sweep[]) {
     listUnspent: vi.fn(() => [utxoOf(11), utxoOf(12)]),
     reserve: {
       neededSat: vi.fn(() => 0n),
+      enforcement: () => undefined,
       worthSat: (utxos: { amountSat: bigint }[]) => utxos.reduce((sum, each) => sum + each.amountSat, 0n),
     },
   };

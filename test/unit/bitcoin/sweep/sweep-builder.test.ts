@@ -85,7 +85,7 @@ describe('a sweep whose fee the wallet pays', () => {
   it('leaves the fee reserve to other channels, and counts its change less its fee', () => {
     const { build, wallet } = funding([1_000], { neededSat: 9n, leftSat: 8n });
     expect(thrownBy(build)?.code).toBe('insufficient_funds');
-    expect(wallet.reserve.afterSweepSat).toHaveBeenCalledWith(expect.objectContaining({ changeSat: 48_996n }));
+    expect(wallet.reserve.afterSweepSat).toHaveBeenCalledWith(expect.objectContaining({ changeSat: 48_996n }), []);
   });
 
   it.each([

@@ -221,6 +221,8 @@ describe('the fee reserve', () => {
     ['any amount that the wallet backs', reserveOf([fakeChannel()], 20_270n), 900_000_000n, 900_000_000n],
     ['the unbacked limit with one satoshi less', reserveOf([fakeChannel()], 20_269n), 900_000_000n, 250_000_000n],
     ['the rest of that limit', withHtlc(200_000_000n, 0n), 900_000_000n, 50_000_000n],
+    ['nothing whose claim would cost a large HTLC its backing', withHtlc(300_000_000n, 20_270n), 9_600_000n, 0n],
+    ['what keeps both within the limit then', withHtlc(245_000_000n, 20_270n), 9_600_000n, 5_000_000n],
     ['no output beyond it', withHtlc(300_000_000n, 0n), 354_000n, 0n],
     ['dust beyond it', withHtlc(300_000_000n, 0n), 353_999n, 353_999n],
   ])('lets the node receive %s', (_name, { reserve }, wantedMsat, receivableMsat) => {

@@ -1,0 +1,32 @@
+/** A zero-fee channel needs its fee reserve in a single UTXO. This module finds a UTXO for each such amount. */
+import type { Sat } from '../../../protocols/units.ts';
+import { largestFirst } from './coin-selection.ts';
+
+type Amount = { readonly amountSat: Sat };
+
+export class Singles {
+  readonly #utxos: readonly Amount[];
+  readonly #keptSat = new Map<Amount, Sat>();
+
+  constructor(utxos: readonly Amount[]) {
+    this.#utxos = utxos;
+  }
+
+  /** Keeps the amount in the largest UTXO that has so much left, and tells whether there is one. */
+  keep(amountSat: Sat): boolean {
+    if (amountSat === 0n) return true;
+    const [utxo] = largestFirst(this.#utxos.filter((each) => each.amountSat - this.keptSat(each) >= amountSat));
+    if (utxo !== undefined) this.#keptSat.set(utxo, this.keptSat(utxo) + amountSat);
+    return utxo !== undefined;
+  }
+
+  keptSat(utxo: Amount): Sat {
+    return this.#keptSat.get(utxo) ?? 0n;
+  }
+}
+
+/** Tells whether each of these amounts can be paid from a single UTXO. One UTXO may pay several. */
+export function paysSingles(utxos: readonly Amount[], singlesSat: readonly Sat[]): boolean {
+  const singles = new Singles(utxos);
+  return singlesSat.every((amountSat) => singles.keep(amountSat));
+}

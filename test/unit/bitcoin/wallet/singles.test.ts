@@ -1,0 +1,94 @@
+/** A zero-fee channel with a large HTLC needs 89,470 sat in a single UTXO, however much the small UTXOs add up to. */
+import { describe, expect, it } from 'vitest';
+import { displayTxid } from '../../../../protocols/hex.ts';
+import { checkKeptCoins } from '../../../../src/bitcoin/sweep/coin-supply.ts';
+import { EmptyCloses } from '../../../../src/bitcoin/sweep/empty-closes.ts';
+import { backedSinglesSat, enforcement } from '../../../../src/bitcoin/sweep/enforcement.ts';
+import { BudgetExceededError } from '../../../../src/bitcoin/sweep/errors.ts';
+import { claimJob } from '../../../../src/bitcoin/sweep/job.ts';
+import type { Outpoint } from '../../../../src/bitcoin/wallet/records.ts';
+import { unsignedTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';
+import { bytes, fake } from '../../../harness/chain/fakes.ts';
+import { claimOf, htlcClaimOf } from '../../../harness/sweep/fakes.ts';
+import { WalletChain } from '../../../harness/wallet/chain.ts';
+
+const SINGLE_SAT = 89_470n;
+const [ZERO_FEE, OTHER] = [7, 8];
+
+const enforcing = (utxos: readonly { amountSat: bigint }[], indexes = [ZERO_FEE], amountMsat = 900_000_000n) =>
+  enforcement({
+    htlcs: indexes.map((channelIndex) => ({
+      amountMsat,
+      channels: [{ channelIndex, format: 'zero_fee', outputs: { now: 1, max: 114 } }],
+    })),
+    utxos,
+    feeratePerKw: 2_500,
+    maxUnbackedMsat: 250_000_000n,
+  });
+
+function walletWith(largeSat: bigint) {
+  const rig: WalletChain = new WalletChain({ enforcement: () => enforcing(rig.wallet.reserve.utxos()) });
+  rig.deposit(largeSat, ...Array(10).fill(20_000n));
+  const [large, small] = rig.wallet.reserve.utxos();
+  return { wallet: rig.wallet, reserve: rig.wallet.reserve, large: large!, small: small! };
+}
+
+const spending = (...utxos: Outpoint[]) =>
+  unsignedTransaction(
+    utxos.map((utxo) => ({ ...utxo, sequence: 0 })),
+    [],
+    0,
+  );
+
+describe('the single UTXO of a zero-fee channel', () => {
+  it('is spent by no splice of another channel', () => {
+    const { reserve, large, small } = walletWith(100_000n);
+    expect(reserve.sparesHtlcs([large], OTHER)).toBe(false);
+    expect([reserve.sparesHtlcs([small], OTHER), reserve.sparesHtlcs([large], ZERO_FEE)]).toEqual([true, true]);
+  });
+
+  it('may become the change of a payment, a fee bump or a sweep, and no smaller', () => {
+    const { wallet, reserve, large } = walletWith(100_000n);
+    const leaving = (changeSat: bigint) => ({ coins: [large], changeSat, feeratePerKw: 1_000 });
+    expect(reserve.leftSat(leaving(SINGLE_SAT))).toBe(SINGLE_SAT + 200_000n);
+    expect(reserve.leftSat(leaving(SINGLE_SAT - 1n))).toBe(SINGLE_SAT - 1n);
+    expect(() => reserve.checkBump(spending(large), SINGLE_SAT)).not.toThrow();
+    expect(() => reserve.checkBump(spending(large), SINGLE_SAT - 1n)).toThrow('89469 of the 89470 sat');
+    const job = claimJob([htlcClaimOf(OTHER, 50_000n)]);
+    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT), 1n)).not.toThrow();
+    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT - 1n), 1n)).toThrow('deposit more');
+  });
+
+  it('pays no subsidy for an empty channel', () => {
+    const { wallet, large, small } = walletWith(100_000n);
+    const closes = new EmptyCloses(fake({ all: () => [], run: () => {} }), fake({}), wallet);
+    const job = { claims: [claimOf(OTHER)], budgetSat: 2_500n, maxSubsidySat: 2_500n };
+    const anchor = { txid: displayTxid(bytes(OTHER)), outputIndex: 0 };
+    const charge = (utxo: Outpoint) => () =>
+      closes.charge(fake(job), { transaction: spending(anchor, utxo), feeSat: 2_000n }, 1);
+    expect(charge(small)).not.toThrow();
+    expect(charge(large)).toThrow(BudgetExceededError);
+  });
+
+  it.each([
+    ['pays a fee that it can spare', 150_000n, 50_000n, [150_000n]],
+    ['leaves a larger fee to small UTXOs', 90_000n, 50_000n, Array(3).fill(20_000n)],
+    ['adds what it can spare to these', 150_000n, 90_000n, [150_000n, 20_000n, 20_000n]],
+    ['keeps its change where nothing else would be left', 150_000n, 79_400n, [150_000n, 20_000n, 20_000n]],
+  ])('%s', (_name, largeSat, extraFeeSat, spentSat) => {
+    const { wallet } = walletWith(largeSat);
+    const outputs = [{ script: wallet.payoutScript(), amountSat: 400n }];
+    const request = { inputs: [], outputs, lockTime: 0, feeratePerKw: 1_000, keep: [], extraFeeSat };
+    const { coins, transaction, feeSat } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
+    expect(coins.map((coin) => wallet.coinSat(coin)).sort((a, b) => Number(b - a))).toEqual(spentSat);
+    expect(transaction.outs[1]!.value + 400n + feeSat).toBe(spentSat.reduce((a, b) => a + b));
+  });
+
+  it('is kept only for a channel that is backed, and must be', () => {
+    const utxos = [{ amountSat: 100_000n }];
+    const two = enforcing(utxos, [ZERO_FEE, OTHER]);
+    expect([backedSinglesSat(two), backedSinglesSat(two, ZERO_FEE)]).toEqual([[SINGLE_SAT], []]);
+    expect(backedSinglesSat(two, OTHER), 'a large HTLC may use the margin').toEqual([SINGLE_SAT / 2n]);
+    expect(backedSinglesSat(enforcing(utxos, [ZERO_FEE], 250_000_000n))).toEqual([]);
+  });
+});
