@@ -4,11 +4,12 @@ import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import type { Spending } from '../wallet/reserve-rule.ts';
 import { paysSingles } from '../wallet/singles.ts';
-import { backedSinglesSat, type ChannelShare } from './enforcement.ts';
+import { FEERATE_MULTIPLE } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import { costSat, followingSat, paysForObstacle, type Job } from './job.ts';
+import type { KeptFunds } from './kept-funds.ts';
 import { byPriority, jobOfSweep, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
@@ -115,7 +116,7 @@ export class CoinSupply {
   /** Returns the coins that may be split for the most important job, the largest first. */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
-    const { singlesSat = [] } = wallet.reserve.enforcement() ?? {};
+    const { singlesSat = [], shares } = wallet.reserve.enforcement() ?? {};
     // If no free UTXO has what a zero-fee channel needs in a single one, a piece must have it.
     const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
     const sourceOf = (coin: Outpoint, holder: Sweep | undefined): Source => {
@@ -137,12 +138,16 @@ export class CoinSupply {
       const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
       return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
     };
+    const worstSat = (shares?.get(job.claims[0]?.channelIndex ?? -1)?.neededSat ?? 0n) / BigInt(FEERATE_MULTIPLE);
+    const hasItsShare = this.#heldSat(own) >= maxOf(costSat(job, estimate), worstSat);
     const held = book.active().flatMap((holder) => {
       const other = jobOfSweep(holder, round);
       const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
       if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
       const sources = coinsOf(holder).map((coin) => sourceOf(coin, holder));
-      return sources.filter((source) => source.pieces > 1 || (outranks && helps(source)));
+      // A split wastes the holder's whole fee. A job that can pay the estimate must not ruin another urgent one to pay more.
+      const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
+      return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source)));
     });
     const change = wallet
       .ownChange()
@@ -186,22 +191,26 @@ export class CoinSupply {
  * A confirmed commitment is of no use if nothing is left for its HTLC transactions. So the HTLCs of the job's own channel
  * keep what they need, or half of the wallet.
  */
-export function checkKeptCoins({ reserve }: SweepWallet, job: Job, spending: Spending, feeSat: Sat): void {
+export function checkKeptCoins(
+  { reserve }: SweepWallet,
+  job: Job,
+  spending: Spending,
+  feeSat: Sat,
+  kept: KeptFunds,
+): void {
   const { feeratePerKw } = spending;
-  const [all, channelIndex] = [reserve.enforcement(), job.claims[0]?.channelIndex ?? -1];
-  const { neededSat: allSat = 0n, shares = new Map<number, ChannelShare>() } = all ?? {};
-  const share = shares.get(channelIndex);
+  const { share, backedSat, largerSat, allSat, singlesSat } = kept;
   const canWait = job.deadline === undefined;
   const entitledSat = job.hasteBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
   const mustYield = canWait || (job.parent && (feeSat > entitledSat || paysForObstacle(job, feeratePerKw)));
-  const firstSat = share === undefined ? 0n : maxOf(share.othersSat, feeSat > share.baseSat ? share.largerSat : 0n);
-  const othersSat = maxOf(firstSat, mustYield ? allSat - (share?.neededSat ?? 0n) : 0n);
+  const firstSat = maxOf(backedSat, feeSat > (share?.baseSat ?? 0n) ? largerSat : 0n);
+  const othersSat = maxOf(firstSat, mustYield ? allSat : 0n);
   const ownSat = canWait ? (share?.neededSat ?? 0n) : followingSat(job, feeratePerKw);
   if (othersSat + ownSat === 0n) return;
   const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
   // The fee itself is not held against the reserve: UTXOs that are worth nothing at its feerate may well pay this one.
-  if (keptSat <= reserve.afterSweepSat(spending, backedSinglesSat(all, channelIndex))) return;
+  if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${feeSat + othersSat + ownSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }

@@ -1,9 +1,9 @@
 import { BLOCKS_A_DAY, maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { without } from '../wallet/coins.ts';
-import { backedSinglesSat } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import type { Job } from './job.ts';
+import { keptFunds } from './kept-funds.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
@@ -72,7 +72,7 @@ export class EmptyCloses {
     const wallet = this.#wallet;
     const left = without(confirmedUtxos(wallet), utxos);
     const takenSat = sumOf(utxos.map((utxo) => wallet.coinSat(utxo)));
-    const leftSat = wallet.reserve.worthSat(left, backedSinglesSat(wallet.reserve.enforcement()));
+    const leftSat = wallet.reserve.worthSat(left, keptFunds(wallet.reserve.enforcement()).singlesSat);
     return leftSat >= maxOf(wallet.reserve.neededSat(), takenSat);
   }
 

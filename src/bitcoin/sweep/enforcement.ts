@@ -68,22 +68,18 @@ export interface ChannelShare {
   readonly worstPaddingSat: Sat;
   /** The wallet can pay the worst case, beside what it keeps for other channels. */
   readonly isBacked: boolean;
-  /** The channel's transactions must leave this much to the backed channels that come first or must be backed. */
-  readonly othersSat: Sat;
-  /**
-   * Beyond its base fees, it must also leave this much to the channels with more at stake. They may have lost their
-   * backing only because our unconfirmed transactions hold UTXOs.
-   */
-  readonly largerSat: Sat;
-  /** The wallet must keep this much for the channel, or the unbacked HTLCs would exceed their limit. */
+  /** The wallet has that much for this channel and for all before it. */
+  readonly fits: boolean;
+  /** The channel must be backed, or the unbacked HTLCs would exceed their limit. */
+  readonly isRequired: boolean;
+  /** The wallet must keep this much for the channel. */
   readonly neededSat: Sat;
   /** It must keep this part in a single UTXO. */
   readonly singleSat: Sat;
-  /** The channel leaves to the others what they need, divided by this. */
-  readonly margin: bigint;
 }
 
 export interface Enforcement {
+  /** The channels are in the order in which they are backed. */
   readonly shares: ReadonlyMap<number, ChannelShare>;
   /** The wallet could pay for all channels if their commitments had only the HTLCs at stake. */
   readonly coversUnpadded: boolean;
@@ -116,30 +112,15 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
   const numFitting = costs.findIndex(
     (cost) => (leftSat -= cost.worstPaddingSat) < 0n || !singles.keep(singleSatOf(cost)),
   );
-  const fitting = numFitting < 0 ? costs : costs.slice(0, numFitting);
   const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
-  const requiredSat = sumOf(fitting.slice(0, numRequired).map(worstSatOf));
   const shares = new Map<number, ChannelShare>();
-  let [earlierSat, largerSat] = [0n, 0n];
   for (const [rank, cost] of costs.entries()) {
     const { channelIndex, baseSat, presentPaddingSat, worstPaddingSat } = cost;
-    const [isRequired, fits] = [rank < numRequired, rank < fitting.length];
+    const [isRequired, fits] = [rank < numRequired, numFitting < 0 || rank < numFitting];
     const neededSat = isRequired ? worstSatOf(cost) : baseSat + presentPaddingSat;
     const isBacked = fits || (isBaseCovered && worstPaddingSat === 0n);
-    const othersSat = isRequired && fits ? requiredSat - worstSatOf(cost) : earlierSat;
-    // Such a channel was backed until feerates rose. It leaves to the others what they need at the estimate, without a margin.
-    const margin = isRequired && !fits ? BigInt(FEERATE_MULTIPLE) : 1n;
-    shares.set(channelIndex, {
-      isBacked,
-      othersSat: othersSat / margin,
-      largerSat: largerSat / margin,
-      neededSat,
-      singleSat: isRequired ? singleSatOf(cost) : 0n,
-      margin,
-      ...cost,
-    });
-    if (fits) earlierSat += worstSatOf(cost);
-    if (isRequired) largerSat += neededSat;
+    const singleSat = isRequired ? singleSatOf(cost) : 0n;
+    shares.set(channelIndex, { isBacked, fits, isRequired, neededSat, singleSat, ...cost });
   }
   const unbacked = htlcs.filter(({ channels }) =>
     channels.some(({ channelIndex }) => shares.get(channelIndex)?.isBacked !== true),
@@ -152,14 +133,6 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
     singlesSat: [...shares.values()].flatMap(({ singleSat }) => singleSat || []),
     worstSat: sumOf(costs.map(worstSatOf)),
   };
-}
-
-/** Returns what the backed channels need in single UTXOs, and a transaction of this channel or of the wallet must leave. */
-export function backedSinglesSat(all: Enforcement | undefined, channelIndex: number = -1): Sat[] {
-  const margin = all?.shares.get(channelIndex)?.margin ?? 1n;
-  return [...(all?.shares ?? [])].flatMap(([index, { isBacked, singleSat }]) =>
-    index !== channelIndex && isBacked && singleSat > 0n ? singleSat / margin : [],
-  );
 }
 
 /**

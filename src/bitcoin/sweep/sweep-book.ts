@@ -1,3 +1,4 @@
+import { sumOf, type Sat } from '../../../protocols/units.ts';
 import { rehearse, type Database } from '../../common/storage/database.ts';
 import { without } from '../wallet/coins.ts';
 import { WalletError } from '../wallet/errors.ts';
@@ -43,6 +44,18 @@ export class SweepBook {
   /** The transaction of `CoinSupply` that waits for a block. It is the only one without claims. */
   get split(): Sweep | undefined {
     return this.active().find(({ claimed }) => claimed.length === 0);
+  }
+
+  /** Returns the value of the wallet's UTXOs that the transactions of each channel hold. */
+  heldSat(): Map<number, Sat> {
+    const [wallet, held] = [this.#wallet, new Map<number, Sat>()];
+    for (const sweep of this.active()) {
+      const [index, utxos] = [sweep.claimed[0]?.channelIndex, coinsOf(sweep)];
+      // The wallet expects no transaction that is suspended, or that is being replaced.
+      if (index === undefined || utxos.length === 0 || !wallet?.expects(sweep.txid)) continue;
+      held.set(index, (held.get(index) ?? 0n) + sumOf(utxos.map((utxo) => wallet.coinSat(utxo))));
+    }
+    return held;
   }
 
   /** Returns the active transaction that takes the output of this `outpointKey`. */

@@ -19,10 +19,12 @@ import { dustLimit } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
-import { backedSinglesSat, MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
+import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
+import { keptFunds, type KeptFunds } from './kept-funds.ts';
+import type { SweepBook } from './sweep-book.ts';
 import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
 
@@ -43,6 +45,7 @@ export interface SweepBuilderOptions {
   /** A tower has no wallet. Each of its claims pays its own fee, and names its payout script. */
   readonly wallet: SweepWallet | undefined;
   readonly sign: ClaimSigner;
+  readonly book?: Pick<SweepBook, 'heldSat'>;
 }
 
 /** Builds and signs the transactions of jobs, within the database transaction that also records them. */
@@ -87,7 +90,11 @@ export class SweepBuilder {
     if (coins.length === 0) return;
     // What the claims bring beyond the fee is not the wallet's yet.
     const changeSat = sumOf(coins.map((coin) => this.#wallet.coinSat(coin))) - feeSat;
-    checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat);
+    checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat, this.#kept(job));
+  }
+
+  #kept({ claims }: Job): KeptFunds {
+    return keptFunds(this.#wallet.reserve.enforcement(), claims[0]?.channelIndex, this.#options.book?.heldSat());
   }
 
   /** Builds a transaction whose claims pay its fee. */
@@ -138,13 +145,16 @@ export class SweepBuilder {
       feeratePerKw,
       extraFeeSat,
       keep: replaced === undefined ? [] : coinsOf(replaced),
-      singlesSat: backedSinglesSat(this.#wallet.reserve.enforcement(), job.claims[0]?.channelIndex),
+      singlesSat: this.#kept(job).singlesSat,
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
-    if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
-    // Larger coins may fit in place of those of the replaced transaction.
-    if (replaced !== undefined) return this.#addFunds(job, feeratePerKw, extraFeeSat, undefined);
+    if (funded.transaction.version !== TRUC_VERSION) return funded;
+    // Fewer UTXOs may do in place of those of the replaced transaction. A CPFP transaction must exceed the feerate of a
+    // tiny pin, so it takes as few as it can.
+    const isHeavy = funded.weight > maxWeight || (job.parent !== undefined && funded.coins.length > 1);
+    if (isHeavy && replaced !== undefined) return this.#addFunds(job, feeratePerKw, extraFeeSat, undefined);
+    if (funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }

@@ -98,7 +98,7 @@ export class Sweeper {
     this.#fundings = wallet && new FundingPayer({ wallet, chain, alarms: this.#alarms, logger });
     this.#planner = new SweepPlanner({
       book: this.#book,
-      builder: new SweepBuilder({ wallet, sign }),
+      builder: new SweepBuilder({ wallet, sign, book: this.#book }),
       supply: wallet && new CoinSupply({ book: this.#book, wallet, logger }),
       emptyCloses: wallet && new EmptyCloses(database, this.#book, wallet),
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),

@@ -12,6 +12,7 @@ import {
 } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import type { Coin } from './records.ts';
+import { Singles } from './singles.ts';
 import type { MergeRequest } from './types.ts';
 
 /**
@@ -47,9 +48,13 @@ export function selectMerge(
   confirmed: readonly Coin[],
   { feeratePerKw, belowSat }: MergeRequest,
   reserveSat: Sat,
+  singlesSat: readonly Sat[] = [],
 ): Selection & { readonly numLeft: number } {
   const worthy = largestFirst(worthyCoins(confirmed, feeratePerKw));
-  const isWanted = ({ amountSat }: Coin): boolean => belowSat === undefined || amountSat < belowSat;
+  const singles = new Singles(worthy);
+  for (const amountSat of singlesSat) singles.keep(amountSat);
+  const isWanted = (coin: Coin): boolean =>
+    singles.keptSat(coin) === 0n && (belowSat === undefined || coin.amountSat < belowSat);
   const stayingSat = sumOf(worthy.filter((coin) => !isWanted(coin)));
   const wanted = withoutReserve(worthy.filter(isWanted), reserveSat - stayingSat);
   const coins = wanted.slice(-maxInputs([P2WPKH_SCRIPT_LENGTH]));

@@ -1,7 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
-import { backedSinglesSat, type Enforcement } from '../sweep/enforcement.ts';
+import type { Enforcement } from '../sweep/enforcement.ts';
+import { keptFunds } from '../sweep/kept-funds.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
 import { without, type Coins } from './coins.ts';
@@ -97,7 +98,7 @@ export class ReserveRule {
   /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */
   keptCoins(): Coin[] {
     const reserveSat = this.neededSat();
-    const { singlesSat = [] } = this.enforcement() ?? {};
+    const singlesSat = this.singlesSat();
     const all = largestFirst(this.#coins.confirmed());
     const single = all.findLast((coin) => paysSingles([coin], singlesSat));
     const kept: Coin[] = [];
@@ -126,12 +127,12 @@ export class ReserveRule {
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#coins.ownChange(), coins).filter(isTimely);
     const own = without(coins, confirmed).every(isTimely) ? [{ amountSat: changeSat }] : [];
-    return this.worthSat([...left, ...change, ...own], this.enforcement()?.singlesSat);
+    return this.worthSat([...left, ...change, ...own], this.singlesSat());
   }
 
-  /** Tells whether the HTLCs in zero-fee channels would have the single UTXOs that they need. */
-  paysSingles(utxos: readonly { readonly amountSat: Sat }[]): boolean {
-    return paysSingles(utxos, this.enforcement()?.singlesSat ?? []);
+  /** Returns the amounts that the HTLCs in zero-fee channels need in single UTXOs. */
+  singlesSat(): readonly Sat[] {
+    return this.enforcement()?.singlesSat ?? [];
   }
 
   /**
@@ -144,7 +145,7 @@ export class ReserveRule {
     const left = without(confirmed, coins);
     if (left.length === confirmed.length) return;
     const reserveSat = this.htlcNeedSat();
-    const leftSat = this.worthSat([...left, { amountSat: changeSat }], backedSinglesSat(this.enforcement()));
+    const leftSat = this.worthSat([...left, { amountSat: changeSat }], keptFunds(this.enforcement()).singlesSat);
     if (leftSat >= reserveSat) return;
     const message = `this fee would leave ${leftSat} of the ${reserveSat} sat that the HTLCs in flight may need for their claims: name a lower feerate, deposit more, or wait until they have ended`;
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });

@@ -27,6 +27,7 @@ import { selectMerge, withSendable } from './many-coins.ts';
 import type { Coin } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { ReserveRule } from './reserve-rule.ts';
+import { paysSingles } from './singles.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
 import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
@@ -54,8 +55,10 @@ export class Spender {
     this.#check(outputs, feeratePerKw, reference);
     const scripts = outputs.map(({ script }) => script);
     const selection = this.#namingSendable(scripts, feeratePerKw, () => {
-      const usual = this.#sparingReserve(outputs, feeratePerKw, needsChange);
-      return needsChange && usual.changeSat === 0n ? this.#withChange(outputs, feeratePerKw) : usual;
+      const usual = this.#keepingSingles(outputs, feeratePerKw, needsChange);
+      return needsChange && usual.changeSat === 0n
+        ? this.#withChange(outputs, feeratePerKw, CHANGE_DUST_SAT, true)
+        : usual;
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
     const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
@@ -85,7 +88,7 @@ export class Spender {
   merge(request: MergeRequest): Merge {
     this.#check([], request.feeratePerKw, request.reference);
     const { coins, reserve } = this.#options;
-    const selection = selectMerge(coins.confirmed(), request, reserve.neededSat());
+    const selection = selectMerge(coins.confirmed(), request, reserve.neededSat(), reserve.singlesSat());
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
@@ -137,7 +140,7 @@ export class Spender {
     const { reserve } = this.#options;
     const usual = this.#select(confirmed, outputs, feeratePerKw, isZeroConf);
     const left = without(confirmed, usual.coins);
-    if (reserve.worthSat(left) >= reserve.neededSat() && reserve.paysSingles(left)) return usual;
+    if (reserve.worthSat(left, reserve.singlesSat()) >= reserve.neededSat()) return usual;
     try {
       return this.#select(without(confirmed, reserve.keptCoins()), outputs, feeratePerKw, isZeroConf);
     } catch (error) {
@@ -146,10 +149,23 @@ export class Spender {
     }
   }
 
+  /** Adds UTXOs if only a larger change can have what zero-fee channels need in single UTXOs. */
+  #keepingSingles(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
+    const usual = this.#sparingReserve(outputs, feeratePerKw, isZeroConf);
+    const singlesSat = this.#options.reserve.singlesSat();
+    if (paysSingles([...this.#untouched(usual), { amountSat: usual.changeSat }], singlesSat)) return usual;
+    try {
+      return this.#withChange(outputs, feeratePerKw, total(singlesSat), isZeroConf);
+    } catch (error) {
+      if (error instanceof WalletError) return usual;
+      throw error;
+    }
+  }
+
   /** Chooses coins as if the least change were one more payment. */
-  #withChange(outputs: readonly Payment[], feeratePerKw: number): Selection {
-    const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: CHANGE_DUST_SAT };
-    const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw, true);
+  #withChange(outputs: readonly Payment[], feeratePerKw: number, minSat: Sat, isZeroConf: boolean): Selection {
+    const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: minSat };
+    const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw, isZeroConf);
     const lengths = outputs.map(({ script }) => script.length);
     const leftSat = netSat(coins, lengths, feeratePerKw);
     return { coins, feeSat: sumOf(coins) - leftSat, changeSat: leftSat - sumOf(outputs) };
@@ -195,15 +211,14 @@ export class Spender {
   #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, leastCount = 0) {
     const { reserve } = this.#options;
     const untouched = this.#untouched(selection);
-    const pieces = reserveCoins(reserve.neededSat(), selection.changeSat, untouched, leastCount);
-    const cut = [...pieces, selection.changeSat - total(pieces)].map((amountSat) => ({ amountSat }));
-    const amountsSat = reserve.paysSingles([...untouched, ...cut]) ? pieces : [];
+    const amountsSat = reserveCoins(reserve.neededSat(), selection.changeSat, untouched, leastCount);
     const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
     const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
     const count = selection.coins.length;
-    if (count > maxInputs(after)) return { amountsSat: [], feeSat: 0n };
-    const added = transactionWeight(count, after) - transactionWeight(count, before);
-    return { amountsSat, feeSat: feeFor(added, feeratePerKw) };
+    const feeSat = feeFor(transactionWeight(count, after) - transactionWeight(count, before), feeratePerKw);
+    const cut = [...amountsSat, selection.changeSat - feeSat - total(amountsSat)].map((amountSat) => ({ amountSat }));
+    const isPossible = count <= maxInputs(after) && paysSingles([...untouched, ...cut], reserve.singlesSat());
+    return isPossible ? { amountsSat, feeSat } : { amountsSat: [], feeSat: 0n };
   }
 
   /** `reserveSat` are the amounts of further coins for the wallet, which come out of the selection's change. */

@@ -207,7 +207,8 @@ export class Wallet implements SweepWallet {
    * alarm is due.
    */
   feeReserve(): FeeReserve {
-    return { neededSat: this.reserve.neededSat(), availableSat: this.availableForFeesSat() };
+    const { reserve } = this;
+    return { neededSat: reserve.neededSat(), availableSat: reserve.worthSat(reserve.utxos(), reserve.singlesSat()) };
   }
 
   availableForFeesSat(): Sat {

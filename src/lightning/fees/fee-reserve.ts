@@ -237,7 +237,7 @@ export class FeeReserve {
     }
     const warning = feeReserveWarning(wallet().feeReserve());
     // An ordinary payment is in flight for a moment only. One that is seen at two blocks in a row may need a claim.
-    const isShort = this.enforcement().neededSat > wallet().availableForFeesSat();
+    const isShort = !this.#isMet(this.enforcement());
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
     const refusal = this.#refusal;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { enforcement, type ChannelOutputs, type EnforcementTerms } from '../../../../src/bitcoin/sweep/enforcement.ts';
+import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
 
 const anchors = (channelIndex: number, now = 1): ChannelOutputs => ({
   channelIndex,
@@ -17,12 +18,25 @@ const judge = (htlcs: EnforcementTerms['htlcs'], walletSat: bigint, feeratePerKw
   enforcement({ htlcs, utxos: [{ amountSat: walletSat }], feeratePerKw, maxUnbackedMsat: 250_000_000n });
 
 describe('enforcing HTLCs', () => {
+  it.each([
+    [undefined, 89_470n, [89_470n]],
+    [89_469n, 1n, [89_470n]],
+    [89_470n, 0n, []],
+    [500_000n, 0n, []],
+  ])('keeps less for a channel whose own transactions hold %s sat', (heldSat, sat, singlesSat) => {
+    const all = judge([htlc(900_000n, zeroFee(1)), htlc(50_000n, zeroFee(2))], 100_000n);
+    const kept = keptFunds(all, 2, new Map(heldSat ? [[1, heldSat]] : []));
+    expect(kept).toMatchObject({ backedSat: sat, largerSat: sat, allSat: sat, singlesSat });
+  });
+
   it('backs the channel with the most at stake first, and none after one that does not fit', () => {
     const { shares, unbackedMsat } = judge(
       [htlc(200_000n, anchors(1)), htlc(900_000n, anchors(2)), htlc(50_000n, zeroFee(3))],
       300_000n,
     );
-    expect(Array.from(shares, ([index, { isBacked, othersSat }]) => [index, isBacked, othersSat])).toEqual([
+    expect(
+      Array.from(shares, ([index, { isBacked }]) => [index, isBacked, keptFunds({ shares }, index).backedSat]),
+    ).toEqual([
       [2, true, 0n],
       [1, false, 215_060n],
       [3, false, 215_060n],

@@ -19,6 +19,7 @@ import {
   paysItself,
   worthSat,
 } from '../../../../src/bitcoin/sweep/job.ts';
+import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
 import { byPriority, isWanted } from '../../../../src/bitcoin/sweep/round.ts';
 import type { ChannelClaim } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { claimsBudgetSat, isEconomical, isOutpaid, isWorthAlone } from '../../../../src/bitcoin/sweep/worth.ts';
@@ -389,7 +390,8 @@ describe('the wallet', () => {
         walletSat,
         maxUnbackedMsat,
       );
-      expect([1, 2, 3].map((index) => [shares.get(index)!.othersSat, shares.get(index)!.largerSat])).toEqual(expected);
+      const kept = [1, 2, 3].map((index) => keptFunds({ shares }, index));
+      expect(kept.map(({ backedSat, largerSat }) => [backedSat, largerSat])).toEqual(expected);
     },
   );
 });

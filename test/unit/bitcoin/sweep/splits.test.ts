@@ -133,6 +133,17 @@ describe('a split replaces the sweep that holds a UTXO', () => {
   });
 
   it.each([
+    ['not of an urgent one, for a job that can pay the estimate', COST_SAT, 0n, 18, 0],
+    ['of one that has time', COST_SAT, 0n, 19, 1],
+    ['for a job that cannot pay the estimate', COST_SAT - 1n, 0n, 18, 1],
+    ['or cannot after the worst move of its peer', COST_SAT, 2n * COST_SAT + 2n, 18, 1],
+  ])('to take the whole UTXO: %s', (_name, ownSat, neededSat, blocks, count) => {
+    const { provide, wallet } = supplyOf({ 11: SMALL, 12: ownSat }, [sweepOf([2], [11]), sweepOf([1], [12])]);
+    wallet.reserve.enforcement.mockReturnValue({ shares: new Map([[1, { neededSat }]]) });
+    expect(provide([urgent(1, 200_000n)], [urgent(2, 100_000n, blocks)])).toHaveLength(count);
+  });
+
+  it.each([
     [10, [], 1_760n, true],
     [10, [], 1_759n, false],
     [19, [], 1_760n, false],
@@ -198,7 +209,8 @@ it.each([
 
 // All HTLCs need 9,000 sat, and those of the job's channel 2,000 of them.
 describe('a fee must leave in the wallet', () => {
-  const share = { neededSat: 2_000n, othersSat: 3_000n, largerSat: 4_000n, baseSat: 1_000n, isBacked: true };
+  const share = { neededSat: 2_000n, baseSat: 1_000n, isBacked: true };
+  const others = { backedSat: 3_000n, largerSat: 4_000n, allSat: 7_000n };
   function cpfp(members: object = {}) {
     const parent = commitmentOf(1, { deadline: leaving(10), valueAtStakeSat: 4_000n, ...members });
     return { ...anchorJob({ channelIndex: 1, claim: parent.anchor! }, parent, roundWith([])), paddingBudgetSat: 500n };
@@ -218,18 +230,18 @@ describe('a fee must leave in the wallet', () => {
       'these too if no other channel needs as much',
       cpfp({ numHtlcTransactions: 1 }),
       1_000n,
-      { othersSat: 1_104n },
+      { backedSat: 1_104n },
       100_000n,
       2_208n,
     ],
   ])('%s', (_name, job, feeSat, own, availableSat, keptSat) => {
     const check = (leftSat: bigint) => () => {
       const reserve = {
-        enforcement: () => ({ neededSat: 9_000n, shares: new Map([[1, { ...share, ...own }]]) }),
         availableSat: () => availableSat,
         afterSweepSat: () => leftSat,
       };
-      checkKeptCoins(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), feeSat);
+      const kept = { ...others, ...own, share: { ...share, ...own } };
+      checkKeptCoins(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), feeSat, fake(kept));
     };
     expect(check(keptSat)).not.toThrow();
     expect(check(keptSat - 1n)).toThrow(

@@ -44,7 +44,7 @@ describe('a sweep whose fee the wallet pays', () => {
       signInputs: vi.fn(),
       coinSat: () => 50_000n,
       reserve: {
-        enforcement: () => ({ neededSat, shares: new Map() }),
+        enforcement: () => ({ shares: new Map([[99, { neededSat }]]) }),
         availableSat: () => 50_000n,
         afterSweepSat: vi.fn(() => leftSat),
       },

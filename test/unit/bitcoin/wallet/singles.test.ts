@@ -3,14 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { checkKeptCoins } from '../../../../src/bitcoin/sweep/coin-supply.ts';
 import { EmptyCloses } from '../../../../src/bitcoin/sweep/empty-closes.ts';
-import { backedSinglesSat, enforcement } from '../../../../src/bitcoin/sweep/enforcement.ts';
+import { enforcement } from '../../../../src/bitcoin/sweep/enforcement.ts';
 import { BudgetExceededError } from '../../../../src/bitcoin/sweep/errors.ts';
 import { claimJob } from '../../../../src/bitcoin/sweep/job.ts';
+import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
 import type { Outpoint } from '../../../../src/bitcoin/wallet/records.ts';
 import { unsignedTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';
 import { bytes, fake } from '../../../harness/chain/fakes.ts';
 import { claimOf, htlcClaimOf } from '../../../harness/sweep/fakes.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
+import { foreignScript } from '../../../harness/wallet/fixtures.ts';
 
 const SINGLE_SAT = 89_470n;
 const [ZERO_FEE, OTHER] = [7, 8];
@@ -54,9 +56,9 @@ describe('the single UTXO of a zero-fee channel', () => {
     expect(reserve.leftSat(leaving(SINGLE_SAT - 1n))).toBe(SINGLE_SAT - 1n);
     expect(() => reserve.checkBump(spending(large), SINGLE_SAT)).not.toThrow();
     expect(() => reserve.checkBump(spending(large), SINGLE_SAT - 1n)).toThrow('89469 of the 89470 sat');
-    const job = claimJob([htlcClaimOf(OTHER, 50_000n)]);
-    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT), 1n)).not.toThrow();
-    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT - 1n), 1n)).toThrow('deposit more');
+    const [job, kept] = [claimJob([htlcClaimOf(OTHER, 50_000n)]), keptFunds(reserve.enforcement(), OTHER)];
+    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT), 1n, kept)).not.toThrow();
+    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT - 1n), 1n, kept)).toThrow('deposit more');
   });
 
   it('pays no subsidy for an empty channel', () => {
@@ -86,9 +88,45 @@ describe('the single UTXO of a zero-fee channel', () => {
 
   it('is kept only for a channel that is backed, and must be', () => {
     const utxos = [{ amountSat: 100_000n }];
+    const backedSinglesSat = (...terms: Parameters<typeof keptFunds>) => keptFunds(...terms).singlesSat;
     const two = enforcing(utxos, [ZERO_FEE, OTHER]);
     expect([backedSinglesSat(two), backedSinglesSat(two, ZERO_FEE)]).toEqual([[SINGLE_SAT], []]);
     expect(backedSinglesSat(two, OTHER), 'a large HTLC may use the margin').toEqual([SINGLE_SAT / 2n]);
     expect(backedSinglesSat(enforcing(utxos, [ZERO_FEE], 250_000_000n))).toEqual([]);
+  });
+});
+
+describe('a command beside a zero-fee channel', () => {
+  function backed(amountsSat: bigint[], indexes?: number[]) {
+    const needs = () => enforcing(rig.wallet.reserve.utxos(), indexes);
+    const rig: WalletChain = new WalletChain({ enforcement: needs, reserveSat: () => needs().neededSat });
+    rig.deposit(...amountsSat);
+    function withdraw(amountSat: bigint) {
+      const outputs = [{ script: foreignScript, amountSat }];
+      rig.send(rig.wallet.fundTransaction({ outputs, feeratePerKw: 2_500, reference: 'a' }).transaction);
+    }
+    return { rig, needs, withdraw };
+  }
+
+  it('leaves a reserve that shows as short while the single UTXO is unconfirmed', () => {
+    const { rig, withdraw } = backed([1_000_000n, 50_000n, 50_000n]);
+    withdraw(500_000n);
+    expect(rig.wallet.feeReserve()).toEqual({ neededSat: SINGLE_SAT, availableSat: 50_000n });
+  });
+
+  it.each([
+    ['takes the fee for cutting its change not from the single UTXO', [1_000_000n, 20_000n], 864_200n],
+    ['spends more UTXOs so that its change is large enough', [500_000n, 80_000n, 80_000n, 80_000n], 450_000n],
+  ])('%s', (_name, amountsSat, amountSat) => {
+    const { rig, needs, withdraw } = backed(amountsSat);
+    withdraw(amountSat);
+    rig.mine();
+    expect(needs().unbackedMsat).toBe(0n);
+  });
+
+  it('consolidates none of the UTXOs that three channels need', () => {
+    const { rig, needs } = backed([150_000n, 150_000n, 90_000n, 5_000n, 5_000n], [7, 8, 9]);
+    rig.send(rig.wallet.buildMerge({ feeratePerKw: 253, reference: 'a' }).transaction);
+    expect(needs().unbackedMsat).toBe(0n);
   });
 });

@@ -36,7 +36,7 @@ function spenderOf(confirmed: Fake[], reserveSat = 0n) {
         neededSat: () => reserveSat,
         worthSat: sumOf,
         keptCoins: () => confirmed.slice(0, 1),
-        paysSingles: () => true,
+        singlesSat: () => [],
         leftSat: ({ coins, changeSat }: Fake) => sumOf(without(coins)) + changeSat,
         explained: (error: Error) => error,
       },
