@@ -75,6 +75,7 @@ function lost(facts: Partial<HtlcFacts>, block: Partial<BlockFacts> = {}, numBlo
     amountSat: 100_000n,
     channels: [ANCHORS],
     others: [],
+    isShared: true,
     estimatePerKw: 1_250,
     utxosSat,
     blocks,
@@ -122,6 +123,11 @@ describe('the row for a lost HTLC', () => {
   it('is that of a spent reserve only while a command has UTXOs that would have paid', () => {
     expect(lost({}, { utxosSat: [], committedSat: [5_000_000n] })).toBe('coins in a splice');
     expect(lost({}, { utxosSat: [7_815n], committedSat: [5_000_000n] })).toBeUndefined();
+    expect(lost({}, { utxosSat: [], committedSat: [7_814n] })).toBe('without coins');
+  });
+
+  it('is none if the node has wasted the reserve of a backed HTLC', () => {
+    expect(lost({ isShared: false }, { utxosSat: [1_000n] })).toBeUndefined();
   });
 
   it('is that of our own funding transaction only if its CPFP would cost more than half of the HTLC', () => {

@@ -126,6 +126,7 @@ class Life {
     signals.cost += this.#world.owners.length * (50 + (mesh.clock.now() - this.#opening.timeMs) / 3_000);
     if (verdicts.some(({ losses }) => losses.some(({ htlc }) => htlc))) signals.discount();
     for (const row of tolerated) signals.reach(`loss ${row}`);
+    const honest = this.#world.honest.map(({ self }) => self);
     return {
       seed,
       faults,
@@ -138,12 +139,7 @@ class Life {
       tolerated,
       effects,
       guidance: { ...signals },
-      ...(givesAudits && {
-        audits: auditFiles(
-          this.#world.honest.map(({ self }) => self),
-          [...this.#world.neighbours, ...mesh.nodes],
-        ),
-      }),
+      ...(givesAudits && { audits: auditFiles(honest, [...this.#world.neighbours, ...mesh.nodes]) }),
       story: faults.length > 0 || tellsStory ? chronicle.text() : '',
     };
   }

@@ -3,7 +3,7 @@
  * comes before or after it. The numbers after a range are the limits of the BOLTs, the mempool and the node's defaults.
  */
 import { z } from 'zod';
-import { drawnBy, flag, maybe, mostly, oneOf, playedBy, roles, whole } from '../scenarios/fields.ts';
+import { drawnBy, flag, maybe, mostly, oneOf, playedBy, roles, upTo, whole } from '../scenarios/fields.ts';
 import { spliceWays } from '../simulated/splices.ts';
 import { NEIGHBOURS } from './layouts.ts';
 import { OWNERS, type Feature } from './owners/members.ts';
@@ -26,12 +26,12 @@ const payer = playedBy('party', [...NEIGHBOURS, ...OWNERS]);
 /** An amount is cut to what the channels can carry. */
 const sat = whole(1, 4_000_000, 354, 1_000, 5_600, 9_600, 50_000, 100_000, 250_000, 4_000_000);
 /** The most is the largest payment that the victim says it can receive, with room left for more HTLCs. */
-const paidSat = z.union([sat, whole(10_000, 250_000), oneOf('most')]);
+const paidSat = upTo('most', z.union([sat, whole(10_000, 250_000), oneOf('most')]));
 const capacitySat = mostly(whole(1_000, 20_000_000, 20_000), 20_000, 100_000, 500_000, 1_000_000, 2_000_000);
 /** Many payments at once are rare only because they take long to play. */
 const many = mostly(whole(1, 483, 50, 114, 141, 483), 2, 3, 6);
 const htlcs = { sat: paidSat, count: mostly(many, 1) };
-const slots = whole(1, 483, 113, 482, 482);
+const slots = upTo(482, whole(1, 483, 113, 482, 482));
 /** A feerate is so many percent of what the last block has asked. */
 const percent = z.union([whole(10, 1_000, 25, 100), oneOf(40, 60, 80), oneOf(50, 100, 150)]);
 const perKw = whole(0, 250_000, 253, 2_500, 12_500);
@@ -77,7 +77,7 @@ const move = <const Kind extends string, Shape extends z.ZodRawShape>(
 const terms = { isZeroFee: flag(50), asksNoReserve: flag(40) };
 const way = oneOf('in', ...spliceWays);
 const spliced = { peer, sat: whole(1_000, 2_000_000), isOut: flag(45), input };
-const burdens = { payouts: maybe(whole(1, 250, 250), 50), lockBlocks: maybe(whole(1, 400_000_000), 7) };
+const burdens = { payouts: upTo(200, maybe(whole(1, 250, 250), 50)), lockBlocks: maybe(whole(1, 400_000_000), 7) };
 const psbtEndings = ['broadcast', 'cancel', 'cancelAndBroadcast'] as const;
 const opening = { owner, peer: owner, sat: capacitySat, percent: maybe(percent, 65) };
 const pushSat = mostly(whole(0, 1_000_000), 0);
@@ -107,7 +107,7 @@ export const MOVES = [
   move('error', { peer: villain }, 10),
   move('offline', { peer }, 6),
   move('comeBack', { peer }, 2),
-  move('crowd', { count: whole(1, 24, 1, 12), sat: capacitySat, ...terms }, 16, 'crowd'),
+  move('crowd', { count: upTo(12, whole(1, 24, 1, 12)), sat: capacitySat, ...terms }, 16, 'crowd'),
   // A neighbour's transactions. `claim` takes HTLC outputs, and `cycle` spends the fee input of its transactions otherwise.
   move('broadcast', { peer, which, to, ...weight, ...again }, 7),
   move('claim', { peer: villain, to, ...weight, ...again }, 3),
@@ -115,7 +115,11 @@ export const MOVES = [
   move('cycle', { peer: villain, ...again }, 2),
   move('deposit', { count: whole(1, 300, 12, 140), sat: whole(294, 20_000, 680, 1_000) }, 1.5),
   // The surroundings. `restart` kills the victim at once, or before the n-th commit, message or broadcast from now on.
-  move('spike', { times: whole(2, 40, 2), riseBlocks: whole(1, 12, 1), blocks: whole(6, 432, 144, 432) }, 12),
+  move(
+    'spike',
+    { times: whole(2, 40, 2), riseBlocks: whole(1, 12, 1), blocks: upTo(432, whole(6, 432, 144, 432)) },
+    12,
+  ),
   move('noEstimates', { blocks: whole(6, 200) }, 1),
   move('wait', { minutes }, 3),
   move('reorg', { depth: oneOf<number>(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),

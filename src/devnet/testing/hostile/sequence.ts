@@ -1,10 +1,10 @@
-/** A sequence is all that decides one run: the circumstances, and the moves. This module draws, varies and shrinks it. */
+/** A sequence is all that decides one run: the circumstances, and the moves. This module draws and varies it. */
 import { z } from 'zod';
 import {
   draw,
   drawnBy,
+  escalated,
   flag,
-  lesser,
   maybe,
   oneOf,
   roles,
@@ -231,6 +231,16 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
   return sequence;
 }
 
+/** Lets a second neighbour make each move of a dishonest one too, so that their channels compete for the wallet. */
+function withAccomplice(sequence: Sequence, random: Seeded): Sequence {
+  const [first, second = 'alice'] = new Set([...random.shuffled(sequence.dishonest), ...NEIGHBOURS]);
+  const moves = sequence.moves.flatMap((move) => {
+    const [key] = Object.entries(move).find(([, value]) => value === first) ?? [];
+    return key === undefined ? move : [move, { ...move, [key]: second }];
+  });
+  return { ...sequence, moves, dishonest: [...new Set([...sequence.dishonest, second])] };
+}
+
 /** Returns a sequence with a few small changes. Most moves that had no effect in its run are left out. */
 export function variationOf(
   sequence: Sequence,
@@ -244,26 +254,23 @@ export function variationOf(
     (each) => supports(membersIn(sequence), each) && (used.includes(each) || random.chance(3)),
   );
   const add = adderOf(features, random, moments);
+  const escalate = (move: Move): Move => escalated(entryOf(move).schema, move, random);
   const changed = (last: Sequence): Sequence => {
     const { moves, ...rest } = last;
     const [index, place] = [random.below(moves.length), random.below(moves.length)];
     const move = moves[index];
     if (move === undefined || random.chance(40)) return add(last, anyStake(last, random), () => true);
     const [dice, without] = [diceFor(last, random, moves), moves.toSpliced(index, 1)];
+    const moved = { ...move, block: blockFor(random, last, moves[place], moments) };
     const borrowed = other.moves.slice(random.below(other.moves.length)).slice(0, random.between(1, 4));
     return weighted<() => Sequence>(random, [
       [36, () => withMoves(last, moves.with(index, varied(entryOf(move).schema, move, dice) as Move))],
       [28, () => ({ ...(varied(circumstances, { ...rest, members: membersIn(last) }, dice) as Sequence), moves })],
       [18, () => withMoves(last, without)],
       [12, () => ({ ...last, ...walletOf(dice) })],
-      [
-        8,
-        () =>
-          withMoves(
-            last,
-            without.toSpliced(place, 0, { ...move, block: blockFor(random, last, moves[place], moments) }),
-          ),
-      ],
+      [8, () => withMoves(last, without.toSpliced(place, 0, moved))],
+      [25, () => ({ ...last, ...(random.chance(70) && walletOf(dice)), moves: moves.map(escalate) })],
+      [5, () => withAccomplice(last, random)],
       [3, () => withMoves(last, moves.toSpliced(index, 0, move))],
       [3, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],
     ])();
@@ -277,13 +284,6 @@ export function variationOf(
     const parsed = sequenceSchema.safeParse({ ...next, moves: next.moves.filter((move) => isPossible(next, move)) });
     if (parsed.success && sequenceText(parsed.data) !== sequenceText(sequence)) return parsed.data;
   }
-}
-
-/** Lists the sequences that lack one optional setting or field of this one, or one whole node. */
-export function simplerThan(sequence: Sequence): Sequence[] {
-  const text = sequenceText(sequence);
-  const all = lesser(sequence).flatMap((each) => sequenceSchema.safeParse(each).data ?? []);
-  return all.filter((each) => sequenceText(each) !== text);
 }
 
 /** Returns JSON with one line for each setting and each move, which `runnel simulate` plays. */

@@ -63,10 +63,8 @@ export class World {
     this.deeds = new Owners(this);
     this.suspense = new Suspense(this);
     this.chronicle = new Chronicle(mesh, this.tactics);
-    this.rollback = new Rollback(
-      this,
-      plan.moves.some(({ kind }) => kind === 'rollback'),
-    );
+    const rollsBack = plan.moves.some(({ kind }) => kind === 'rollback');
+    this.rollback = new Rollback(this, rollsBack);
   }
 
   readonly note: Note = (effect) => void (this.effects[effect] += 1);

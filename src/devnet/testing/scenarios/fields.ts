@@ -17,6 +17,7 @@ export type Role = 'neighbour' | 'villain' | 'owner' | 'cheater' | 'provider' | 
 const USUAL_ROLES: Partial<Record<Role, Role>> = { neighbour: 'villain', owner: 'cheater', party: 'neighbour' };
 
 const draws = new WeakMap<object, (dice: Dice) => unknown>();
+const extremes = new WeakMap<object, unknown>();
 export const roles: WeakMap<object, Role> = new WeakMap();
 
 export function drawnBy<Schema extends z.ZodType>(schema: Schema, draw: (dice: Dice) => z.output<Schema>): Schema {
@@ -34,6 +35,18 @@ export const whole = (min: number, max: number, ...limits: number[]): z.ZodInt =
 /** A draw mostly gives one of the usual values, and the search may move away from them. */
 export const mostly = (schema: z.ZodInt, ...usual: number[]): z.ZodInt =>
   drawnBy(schema.clone(), (dice) => (dice.random.chance(85) ? dice.random.pick(usual) : draw(schema, dice)));
+
+/** This value of the field puts the most at stake, or costs the victim most. */
+export function upTo<Schema extends z.ZodType>(extreme: z.output<Schema>, schema: Schema): Schema {
+  extremes.set(schema, extreme);
+  return schema;
+}
+
+/** Returns the value with most of its fields at their extremes. */
+export function escalated<Value extends object>({ shape }: z.ZodObject, value: Value, random: Seeded): Value {
+  const fields = Object.entries(shape).filter(([, field]) => extremes.has(field) && random.chance(70));
+  return { ...value, ...Object.fromEntries(fields.map(([key, field]) => [key, extremes.get(field)])) };
+}
 
 export const maybe = <Schema extends z.ZodType>(schema: Schema, percent: number): z.ZodOptional<Schema> =>
   drawnBy(schema.optional(), (dice) => (dice.random.chance(percent) ? draw(schema, dice) : undefined));

@@ -4,6 +4,7 @@
  */
 import type { z } from 'zod';
 import { Seeded, weighted } from '../seeded.ts';
+import { lesser } from './fields.ts';
 import type { Outcome, PlayOptions } from './play.ts';
 import { faultKind, shrink } from './search.ts';
 
@@ -28,7 +29,6 @@ export interface Space<Sequence extends Playable = Playable> {
   readonly schema: z.ZodType<Sequence>;
   draw(seed: number): Sequence;
   vary(sequence: Sequence, other: Sequence, guidance: Guidance, random: Seeded): Sequence;
-  simplerThan(sequence: Sequence): Sequence[];
   play(sequence: Sequence, options: PlayOptions): Promise<Outcome>;
   textOf(sequence: Sequence): string;
 }
@@ -134,6 +134,13 @@ export class Corpus {
   }
 }
 
+/** Lists the sequences that lack one optional setting or field of this one, or one item of a list. */
+export function simplerThan(space: Pick<Space, 'schema' | 'textOf'>, sequence: Playable): Playable[] {
+  const text = space.textOf(sequence);
+  const all = lesser(sequence).flatMap((each) => space.schema.safeParse(each).data ?? []);
+  return all.filter((each) => space.textOf(each) !== text);
+}
+
 /** Leaves out moves, and then settings and fields, for as long as the same kind of fault remains. */
 export async function shrunkFinding(
   space: Space,
@@ -154,7 +161,7 @@ export async function shrunkFinding(
   await shrink(found.sequence.moves, (moves) => fails({ ...found.sequence, moves }));
   // After a success the next candidate moves up to the same place.
   for (let [place, runs] = [0, 0]; runs < MAX_SIMPLIFYING_RUNS; runs++) {
-    const simpler = space.simplerThan(smallest.sequence)[place];
+    const simpler = simplerThan(space, smallest.sequence)[place];
     if (simpler === undefined) break;
     if (!(await fails(simpler))) place += 1;
   }

@@ -7,7 +7,7 @@ import type { HtlcRow } from '../../../../../machines/htlc/htlc-table.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../../../protocols/errors.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
-import { maxOf, sumOf, toSatFloor, type NodeId, type Sat } from '../../../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toSatFloor, type NodeId, type Sat } from '../../../../../protocols/units.ts';
 import { parseDescriptor } from '../../../../bitcoin/cold/descriptor.ts';
 import { segwitAddress } from '../../../../bitcoin/wallet/address.ts';
 import type { NodeApi } from '../../../../features/all/contract.ts';
@@ -32,6 +32,8 @@ const CAPITAL_SAT = 20_000_000n;
 /** No run pays to more addresses of cold storage. */
 const COLD_ADDRESSES = 64;
 const DUST_LIMIT_MSAT = 354_000n;
+/** A smaller HTLC counts only as a part of a claim, since the node pays at most half of its value. */
+const SMALL_HTLC_MSAT = 5_600_000n;
 const IS_COMMITTED = /ADD_ACK_REVOCATION|REMOVE/;
 
 /** The node had an HTLC irrevocably committed, and so could have refused it, before the block after this height. */
@@ -90,6 +92,7 @@ export class Owner {
   /** Others have sent so much to the wallet, by txid. */
   readonly deposits = new Map<string, Sat>();
   readonly locks: CoinLocks;
+  hasSpent = false;
   readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
   readonly #shown = new Map<number, Arrival['shown']>();
@@ -214,6 +217,7 @@ export class Owner {
     const contributed = open.flatMap(({ data }) => attemptsOf(data)).flatMap(({ contribution }) => contribution.inputs);
     const committed = new Set([...sent.flatMap(inputsOf), ...contributed].map(keyOf));
     this.#committed.set(height, committed);
+    this.hasSpent ||= committed.size > 0;
     for (const { details, state } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
       const hash = hexOf(details.paymentHash);
       shown.hashes.add(hash);
@@ -232,10 +236,11 @@ export class Owner {
   #noteLoad(index: number, rows: readonly HtlcRow[]): void {
     const outputs = rows.filter(({ details }) => details.amountMsat >= DUST_LIMIT_MSAT);
     const claims = outputs.filter(({ details, state }) => details.direction === 'offered' || IS_COMMITTED.test(state));
+    const worthMsat = sumOf(claims.map(({ details }) => minOf(details.amountMsat, SMALL_HTLC_MSAT)));
     const { numOutputs = 0, numClaims = 0, stakeSat = 0n } = this.loads.get(index) ?? {};
     this.loads.set(index, {
       numOutputs: Math.max(numOutputs, outputs.length),
-      numClaims: Math.max(numClaims, claims.length),
+      numClaims: Math.max(numClaims, Number(worthMsat) / Number(SMALL_HTLC_MSAT)),
       stakeSat: maxOf(stakeSat, toSatFloor(sumOf(claims.map(({ details }) => details.amountMsat)))),
     });
   }

@@ -32,11 +32,14 @@ export interface HtlcFacts {
   /** When the node accepted the HTLC, it had this estimate for 6 blocks and these free UTXOs. */
   readonly estimatePerKw: number;
   readonly utxosSat: readonly Sat[];
+  /** A command or another channel has had a use for the wallet. Otherwise only waste can have ended a backing. */
+  readonly isShared: boolean;
   readonly blocks: readonly BlockFacts[];
 }
 
 /** The size of a commitment excuses nothing by itself, since the peer chooses it. */
-export function rowOf({ amountSat, channels, others, estimatePerKw, utxosSat, blocks }: HtlcFacts): Row | undefined {
+export function rowOf(facts: HtlcFacts): Row | undefined {
+  const { amountSat, channels, others, estimatePerKw, utxosSat, blocks } = facts;
   const formats = channels.map(({ format }) => format);
   const reservePerKw = bounds.reserveFeeratePerKw(estimatePerKw);
   const backingSat = (some: readonly ChannelFacts[]): Sat =>
@@ -58,24 +61,20 @@ export function rowOf({ amountSat, channels, others, estimatePerKw, utxosSat, bl
     const paddingWeight = ({ numOutputs }: Load): number => (numOutputs - 1) * bounds.HTLC_OUTPUT_WEIGHT;
     if (channels.some((each) => feeSat(paddingWeight(each), askedPerKw) > maxOf(each.stakeSat, bounds.UNBACKED_SAT)))
       return 'padding';
-    const weights = channels.map(({ numOutputs, numClaims, format }) => {
+    const costsSat = channels.map(({ numOutputs, numClaims, format }) => {
       const childWeight = bounds.CHILD_WEIGHT + (format === 'zero_fee' ? bounds.pinWeight(numOutputs) : 0);
-      return bounds.commitmentWeight(numOutputs) + childWeight + numClaims * bounds.HTLC_CLAIM_WEIGHT;
+      const claimsWeight = numClaims * bounds.HTLC_CLAIM_WEIGHT;
+      return feeSat(bounds.commitmentWeight(numOutputs) + childWeight + claimsWeight, askedPerKw);
     });
-    const neededSat =
-      feeSat(
-        weights.reduce((a, b) => a + b, fundingWeight),
-        askedPerKw,
-      ) + backingSat(others);
-    const singlesSat = weights.map((weight, index) =>
-      formats[index] === 'zero_fee' ? feeSat(weight, askedPerKw) : 0n,
-    );
-    const usableSat = bounds.usableSat(wallet.utxosSat, formats, askedPerKw);
-    if (usableSat >= neededSat && bounds.paysSingles(wallet.utxosSat, singlesSat)) return undefined;
+    const neededSat = sumOf(costsSat) + feeSat(fundingWeight, askedPerKw) + backingSat(others);
+    const singlesSat = costsSat.filter((_, index) => formats[index] === 'zero_fee');
+    const pays = (utxos: readonly Sat[]): boolean =>
+      bounds.usableSat(utxos, formats, askedPerKw) >= neededSat && bounds.paysSingles(utxos, singlesSat);
+    if (pays(wallet.utxosSat)) return undefined;
     if (!backs(utxosSat, channels)) return mayAccept ? 'without coins' : undefined;
     if (askedPerKw > reservePerKw) return 'over reserve';
-    if (wallet.committedSat.length > 0) return 'coins in a splice';
-    return backs(wallet.utxosSat, [...channels, ...others]) ? undefined : 'without coins';
+    if (pays([...wallet.utxosSat, ...wallet.committedSat])) return 'coins in a splice';
+    return facts.isShared && !backs(wallet.utxosSat, [...channels, ...others]) ? 'without coins' : undefined;
   };
   const reasons = blocks.flatMap((block) => (block.askedPerKw === Infinity ? [] : [reasonOf(block)]));
   const rows = reasons.filter((row) => row !== undefined);
@@ -122,10 +121,12 @@ export function lostHtlc(
       obstacle: obstacles.find(Boolean),
     };
   };
+  const rest = all.filter((each) => !channels.includes(each));
   const row = rowOf({
     amountSat,
     channels,
-    others: all.filter((each) => !channels.includes(each) && each.numClaims > 0),
+    others: rest.filter(({ numClaims }) => numClaims > 0),
+    isShared: owner.hasSpent || rest.some(({ data, numClaims }) => numClaims > 0 || data.fundingSpend),
     estimatePerKw: weather.at(arrival.height).soonPerKw,
     utxosSat: holdings
       .coinsAt(arrival.height)
