@@ -1,5 +1,5 @@
 /** The program behind scripts/mutate. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -16,10 +16,19 @@ const { values, positionals: paths } = parseArgs({
   options: { seed: text, count: text, jobs: text, out: text, again: text, tests: { ...text, multiple: true } },
 });
 const { seed = '1', count = '150', jobs = '2', out, again, tests = [] } = values;
-if (!/^[1-9][0-9]*$/.test(count) || !/^[1-9][0-9]*$/.test(jobs)) {
-  console.error('--count and --jobs take a whole number from 1 on. See ./scripts/mutate --help');
+
+function refuse(message: string): never {
+  console.error(`${message}. See ./scripts/mutate --help`);
   process.exit(2);
 }
+
+if (!/^[1-9][0-9]*$/.test(count) || !/^[1-9][0-9]*$/.test(jobs))
+  refuse('--count and --jobs take a whole number from 1 on');
+for (const path of paths) if (!existsSync(path)) refuse(`${path} is no file or folder in ${process.cwd()}`);
+// Without a test, every mutant that compiles would count as a survivor.
+for (const prefix of tests)
+  if (!shortTests().some((path) => path.startsWith(prefix)))
+    refuse(`--tests: no short test has a path that begins with ${prefix}; expected one such as test/unit/bitcoin`);
 const fromCaller = (path: string): string => resolve(process.env.RUNNEL_CALLER ?? '.', path);
 
 /** Lists the files that `./scripts/test` runs without arguments. */

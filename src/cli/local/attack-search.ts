@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellWord } from '../../adapters/process/shell.ts';
+import { counted } from '../../common/text.ts';
 import {
   Corpus,
   shrunkFinding,
@@ -81,7 +82,9 @@ export async function searchForAttacks(terms: SearchTerms): Promise<SearchResult
       if (fault !== undefined) [first, numFailed] = [first ?? found, numFailed + 1];
       if (fault !== undefined && terms.keepsGoing && count(kinds, faultKind(fault, nodes)) <= FILES_PER_KIND)
         terms.tell(`${writeSequence(space, found.sequence, folder)} fails: ${fault.split('\n')[0]}`);
-      progress(`${numRuns} runs, ${numFailed} failed; ${corpus.numReached} states with events and other cases reached`);
+      progress(
+        `${counted(numRuns, 'run')}, ${numFailed} failed; ${corpus.numReached} states with events and other cases reached`,
+      );
       if (performance.now() - savedMs < SAVE_MS) continue;
       savedMs = performance.now();
       save();
@@ -98,7 +101,7 @@ export async function searchForAttacks(terms: SearchTerms): Promise<SearchResult
   const result = { ...sums, effects, tolerated };
   if (first === undefined) return result;
   const { sequence } = await shrunkFinding(space, first, nodes, options, (numMoves) =>
-    progress(`a run fails, also with ${numMoves} moves`),
+    progress(`a run fails, also with ${counted(numMoves, 'move')}`),
   );
   const file = writeSequence(space, sequence, folder);
   const { faults, audits } = await space.play(sequence, { ...options, givesAudits: true });
@@ -141,9 +144,10 @@ export const auditsText = (files: readonly string[]): string[] =>
 export function searchText(result: SearchResult, space: Space, backend: string): string {
   const { numRuns, numFailed, numKept, numReached, elapsedMs, tolerated, failure } = result;
   const rows = Object.entries(tolerated).map(([row, count]) => `${row} (${count})`);
+  const kept = numKept === 1 ? '1 sequence is kept. It reaches' : `${numKept} sequences are kept. They reach`;
   const lines = [
-    `${numRuns} ${numRuns === 1 ? 'run' : 'runs'} in ${Math.round(elapsedMs / 1_000)} s, of which ${numFailed} failed`,
-    `${numKept} sequences are kept. They reach ${numReached} pairs of a state and an event, alarms and kinds of moves.`,
+    `${counted(numRuns, 'run')} in ${Math.round(elapsedMs / 1_000)} s, of which ${numFailed} failed`,
+    ...(numKept > 0 ? [`${kept} ${numReached} pairs of a state and an event, alarms and kinds of moves.`] : []),
     ...(rows.length > 0 ? [`Runs with a loss within a documented bound: ${rows.join(', ')}`] : []),
   ];
   if (failure === undefined) return lines.join('\n');
