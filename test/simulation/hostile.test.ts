@@ -7,17 +7,14 @@ import { playLife } from '../../src/devnet/testing/hostile/life.ts';
 import { FeeMarket } from '../../src/devnet/testing/hostile/market.ts';
 import { MOVES } from '../../src/devnet/testing/hostile/moves.ts';
 import { FEATURES } from '../../src/devnet/testing/hostile/owners/members.ts';
-import {
-  isPossible,
-  sequenceOf,
-  sequenceSchema,
-  sequenceText,
-  variationOf,
-} from '../../src/devnet/testing/hostile/sequence.ts';
+import { scenarioOfSequence } from '../../src/devnet/testing/hostile/scenario.ts';
+import { isPossible, sequenceOf, sequenceSchema, variationOf } from '../../src/devnet/testing/hostile/sequence.ts';
+import { Corpus, sequenceText } from '../../src/devnet/testing/scenarios/guided.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { FeeReserve } from '../../src/lightning/fees/fee-reserve.ts';
 import { effort } from '../harness/effort.ts';
+import { fake } from '../harness/fakes.ts';
 import { sequenceWith } from '../harness/hostile.ts';
 
 /** So many runs take about a minute. */
@@ -92,6 +89,14 @@ describe('the search', () => {
     expect((await search(1)).numReached).toBeGreaterThanOrEqual(first.numReached);
   });
 
+  it('plays a given sequence once, and then its variations', async () => {
+    const given = sequenceWith([[0, { kind: 'offline', peer: 'dave' }]]);
+    const corpus = new Corpus(fake(scenarioOfSequence(given)).world.space, 1);
+    const play = async () => fake({ faults: [], guidance: { reached: { a: 1 }, closeness: {}, moments: [], cost: 1 } });
+    expect((await corpus.step(play)).sequence).toBe(given);
+    for (let run = 0; run < 5; run++) expect((await corpus.step(play)).sequence).not.toBe(given);
+  });
+
   it('shrinks a failure to a file that plays it again, and to audit files', LONG, async () => {
     const careless = vi.spyOn(FeeReserve.prototype, 'fault').mockReturnValue(undefined);
     onTestFinished(() => careless.mockRestore());
@@ -106,7 +111,8 @@ describe('the search', () => {
       { coinsSat: [], dishonest: ['alice'] },
     );
     writeFileSync(join(folder, 'long.json'), sequenceText(sequence));
-    const { status, out } = await simulate(join(folder, 'long.json'), '--search', '1m', '--out', folder);
+    const { status, out, err } = await simulate(join(folder, 'long.json'), '--search', '1m', '--out', folder);
+    expect(JSON.parse(readFileSync(/(\S+) fails. Looking/.exec(err)![1]!, 'utf8')).moves).toHaveLength(4);
     const [, file = ''] = /runnel simulate (\S+)/.exec(out) ?? [];
     const { moves } = JSON.parse(readFileSync(file, 'utf8'));
     expect([status, moves.map(({ kind }: { kind: string }) => kind)]).toEqual([1, ['stall', 'receive']]);

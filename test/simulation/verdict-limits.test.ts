@@ -119,9 +119,11 @@ const claim = (sat: Sat, kind: string, parts: Facts = {}): Facts => ({
 });
 
 /** The node has only one HTLC in its commitment. The peer has a balance, and pads with HTLCs of `tinySat`. */
-function cpfp(sat: Sat, { htlcSat = 100_000n, numTiny = 0, tinySat = 0n, isZeroFee, satPerVb }: Facts = {}): Facts {
+function cpfp(sat: Sat, { htlcSat = 100_000n, numTiny = 0, tinySat = 1_000n, isZeroFee, satPerVb }: Facts = {}): Facts {
   const amounts: Sat[] = [htlcSat, ...Array.from({ length: numTiny }, () => tinySat)];
-  const htlcs = amounts.map((each, index) => ({ htlc: { amountMsat: each * 1_000n, paymentHash: filled(index) } }));
+  const htlcs = amounts.map((each, index) => ({
+    htlc: { amountMsat: each * 1_000n, paymentHash: filled(Math.min(index, 1)) },
+  }));
   const outputs = [
     ...amounts.map((amountSat) => ({ kind: 'htlc', amountSat })),
     { kind: 'to_remote', amountSat: 500_000n },
@@ -216,6 +218,13 @@ const OF_ROWS: Case<Row>[] = [
   ['padding in a spike', 'padding fee', (sat) => cpfp(sat, { numTiny: 482, satPerVb: 99 }), 50_000n + 250_000n, 330n],
   // The margins are for the size of a transaction: 10 vB, and 50 vB for a close.
   ['taking back at the estimate', 'taking back', (sat) => takeBack(sat, 0, 100_000n), 1_100n, 100n],
+  [
+    'taking back beside an HTLC',
+    'taking back',
+    (sat) => ({ ...takeBack(sat, 0, 100_000n), arrivals: [['a', { amountSat: 900_000n }]] }),
+    1_100n,
+    100n,
+  ],
   ['taking back for 1 %', 'taking back', (sat) => takeBack(sat, 0, 3_000_000n, 500_000n), 5_000n],
   ['taking back for 0.1 % a day', 'taking back', (sat) => takeBack(sat, 2, 3_000_000n), 6_000n],
   ['taking back for 2,000 sat a day', 'taking back', (sat) => takeBack(sat, 2, 100_000n), 4_000n],
@@ -238,7 +247,20 @@ const OTHERS: Case<string>[] = [
   ['the payer of a stream channel', 'lacks 1 sat', payer, 7_000n],
   ['a deep reorg', 'lacks 1 sat', reorg, 300_000n],
   ['a loss without a cause', 'lacks 1 sat', (startSat) => ({ startSat }), 0n],
+  [
+    'revoked dust',
+    'lacks 1 sat',
+    (startSat) => ({ startSat, ...revoked({ isZeroFee: true, trimmedHtlcs: [{ amountMsat: startSat * 1_000n }] }) }),
+    50_000n,
+  ],
   // The margin is for rounding in a channel.
+  [
+    'a revoked fee with a whole node',
+    'lacks 3 sat',
+    (sat) => ({ satPerVb: 5, ...lostIn(sat, { outputs: [{ kind: 'revoked_to_local' }], closedBy: mined(sat) }) }),
+    468_190n,
+    2n,
+  ],
   ['dust with a whole node', 'lacks 3 sat', (sat) => lostIn(sat, { outputs: dustOutputs(sat) }), 50_000n, 2n],
 ];
 

@@ -6,6 +6,7 @@ import { shellWord } from '../../adapters/process/shell.ts';
 import { counted } from '../../common/text.ts';
 import {
   Corpus,
+  sequenceText,
   shrunkFinding,
   type Finding,
   type Playable,
@@ -81,7 +82,7 @@ export async function searchForAttacks(terms: SearchTerms): Promise<SearchResult
       for (const row of found.outcome.tolerated ?? []) count(tolerated, row);
       if (fault !== undefined) [first, numFailed] = [first ?? found, numFailed + 1];
       if (fault !== undefined && terms.keepsGoing && count(kinds, faultKind(fault, nodes)) <= FILES_PER_KIND)
-        terms.tell(`${writeSequence(space, found.sequence, folder)} fails: ${fault.split('\n')[0]}`);
+        terms.tell(`${writeSequence(found.sequence, folder)} fails: ${fault.split('\n')[0]}`);
       progress(
         `${counted(numRuns, 'run')}, ${numFailed} failed; ${corpus.numReached} states with events and other cases reached`,
       );
@@ -100,10 +101,12 @@ export async function searchForAttacks(terms: SearchTerms): Promise<SearchResult
   const sums = { numRuns, numFailed, numKept: corpus.saved.entries.length, numReached: corpus.numReached, elapsedMs };
   const result = { ...sums, effects, tolerated };
   if (first === undefined) return result;
+  // Shrinking may take minutes, and an interruption must not lose the failure.
+  terms.tell(`${writeSequence(first.sequence, folder)} fails. Looking for a shorter sequence that fails too …`);
   const { sequence } = await shrunkFinding(space, first, nodes, options, (numMoves) =>
     progress(`a run fails, also with ${counted(numMoves, 'move')}`),
   );
-  const file = writeSequence(space, sequence, folder);
+  const file = writeSequence(sequence, folder);
   const { faults, audits } = await space.play(sequence, { ...options, givesAudits: true });
   return { ...result, failure: { faults, sequence, file, audits: writeAudits(file.replace(/\.json$/, '-'), audits) } };
 }
@@ -119,8 +122,8 @@ function restore(corpus: Corpus, path: string): void {
   }
 }
 
-function writeSequence(space: Space, sequence: Playable, folder = '.'): string {
-  const text = space.textOf(sequence);
+function writeSequence(sequence: Playable, folder = '.'): string {
+  const text = sequenceText(sequence);
   const file = join(folder, `attack-${createHash('sha256').update(text).digest('hex').slice(0, 8)}.json`);
   writeFileSync(file, text);
   return file;
@@ -141,7 +144,7 @@ export const auditsText = (files: readonly string[]): string[] =>
         ...files.map((file) => `  runnel audit view ${shellWord(file)}`),
       ];
 
-export function searchText(result: SearchResult, space: Space, backend: string): string {
+export function searchText(result: SearchResult, backend: string): string {
   const { numRuns, numFailed, numKept, numReached, elapsedMs, tolerated, failure } = result;
   const rows = Object.entries(tolerated).map(([row, count]) => `${row} (${count})`);
   const kept = numKept === 1 ? '1 sequence is kept. It reaches' : `${numKept} sequences are kept. They reach`;
@@ -155,7 +158,7 @@ export function searchText(result: SearchResult, space: Space, backend: string):
     ...lines,
     '',
     'The shortest sequence that was found to fail:',
-    space.textOf(failure.sequence),
+    sequenceText(failure.sequence),
     'What is wrong:',
     ...failure.faults.slice(0, SHOWN_FAULTS).map((fault) => `  ${fault}`),
     '',

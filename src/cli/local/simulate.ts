@@ -113,9 +113,7 @@ export const simulateVerb: LocalVerb = {
         tell: (line) => [progress.clear(), surroundings.err(`${line}\n`)],
       });
       progress.clear();
-      surroundings.out(
-        `${asJson ? json({ scenario: name, ...result }) : attacks.searchText(result, space, backend)}\n`,
-      );
+      surroundings.out(`${asJson ? json({ scenario: name, ...result }) : attacks.searchText(result, backend)}\n`);
       if (result.failure) throw new NotDoneError(exitStatus.failed, 'seed_failed', `${result.failure.file} fails`);
       return;
     }

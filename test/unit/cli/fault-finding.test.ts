@@ -1,7 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { searchText } from '../../../src/cli/local/attack-search.ts';
-import type { Space } from '../../../src/devnet/testing/scenarios/guided.ts';
 
 it.each([
   [0, /failed$/],
@@ -9,7 +8,7 @@ it.each([
   [2, /\n2 sequences are kept\. They reach 63 /],
 ])('sums up a search that keeps %i sequences', (numKept, text) => {
   const result = { numRuns: 2, numFailed: 0, numKept, numReached: 63, elapsedMs: 0, effects: {}, tolerated: {} };
-  expect(searchText(result, {} as Space, '')).toMatch(text);
+  expect(searchText(result, '')).toMatch(text);
 });
 
 it.each([

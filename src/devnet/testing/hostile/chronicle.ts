@@ -5,7 +5,7 @@ import { perVbyte } from '../../../common/feerates.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { keyOf, type Mined } from './blocks.ts';
 import { channelsOf, VICTIM } from './layouts.ts';
-import { membersIn, type Sequence } from './sequence.ts';
+import { isPossible, membersIn, type Sequence } from './sequence.ts';
 import type { Tactics } from './tactics.ts';
 import { ROWS } from './verdict/rows.ts';
 import type { Verdict } from './verdict/verdict.ts';
@@ -48,9 +48,9 @@ export class Chronicle {
     }
     if (smallCoins) this.#tell(`${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
     if (isChangeUnconfirmed) this.#tell(`${VICTIM} withdraws a little at the lowest feerate`);
-    this.#tell(
-      `blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${this.#mesh.chain.height + 1}`,
-    );
+    this.#tell(`blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${this.#mesh.chain.height}`);
+    for (const [index, move] of sequence.moves.entries())
+      if (!isPossible(sequence, move)) this.#tell(`step ${index + 1} is skipped: its party cannot ${move.kind} here`);
   }
 
   block(askedPerKw: number | undefined, floorPerKw: number, mined: readonly Mined[]): void {

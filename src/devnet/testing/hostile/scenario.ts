@@ -2,7 +2,7 @@ import type { ScenarioInput, World } from '../scenarios/scenario.ts';
 import { NEIGHBOURS, VICTIM } from './layouts.ts';
 import { playLife, stepsOfLife } from './life.ts';
 import { FEATURES, type Feature } from './owners/members.ts';
-import { sequenceOf, sequenceSchema, sequenceText, variationOf, type Sequence } from './sequence.ts';
+import { sequenceOf, sequenceSchema, variationOf, type Sequence } from './sequence.ts';
 
 function scenarioOf(
   description: string,
@@ -18,7 +18,7 @@ function scenarioOf(
       schema: sequenceSchema,
       draw: planOf,
       play: playLife,
-      textOf: sequenceText,
+      hasOneStart: isOneRun,
       vary: (sequence, other, guidance, random) => variationOf(sequence, other, guidance, features, random),
     },
   };

@@ -13,7 +13,7 @@ import {
   type Dice,
   type Role,
 } from '../scenarios/fields.ts';
-import type { Guidance } from '../scenarios/guided.ts';
+import { sequenceText, type Guidance } from '../scenarios/guided.ts';
 import { Seeded, weighted } from '../seeded.ts';
 import { MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, VICTIM } from './layouts.ts';
 import { CROWD, isClosing, isStaking, MAX_BLOCK, MOVES, WAITING, type Kind, type Move } from './moves.ts';
@@ -61,6 +61,7 @@ const circumstances = z.strictObject({
     drawnBy(names.readonly(), ({ random }) => NEIGHBOURS.slice(0, random.pick([2, 3, 3]))),
     45,
   ),
+  /** The victim has no balance in the channels that its neighbours have opened. */
   isUnpushed: flag(30),
   /** One party owns all of these. */
   dishonest: drawnBy(names.readonly(), ({ random }) =>
@@ -89,7 +90,7 @@ const circumstances = z.strictObject({
 const schemas = MOVES.map(({ schema }) => schema) as unknown as [z.ZodObject, ...z.ZodObject[]];
 export const sequenceSchema = circumstances.extend({
   moves: z
-    .array(z.discriminatedUnion('kind', schemas) as unknown as z.ZodType<Move>)
+    .array(z.discriminatedUnion('kind', schemas, 'expected a move of hostile/moves.ts') as unknown as z.ZodType<Move>)
     .max(MAX_MOVES)
     .readonly(),
 });
@@ -284,13 +285,4 @@ export function variationOf(
     const parsed = sequenceSchema.safeParse({ ...next, moves: next.moves.filter((move) => isPossible(next, move)) });
     if (parsed.success && sequenceText(parsed.data) !== sequenceText(sequence)) return parsed.data;
   }
-}
-
-/** Returns JSON with one line for each setting and each move, which `runnel simulate` plays. */
-export function sequenceText({ moves, ...rest }: Sequence): string {
-  const lines = Object.entries(rest).flatMap(([key, value]) =>
-    value === undefined ? [] : `  "${key}": ${JSON.stringify(value)},`,
-  );
-  const listed = moves.map(({ block, ...move }) => `    ${JSON.stringify({ block, ...move })}`).join(',\n');
-  return ['{', ...lines, '  "moves": [', listed, '  ]', '}\n'].join('\n');
 }

@@ -21,16 +21,17 @@ export interface Guidance {
 }
 
 export interface Playable {
-  readonly moves: readonly unknown[];
+  readonly moves: readonly { readonly block: number }[];
 }
 
 /** A world that can be searched describes its sequences so. They are plain data. */
 export interface Space<Sequence extends Playable = Playable> {
   readonly schema: z.ZodType<Sequence>;
+  /** Every seed draws the same sequence, so the search only varies it. */
+  readonly hasOneStart?: boolean;
   draw(seed: number): Sequence;
   vary(sequence: Sequence, other: Sequence, guidance: Guidance, random: Seeded): Sequence;
   play(sequence: Sequence, options: PlayOptions): Promise<Outcome>;
-  textOf(sequence: Sequence): string;
 }
 
 export interface Finding {
@@ -92,7 +93,7 @@ export class Corpus {
   async step(play: (sequence: Playable) => Promise<Outcome>): Promise<Finding> {
     const [random, space] = [this.#random, this.#space];
     const isDrawn = this.numRuns++ < FIRST_DRAWS || this.#spent.drawn < DRAWN_SHARE * this.#spent.all;
-    const parent = isDrawn ? undefined : this.#choose();
+    const parent = isDrawn && !space.hasOneStart ? undefined : this.#choose();
     const sequence = parent
       ? space.vary(parent.sequence, (this.#choose() ?? parent).sequence, parent, random)
       : space.draw(random.between(1, 1_000_000_000));
@@ -126,7 +127,7 @@ export class Corpus {
 
   /** Prefers sequences that are quick, and that have had little effort. */
   #choose(): Entry | undefined {
-    const kind = this.#random.chance(CLOSE_PERCENT) ? 'closeness' : 'reached';
+    const kind = this.#random.chance(CLOSE_PERCENT) && this.#best.closeness.size > 0 ? 'closeness' : 'reached';
     const choices = [...new Set(this.#best[kind].values())].map(
       (entry) => [1 / (entry.spent + FRESH_RUNS * entry.cost) ** 2, entry] as const,
     );
@@ -135,10 +136,10 @@ export class Corpus {
 }
 
 /** Lists the sequences that lack one optional setting or field of this one, or one item of a list. */
-export function simplerThan(space: Pick<Space, 'schema' | 'textOf'>, sequence: Playable): Playable[] {
-  const text = space.textOf(sequence);
+function simplerThan(space: Space, sequence: Playable): Playable[] {
+  const text = sequenceText(sequence);
   const all = lesser(sequence).flatMap((each) => space.schema.safeParse(each).data ?? []);
-  return all.filter((each) => space.textOf(each) !== text);
+  return all.filter((each) => sequenceText(each) !== text);
 }
 
 /** Leaves out moves, and then settings and fields, for as long as the same kind of fault remains. */
@@ -166,4 +167,13 @@ export async function shrunkFinding(
     if (!(await fails(simpler))) place += 1;
   }
   return smallest;
+}
+
+/** Returns JSON with one line for each setting and each move, which `runnel simulate` plays. */
+export function sequenceText({ moves, ...rest }: Playable): string {
+  const lines = Object.entries(rest).flatMap(([key, value]) =>
+    value === undefined ? [] : `  "${key}": ${JSON.stringify(value)},`,
+  );
+  const listed = moves.map(({ block, ...move }) => `    ${JSON.stringify({ block, ...move })}`).join(',\n');
+  return ['{', ...lines, '  "moves": [', listed, '  ]', '}\n'].join('\n');
 }

@@ -225,6 +225,14 @@ describe('the UTXOs of a refused transaction', () => {
   });
 });
 
+it('adds up the UTXOs that the transactions of each channel hold, without splits and suspended ones', () => {
+  const [first, suspended] = [sweepOf([1], [11, 12]), sweepOf([3], [14])];
+  const second = { ...sweepOf([2], [13]), claimed: [{ ...first.claimed[0]!, key: keyOf(2) }] };
+  const { book } = bookWith(first, second, suspended, sweepOf([], [15]), sweepOf([4]));
+  book.suspend(suspended);
+  expect([...book.heldSat()]).toEqual([[first.claimed[0]!.channelIndex, 30_000n]]);
+});
+
 describe('the subsidy for closing empty channels', () => {
   function subsidies(...sweeps: Sweep[]) {
     const rig = bookWith(...sweeps);

@@ -6,6 +6,7 @@ import { FLOOR_FEERATE_PER_KW } from '../../../../../protocols/feerate.ts';
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { firstInputOf, keyOf, type Mined } from '../blocks.ts';
+import { isJunk } from '../payments.ts';
 import { DAILY_SUBSIDY, feeSat as feeOf, LEAST_CHILD_BUDGET_SAT, outbiddingSat, paddingSat } from './bounds.ts';
 import type { Evidence, Limit } from './evidence.ts';
 import type { Stake } from './holdings.ts';
@@ -29,7 +30,7 @@ export function feeLimits(evidence: Evidence): Limit[] {
     // At the lowest feerate a node takes even the smallest output, so that its channel can end.
     if (paysOthers || feeSat <= feeOf(weight + 40, 2 * FLOOR_FEERATE_PER_KW)) return [];
     const reclaimingSat = reclaimingBudgetSat(evidence, mined);
-    const maxSat = claims.length > 0 ? sumOf(claims) : maxOf(unclaimingBudgetSat(evidence, mined), reclaimingSat);
+    const maxSat = claims.length > 0 ? sumOf(claims) : reclaimingSat || unclaimingBudgetSat(evidence, mined);
     const isPadded = (holdings.stakes.get(spends[0] ?? '')?.closing.commitment.built.htlcs.length ?? 0) > 1;
     const row = reclaimingSat > 0n ? 'taking back' : isPadded ? 'padding fee' : 'force close';
     const paid = { amountSat: feeSat, txid };
@@ -85,8 +86,11 @@ function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake
   if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
   const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
   const ownSat = sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat)));
-  const htlcs = commitment.built.htlcs.map(({ htlc }) => toSatFloor(htlc.amountMsat));
-  return ANCHOR_SAT + ownSat / 2n + paddingSat(htlcs.length, commitment.isZeroFee, sumOf(htlcs), estimatePerKw);
+  const htlcs = commitment.built.htlcs.map(({ htlc }) => htlc);
+  const totalSat = (some: typeof htlcs): Sat => sumOf(some.map(({ amountMsat }) => toSatFloor(amountMsat)));
+  const junkSat = isRevoked ? 0n : totalSat(htlcs.filter(isJunk));
+  const moreSat = paddingSat(htlcs.length, commitment.isZeroFee, totalSat(htlcs) - junkSat, estimatePerKw);
+  return ANCHOR_SAT + (ownSat - junkSat) / 2n + moreSat;
 }
 
 const isSubsidised = ({ kind, closing: { commitment } }: Stake): boolean =>

@@ -121,15 +121,10 @@ export class OwnerLosses {
     const ofChannels = this.#channels.flatMap(({ data }): Loss[] => {
       const closing = holdings.closingOf(data);
       if (this.#isVoid(data))
-        return [
-          {
-            what: 'in a channel whose funding never came',
-            amountSat: data.fundingSatoshis,
-            row: 'unconfirmed funding',
-          },
-        ];
+        return [{ what: 'in an unfunded channel', amountSat: data.fundingSatoshis, row: 'unconfirmed funding' }];
       if (closing === undefined || !data.outputs.some(({ kind }) => kind.startsWith('revoked'))) return [];
-      const amountSat = holdings.feeSat(closing);
+      const exposureSat = bounds.feeExposureSat(this.#evidence.weather.highestPerKw('latePerKw', closing.height));
+      const amountSat = minOf(holdings.feeSat(closing), isZeroFee(data) ? bounds.DUST_EXPOSURE_SAT : exposureSat);
       if (isZeroFee(data)) return [{ what: 'as the dust of a revoked commitment', amountSat, row: 'revoked dust' }];
       return [{ what: 'as the fee of a revoked commitment', amountSat, row: 'fee exposure' }];
     });

@@ -6,6 +6,7 @@ import { formatMsat } from '../../../../common/amounts.ts';
 import { VICTIM } from '../layouts.ts';
 import type { Trial } from '../owners/witness.ts';
 import type { Closing } from '../tactics.ts';
+import { DUST_EXPOSURE_SAT } from './bounds.ts';
 import { budgetLimits } from './budgets.ts';
 import type { Evidence, Limit, Loss } from './evidence.ts';
 import { feeLimits } from './fees.ts';
@@ -116,7 +117,8 @@ function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
   const revoked = holdings.closings.filter(({ isRevoked }) => isRevoked);
   const burntSat = sumOf(revoked.filter(({ commitment }) => !commitment.isZeroFee).map(burntBy));
   const trimmed = revoked.flatMap(({ commitment }) => (commitment.isZeroFee ? commitment.built.trimmedHtlcs : []));
-  const dustSat = toSatFloor(sumOf(trimmed.map(({ amountMsat }) => amountMsat)));
+  const maxDustSat = BigInt(revoked.length) * DUST_EXPOSURE_SAT;
+  const dustSat = minOf(toSatFloor(sumOf(trimmed.map(({ amountMsat }) => amountMsat))), maxDustSat);
   return [
     // No penalty reaches the fee of a revoked commitment. The cheater's own balance mostly makes up for it.
     { what: 'as the fee of a revoked commitment', amountSat: burntSat, row: 'fee exposure' },
