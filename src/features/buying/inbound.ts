@@ -232,6 +232,7 @@ function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat):
     funding: 'if it comes over a new channel whose funding is neither in a block nor in the mempool',
     splice: untilSplice(parts),
     trust: untilConfirmed(trustLeftMsat),
+    reserve: 'if it comes over a channel for which the fee reserve is too small to enforce it',
     risk: 'if it comes over a channel in which the limits on money at risk allow less',
   };
   return { kind: 'possible', reason: reasons[refusal] };

@@ -33,7 +33,7 @@ const NO_HTLCS = new HtlcTable();
 export type Hindrance = 'chain' | 'offline' | 'new' | 'busy' | 'splice' | 'trust' | 'risk';
 
 /** For these a channel fails an HTLC that its peer can offer. */
-export type Refusal = 'unbought' | 'funding' | 'splice' | 'trust' | 'risk';
+export type Refusal = 'reserve' | 'unbought' | 'funding' | 'splice' | 'trust' | 'risk';
 
 export interface Room {
   /** A payment of up to this amount arrives now. */
@@ -101,12 +101,14 @@ export class Rooms {
    * choose the channel: the payer does, or a peer that has several. And a payer may give up after the payee's refusal.
    */
   refusalOf(amountMsat: Msat): Refusal | undefined {
-    for (const channel of this.#parts.channels.all()) {
-      const isReached = channel.lifecycle === 'normal' && channel.value.connection === 'online';
-      const refusal = isReached ? this.#refusalBy(channel, minOf(amountMsat, this.#idleMsat(channel))) : undefined;
+    const parts = [...this.#parts.channels.all()]
+      .filter(({ lifecycle, value }) => lifecycle === 'normal' && value.connection === 'online')
+      .map((channel) => ({ channel, amountMsat: minOf(amountMsat, this.#idleMsat(channel)) }));
+    for (const part of parts) {
+      const refusal = this.#refusalBy(part.channel, part.amountMsat);
       if (refusal !== undefined) return refusal;
     }
-    return undefined;
+    return this.#parts.reserve.refusesAny(parts) ? 'reserve' : undefined;
   }
 
   /** Tells whether a peer has offered an HTLC with this hash, on which the node has not decided yet. */

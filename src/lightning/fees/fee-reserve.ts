@@ -206,6 +206,24 @@ export class FeeReserve {
     return certainMsat < leftMsat && leftMsat < wantedMsat && isTaken(leftMsat) ? leftMsat : certainMsat;
   }
 
+  /** Tells whether the node would refuse any of these payments, each tried alone in its channel. */
+  refusesAny(payments: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[]): boolean {
+    const outputs = payments.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
+    if (outputs.length === 0) return false;
+    const htlcs = this.#atStake();
+    const before = this.#enforcement(htlcs, { last: this.#unbacked });
+    // Among channels of one kind that have nothing at stake, the largest payment stands for all.
+    const tried = new Map<string | number, HtlcAtStake>();
+    for (const { channel, amountMsat } of outputs) {
+      const side = channelOutputs(channel);
+      const kind = before.shares.has(channel.index) ? channel.index : `${side.format} ${side.outputs?.max}`;
+      if (amountMsat > (tried.get(kind)?.amountMsat ?? 0n)) tried.set(kind, { amountMsat, channels: [side] });
+    }
+    const refuses = (...more: HtlcAtStake[]): boolean =>
+      this.fault(() => before, this.#enforcement([...htlcs, ...more]), false) !== undefined;
+    return refuses(...tried.values()) && [...tried.values()].some((htlc) => refuses(htlc));
+  }
+
   /** Says what the wallet must have, so that the node takes a further payment of this amount. */
   neededFor(amountMsat: Msat): string {
     const { neededSat, singlesSat } = this.#withPayment(amountMsat).reduce((a, b) =>

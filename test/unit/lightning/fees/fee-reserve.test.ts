@@ -229,6 +229,17 @@ describe('the fee reserve', () => {
     expect(reserve.receivableMsat(wantedMsat)).toBe(receivableMsat);
   });
 
+  it('tells whether any channel would refuse its payment, although another would take it', () => {
+    const [busy, idle, other] = [receiving(300_000_000n), fakeChannel({}, { index: 2 }), fakeChannel({}, { index: 3 })];
+    const refuses = (walletSat: bigint, ...amountsMsat: bigint[]) =>
+      reserveOf([busy, idle, other], walletSat, [incoming(300_000_000n)]).reserve.refusesAny(
+        amountsMsat.map((amountMsat, place) => ({ channel: [busy, idle, other][place]!, amountMsat })),
+      );
+    const large = 260_000_000n;
+    expect([refuses(22_030n, large, 353_999n), refuses(22_029n, large)]).toEqual([false, true]);
+    expect([refuses(40_540n, large, large, large), refuses(40_539n, large, large, 1_000_000n)]).toEqual([false, true]);
+  });
+
   it('tries a further payment in the cheapest usable channel, and in the one with the most at stake', () => {
     const slots = (maxAcceptedHtlcs: number, index: number, lifecycle = 'normal') =>
       fakeChannel({ local: { ...LOCAL, maxAcceptedHtlcs } }, { index, lifecycle });
