@@ -92,6 +92,11 @@ describe('the row for a lost HTLC', () => {
     expect([sat - 1n, sat].map((amountSat) => lost({ amountSat, channels }))).toEqual(['over budget', undefined]);
   });
 
+  it('is that of small HTLCs for 1,360 sat more with each further UTXO that the fee needs', () => {
+    const utxosSat = Array<bigint>(100).fill(3_500n);
+    expect([12_319n, 12_320n].map((amountSat) => lost({ amountSat, utxosSat }))).toEqual(['over budget', undefined]);
+  });
+
   it('is that of padding only if the padding costs more than the HTLCs and than 250,000 sat', () => {
     const at = (askedPerKw: number, stakeSat: bigint) => lost({ channels: [{ ...PADDED, stakeSat }] }, { askedPerKw });
     expect([at(3_016, 100_000n), at(3_015, 100_000n), at(3_016, 250_039n)]).toEqual(['padding', undefined, undefined]);

@@ -56,6 +56,14 @@ export function usableSat(utxosSat: readonly Sat[], formats: readonly Format[], 
   return sumOf(largest.map((sat, index) => (index < 3 ? sat : maxOf(sat - feeSat(INPUT_WEIGHT, feeratePerKw), 0n))));
 }
 
+/** Returns the fee for the inputs after the first that it takes to pay an amount, or 0 if these UTXOs cannot pay it. */
+export function furtherInputsSat(utxosSat: readonly Sat[], sat: Sat, feeratePerKw: number): Sat {
+  const inputSat = feeSat(INPUT_WEIGHT, feeratePerKw);
+  let leftSat = sat - inputSat;
+  const count = utxosSat.toSorted((a, b) => Number(b - a)).findIndex((each) => (leftSat -= each - inputSat) <= 0n);
+  return BigInt(Math.max(count, 0)) * inputSat;
+}
+
 /** Each zero-fee channel needs its amount in a single UTXO, of which another channel may use the rest. */
 export function paysSingles(utxosSat: readonly Sat[], [sat, ...others]: readonly Sat[]): boolean {
   const [largest = 0n, ...rest] = utxosSat.toSorted((a, b) => Number(b - a));

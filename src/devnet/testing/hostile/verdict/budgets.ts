@@ -30,18 +30,14 @@ export function budgetLimits(
     ({ kind, reference }) => kind === 'liquidityFee' && !owner.orderedHashes.has(reference),
   );
   const pricesSat = automatic.map(({ amountMsat }) => toSatFloor(-amountMsat));
+  const highestSat = pricesSat.reduce(maxOf, 0n);
   const trustedSat = owner.member.takesZeroConf
     ? 0n
     : sumOf(losses.flatMap(({ row, amountSat }) => (row === 'unconfirmed funding' ? amountSat : [])));
   const limits: Bound[] = [
     ['the budget of its wallet app', appSat, BigInt(appBudgetSat ?? 0)],
     ['its monthly budget for channels', sumOf(pricesSat), BigInt(buying?.monthlyBudgetSat ?? 0), 'lease'],
-    [
-      'its highest price for a channel',
-      pricesSat.reduce(maxOf, 0n),
-      BigInt(buying?.maxPriceSat ?? 0),
-      'purchase on trust',
-    ],
+    ['its highest price for a channel', highestSat, BigInt(buying?.maxPriceSat ?? 0), 'purchase on trust'],
     ['its limit of trust in providers', trustedSat, bounds.TRUSTED_SAT, 'unconfirmed funding'],
     ...saleLimits(evidence),
     ...coldLimits(evidence),
@@ -75,19 +71,10 @@ function saleLimits({ owner, statement }: Evidence): Bound[] {
       burntSat: beyondPrice(dustSat),
     };
   });
+  const totalSat = (key: 'costSat' | 'burntSat'): Sat => sumOf(sold.map((each) => each[key]));
   return [
-    [
-      'what its budget for sales has counted',
-      sumOf(sold.map(({ costSat }) => costSat)),
-      statement.budgetUsedSat,
-      'sold channels',
-    ],
-    [
-      'its budget for sales by dust',
-      sumOf(sold.map(({ burntSat }) => burntSat)),
-      BigInt(selling.unpaidBudgetSat),
-      'dust',
-    ],
+    ['what its budget for sales has counted', totalSat('costSat'), statement.budgetUsedSat, 'sold channels'],
+    ['its budget for sales by dust', totalSat('burntSat'), BigInt(selling.unpaidBudgetSat), 'dust'],
   ];
 }
 

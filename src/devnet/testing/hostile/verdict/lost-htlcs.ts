@@ -54,7 +54,8 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
   const unpaddedSat = feeSat(bounds.commitmentWeight(0) + bounds.HTLC_CLAIM_WEIGHT, reservePerKw);
   const mayAccept = channels.length === 1 || sumOf(utxosSat) >= minOf(unpaddedSat, amountSat);
   const reasonOf = ({ askedPerKw, obstacle, fundingWeight, ...wallet }: BlockFacts): Row | undefined => {
-    if (amountSat < bounds.smallHtlcSat(formats, askedPerKw)) return 'over budget';
+    const smallSat = bounds.smallHtlcSat(formats, askedPerKw);
+    if (amountSat < smallSat) return 'over budget';
     if (obstacle !== undefined) return obstacle;
     if (fundingWeight > 0 && feeSat(fundingWeight + bounds.CHILD_WEIGHT, askedPerKw) > amountSat / 2n)
       return 'own funding';
@@ -70,7 +71,8 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
     const singlesSat = costsSat.filter((_, index) => formats[index] === 'zero_fee');
     const pays = (utxos: readonly Sat[]): boolean =>
       bounds.usableSat(utxos, formats, askedPerKw) >= neededSat && bounds.paysSingles(utxos, singlesSat);
-    if (pays(wallet.utxosSat)) return undefined;
+    const inputsSat = bounds.furtherInputsSat(wallet.utxosSat, costsSat.reduce(maxOf, 0n), askedPerKw);
+    if (pays(wallet.utxosSat)) return amountSat < smallSat + 2n * inputsSat ? 'over budget' : undefined;
     if (!backs(utxosSat, channels)) return mayAccept ? 'without coins' : undefined;
     if (askedPerKw > reservePerKw) return 'over reserve';
     if (pays([...wallet.utxosSat, ...wallet.committedSat])) return 'coins in a splice';
