@@ -41,6 +41,8 @@ export interface BuiltSweep {
   readonly feeSat: Sat;
 }
 
+type FundedJob = Job & Pick<KeptFunds, 'singlesSat'>;
+
 export interface SweepBuilderOptions {
   /** A tower has no wallet. Each of its claims pays its own fee, and names its payout script. */
   readonly wallet: SweepWallet | undefined;
@@ -71,7 +73,9 @@ export class SweepBuilder {
    */
   build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
-    const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
+    const built = job.isFunded
+      ? this.#funded({ ...job, singlesSat: this.#kept(job).singlesSat }, feeratePerKw, replaced)
+      : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
     this.check(job, feeratePerKw, built);
     const sighashes = inputSighashes(built.transaction);
@@ -112,7 +116,7 @@ export class SweepBuilder {
   }
 
   /** Builds a transaction whose fee the wallet pays. */
-  #funded(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
+  #funded(job: FundedJob, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const extraFeeSat = parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw);
     let funded = this.#addFunds(job, feeratePerKw, extraFeeSat, replaced);
     if (replaced === undefined) return funded;
@@ -130,7 +134,7 @@ export class SweepBuilder {
     return this.#addFunds(job, leastPerKw, feeOf(ROUNDING_WEIGHT, leastPerKw), replaced);
   }
 
-  #addFunds(job: Job, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {
+  #addFunds(job: FundedJob, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {
     const all = job.claims.map(({ claim }) => claim);
     const funded = this.#wallet.addFunds({
       inputs: all.map((claim) => ({
@@ -145,7 +149,7 @@ export class SweepBuilder {
       feeratePerKw,
       extraFeeSat,
       keep: replaced === undefined ? [] : coinsOf(replaced),
-      singlesSat: this.#kept(job).singlesSat,
+      singlesSat: job.singlesSat,
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
