@@ -5,6 +5,7 @@ import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-i
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { typeOf } from '../simulated/node.ts';
 import type { Neighbour } from './neighbour.ts';
+import { isJunk } from './payments.ts';
 import { mayRiskOldState } from './verdict/bounds.ts';
 import type { Loss } from './verdict/evidence.ts';
 import type { World } from './world.ts';
@@ -48,9 +49,9 @@ export class Rollback {
     note('rollback');
   }
 
-  /** Tells whether the victim has this channel in a state that it has revoked since. */
+  /** Tells whether the victim has this channel in a state that it has revoked since, and nobody has provoked it. */
   isRevoked({ nodeId, data }: LiveChannel): boolean {
-    const peer = this.#world.neighbours.find((each) => each.nodeId === nodeId);
+    const peer = this.#world.neighbours.find((each) => each.nodeId === nodeId && !this.#provoked.has(each.name));
     return data.localCommitmentNumber < (peer?.context.data.remoteRevocations ?? 0);
   }
 
@@ -62,7 +63,7 @@ export class Rollback {
       return revoked.flatMap(({ built, request, number }): Loss[] => {
         const txid = displayTxid(built.txid);
         if (!victim.self.broadcasts.has(txid)) return [];
-        const htlcsSat = toSatFloor(sumOf(request.spec.htlcs.map(({ amountMsat }) => amountMsat)));
+        const htlcsSat = toSatFloor(sumOf(request.spec.htlcs.map((htlc) => (isJunk(htlc) ? 0n : htlc.amountMsat))));
         const isUnknowing = this.#provoked.has(name) || this.#earlier.has(txid);
         const isAllowed = isUnknowing || (this.hasHappened && mayRiskOldState(htlcsSat, data.fundingSatoshis));
         const what = `by its revoked commitment ${number} with ${name}, whose HTLCs are ${htlcsSat} of ${data.fundingSatoshis} sat`;

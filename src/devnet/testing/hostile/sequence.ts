@@ -271,6 +271,7 @@ export function variationOf(
       [12, () => ({ ...last, ...walletOf(dice) })],
       [8, () => withMoves(last, without.toSpliced(place, 0, moved))],
       [25, () => ({ ...last, ...(random.chance(70) && walletOf(dice)), moves: moves.map(escalate) })],
+      [moves.some((each) => 'owner' in each) ? 0 : 15, () => ({ ...last, members: last.members?.slice(0, 1) })],
       [5, () => withAccomplice(last, random)],
       [3, () => withMoves(last, moves.toSpliced(index, 0, move))],
       [3, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],

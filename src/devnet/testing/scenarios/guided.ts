@@ -55,6 +55,8 @@ const FRESH_RUNS = 6;
 const BASE_COST = 80;
 /** A slower sequence gets few variations, so it displaces no quick one that is less close to the same loss. */
 const SLOW_COST = 2_000;
+/** A sequence with more moves than this is sometimes trimmed, to about this share of them. */
+const [SHORT_MOVES, KEPT_PERCENT] = [3, 70];
 const MAX_SIMPLIFYING_RUNS = 150;
 
 /** The fewer moves a sequence has, the more of its variations change one that matters. */
@@ -94,9 +96,7 @@ export class Corpus {
     const [random, space] = [this.#random, this.#space];
     const isDrawn = this.numRuns++ < FIRST_DRAWS || this.#spent.drawn < DRAWN_SHARE * this.#spent.all;
     const parent = isDrawn && !space.hasOneStart ? undefined : this.#choose();
-    const sequence = parent
-      ? space.vary(parent.sequence, (this.#choose() ?? parent).sequence, parent, random)
-      : space.draw(random.between(1, 1_000_000_000));
+    const sequence = parent ? this.#variationOf(parent) : space.draw(random.between(1, 1_000_000_000));
     const outcome = await play(sequence);
     const cost = BASE_COST + (outcome.guidance?.cost ?? 0);
     if (parent === undefined) this.#spent.drawn += cost;
@@ -107,6 +107,15 @@ export class Corpus {
     // A sequence that is only cheaper than another takes its place, and counts as partly explored.
     if (!this.#keep(entry)) entry.spent = (parent?.spent ?? 0) / 2;
     return { sequence, outcome };
+  }
+
+  /** Long sequences are often only trimmed. The result replaces its parent if it gets as far, and is quicker to vary. */
+  #variationOf(parent: Entry): Playable {
+    const [random, { sequence }] = [this.#random, parent];
+    const moves = sequence.moves.filter(() => random.chance(KEPT_PERCENT));
+    const trimsPercent = Math.min(10 * (sequence.moves.length - SHORT_MOVES), 60);
+    if (moves.length < sequence.moves.length && random.chance(trimsPercent)) return { ...sequence, moves };
+    return this.#space.vary(sequence, (this.#choose() ?? parent).sequence, parent, random);
   }
 
   /** Tells whether the sequence has got further than any other. */
