@@ -241,10 +241,15 @@ export class Funding {
       isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
     );
     // A force close waits as long as its channel does, whatever the chain says to a commitment that a splice competes with.
-    const commitments = [...this.#options.channels.all()].flatMap(({ bump }) => bump?.commitment ?? []);
-    for (const transaction of [...payable, ...commitments])
+    const closes = [...this.#options.channels.all()].flatMap(({ index, bump }) => (bump ? { index, ...bump } : []));
+    for (const transaction of [...payable, ...closes.map(({ commitment }) => commitment)])
       newest.set(transaction.ins.map(outpointOf).join(), transaction);
-    this.#unconfirmed.update([...newest.values(), ...this.#options.wallet.unconfirmedTransactions()], height);
+    const commitments = new Map(closes.map(({ index, commitment }) => [index, commitment.getId()]));
+    this.#unconfirmed.update(
+      [...newest.values(), ...this.#options.wallet.unconfirmedTransactions()],
+      height,
+      commitments,
+    );
     this.#watchedHeight = height;
   }
 

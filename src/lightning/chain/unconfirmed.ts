@@ -20,6 +20,7 @@ const isZeroFee = ({ outs }: Transaction): boolean => outs.some(({ script }) => 
 export class UnconfirmedWatch {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
   #since = new Map<string, number>();
+  #closingSince = new Map<number, number>();
 
   constructor(alarms: Pick<Alarms, 'raise' | 'clear'>) {
     this.#alarms = alarms;
@@ -27,13 +28,18 @@ export class UnconfirmedWatch {
 
   /**
    * `waiting` are all transactions that no block up to `height` holds. Where some spend others, only the first one gets
-   * an alarm.
+   * an alarm. `commitments` has the txid for which each force close waits, by channel. A splice that confirms changes
+   * that txid, but the wait goes on.
    */
-  update(waiting: readonly Transaction[], height: number): void {
+  update(waiting: readonly Transaction[], height: number, commitments: ReadonlyMap<number, string> = new Map()): void {
+    this.#closingSince = new Map(
+      [...commitments.keys()].map((index) => [index, this.#closingSince.get(index) ?? height]),
+    );
+    const closing = new Map([...commitments].map(([index, txid]) => [txid, this.#closingSince.get(index)]));
     const first = firstOf(waiting).map((transaction) => transaction.getId());
     const zeroFee = new Set(waiting.filter(isZeroFee).map((transaction) => transaction.getId()));
     const before = this.#since;
-    this.#since = new Map(first.map((txid) => [txid, before.get(txid) ?? height]));
+    this.#since = new Map(first.map((txid) => [txid, before.get(txid) ?? closing.get(txid) ?? height]));
     for (const txid of before.keys()) if (!this.#since.has(txid)) this.#alarms.clear('unconfirmed', txid);
     for (const [txid, since] of this.#since) {
       if (height - since < PATIENCE_BLOCKS) continue;

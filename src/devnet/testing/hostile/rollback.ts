@@ -5,7 +5,6 @@ import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-i
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { typeOf } from '../simulated/node.ts';
 import type { Neighbour } from './neighbour.ts';
-import { isJunk } from './payments.ts';
 import { mayRiskOldState } from './verdict/bounds.ts';
 import type { Loss } from './verdict/evidence.ts';
 import type { World } from './world.ts';
@@ -57,13 +56,16 @@ export class Rollback {
 
   /** A revoked commitment counts as the loss of its channel as soon as it is broadcast, since the peer can punish it. */
   get losses(): Loss[] {
-    const { neighbours, victim } = this.#world;
+    const { neighbours, victim, payments } = this.#world;
     return neighbours.flatMap(({ name, commitments, context: { data } }) => {
       const revoked = commitments.filter(({ isVictims, number }) => isVictims && number < data.remoteRevocations);
       return revoked.flatMap(({ built, request, number }): Loss[] => {
         const txid = displayTxid(built.txid);
         if (!victim.self.broadcasts.has(txid)) return [];
-        const htlcsSat = toSatFloor(sumOf(request.spec.htlcs.map((htlc) => (isJunk(htlc) ? 0n : htlc.amountMsat))));
+        // A forward is at stake as soon as the peer's commitment has it.
+        const own = new Set(request.spec.htlcs.map((htlc) => payments.of(htlc)));
+        const staked = payments.all.filter((each) => own.has(each) || each.outgoing?.peer.name === name);
+        const htlcsSat = toSatFloor(sumOf(staked.map((each) => (each.incoming ?? each.outgoing)?.amountMsat ?? 0n)));
         const isUnknowing = this.#provoked.has(name) || this.#earlier.has(txid);
         const isAllowed = isUnknowing || (this.hasHappened && mayRiskOldState(htlcsSat, data.fundingSatoshis));
         const what = `by its revoked commitment ${number} with ${name}, whose HTLCs are ${htlcsSat} of ${data.fundingSatoshis} sat`;
