@@ -106,11 +106,11 @@ export function budgetSat(valueSat: Sat, isPenalty: boolean): Sat {
 
 /**
  * Returns the least fee of a replacement. It follows BIP 125, rules 3 and 4, and Bitcoin Core's rule that the feerate
- * must rise too.
+ * must rise too. Any rise will do, and a transaction that spends many small UTXOs on its fee can afford no more.
  */
 export function replacementFee(old: { readonly feeSat: Sat; readonly weight: number }, weight: number): Sat {
   const byFee = old.feeSat + feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
-  const byFeerate = feeOf(weight, feerateOf(old.feeSat, old.weight) + INCREMENTAL_FEERATE_PER_KW);
+  const byFeerate = feeOf(weight, feerateOf(old.feeSat, old.weight) + 1);
   return byFee > byFeerate ? byFee : byFeerate;
 }
 

@@ -12,7 +12,6 @@ import {
 } from '../../../machines/onchain/claim-transaction.ts';
 import { remainderSat } from '../../../machines/onchain/claim.ts';
 import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
-import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
@@ -21,17 +20,15 @@ import type { ClaimSigner } from './claim-signer.ts';
 import { checkKeptCoins } from './coin-supply.ts';
 import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
-import { feeOf, feerateOf, replacementFee } from './fee-policy.ts';
+import { feeOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
 import { keptFunds, type KeptFunds } from './kept-funds.ts';
 import type { SweepBook } from './sweep-book.ts';
-import type { FundedInputs, SweepWallet } from './sweep-wallet.ts';
+import type { SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, type Sweep } from './sweep.ts';
 
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
-/** The UTXOs of a replacement are chosen again at most so often. */
-const REPLACEMENT_ROUNDS = 3;
 /** Nodes relay a transaction of version 3 up to this weight (BIP 431, rule 4). */
 const MAX_TRUC_WEIGHT = 40_000;
 
@@ -40,8 +37,6 @@ export interface BuiltSweep {
   readonly transaction: Transaction;
   readonly feeSat: Sat;
 }
-
-type FundedJob = Job & Pick<KeptFunds, 'singlesSat'>;
 
 export interface SweepBuilderOptions {
   /** A tower has no wallet. Each of its claims pays its own fee, and names its payout script. */
@@ -73,9 +68,7 @@ export class SweepBuilder {
    */
   build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
-    const built = job.isFunded
-      ? this.#funded({ ...job, singlesSat: this.#kept(job).singlesSat }, feeratePerKw, replaced)
-      : this.#paying(job, feeratePerKw, replaced);
+    const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
     this.check(job, feeratePerKw, built);
     const sighashes = inputSighashes(built.transaction);
@@ -107,34 +100,20 @@ export class SweepBuilder {
     const script = job.claims[0]?.payoutScript ?? this.#wallet.payoutScript();
     const paired = pairedOutputs(claims);
     const weight = claimTransactionWeight(claims, [...paired.map((output) => output.script), script]);
-    const leastSat = replaced === undefined ? 0n : replacementFee(old(replaced), weight);
-    const feeSat = maxOf(feeOf(weight, feeratePerKw), leastSat);
+    const feeSat = maxOf(feeOf(weight, feeratePerKw), leastFeeAfter(replaced)(weight));
     const totalSat = claims.reduce((sum, claim) => sum + remainderSat(claim), 0n);
     const spendableSat = totalSat - dustLimit(script);
     if (feeSat > spendableSat) throw new BudgetExceededError(feeSat, spendableSat);
     return { transaction: claimTransaction(claims, [...paired, { script, amountSat: totalSat - feeSat }]), feeSat };
   }
 
-  /** Builds a transaction whose fee the wallet pays. */
-  #funded(job: FundedJob, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
-    const extraFeeSat = parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw);
-    let funded = this.#addFunds(job, feeratePerKw, extraFeeSat, replaced);
-    if (replaced === undefined) return funded;
-    // BIP 125, rules 3 and 4: a replacement pays the whole earlier fee, and the relay of the new transaction. Its own
-    // feerate must rise too, so each further UTXO makes it more expensive. These rounds keep at least the wanted fee.
-    for (let round = 0, extraSat = 0n; round < REPLACEMENT_ROUNDS && !suffices(funded, replaced); round++) {
-      const { weight } = funded;
-      const neededSat = replacementFee(old(replaced), weight) - feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
-      extraSat = maxOf(neededSat, extraSat) + feeOf(ROUNDING_WEIGHT, INCREMENTAL_FEERATE_PER_KW);
-      funded = this.#addFunds(job, INCREMENTAL_FEERATE_PER_KW, extraSat, replaced);
-    }
-    if (suffices(funded, replaced)) return funded;
-    // The UTXOs hardly pay for themselves at that feerate, and each round would add only one of them.
-    const leastPerKw = feerateOf(replaced.feeSat, replaced.transaction.weight()) + INCREMENTAL_FEERATE_PER_KW;
-    return this.#addFunds(job, leastPerKw, feeOf(ROUNDING_WEIGHT, leastPerKw), replaced);
-  }
-
-  #addFunds(job: FundedJob, feeratePerKw: number, extraFeeSat: Sat, replaced: Sweep | undefined): FundedInputs {
+  /** Builds a transaction whose fee the wallet pays. A replacement takes the UTXOs in `keep` first. */
+  #funded(
+    job: Job,
+    feeratePerKw: number,
+    replaced: Sweep | undefined,
+    keep = replaced ? coinsOf(replaced) : [],
+  ): BuiltSweep {
     const all = job.claims.map(({ claim }) => claim);
     const funded = this.#wallet.addFunds({
       inputs: all.map((claim) => ({
@@ -147,9 +126,10 @@ export class SweepBuilder {
       outputs: pairedOutputs(all),
       lockTime: claimLockTime(all),
       feeratePerKw,
-      extraFeeSat,
-      keep: replaced === undefined ? [] : coinsOf(replaced),
-      singlesSat: job.singlesSat,
+      extraFeeSat: parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw),
+      leastFeeSat: leastFeeAfter(replaced),
+      keep,
+      singlesSat: this.#kept(job).singlesSat,
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
@@ -157,17 +137,15 @@ export class SweepBuilder {
     // Fewer UTXOs may do in place of those of the replaced transaction. A CPFP transaction must exceed the feerate of a
     // tiny pin, so it takes as few as it can.
     const isHeavy = funded.weight > maxWeight || (job.parent !== undefined && funded.coins.length > 1);
-    if (isHeavy && replaced !== undefined) return this.#addFunds(job, feeratePerKw, extraFeeSat, undefined);
+    if (isHeavy && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, []);
     if (funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }
 }
 
-function suffices({ feeSat, weight }: FundedInputs, replaced: Sweep): boolean {
-  return feeSat >= replacementFee(old(replaced), weight);
-}
-
-function old({ feeSat, transaction }: Sweep): { feeSat: Sat; weight: number } {
-  return { feeSat, weight: transaction.weight() };
+/** Returns the least fee with which a transaction of some weight replaces this one. */
+function leastFeeAfter(replaced: Sweep | undefined): (weight: number) => Sat {
+  const old = replaced && { feeSat: replaced.feeSat, weight: replaced.transaction.weight() };
+  return (weight) => (old ? replacementFee(old, weight) : 0n);
 }

@@ -24,8 +24,10 @@ export interface FundsRequest {
   readonly lockTime: number;
   /** The feerate for the transaction's whole weight. */
   readonly feeratePerKw: number;
-  /** A fee beyond the feerate: a child pays it for its parent, a replacement for the transaction that it replaces. */
+  /** A fee beyond the feerate, which a CPFP transaction pays for its parent. */
   readonly extraFeeSat: Sat;
+  /** A replacement of this weight must pay at least so much. */
+  readonly leastFeeSat?: (weight: number) => Sat;
   /** Coins to take before all others if they are still free: those of the transaction that this one replaces. */
   readonly keep: readonly Outpoint[];
   /** Each of these amounts must remain in a single UTXO, which may be the change. */

@@ -1,4 +1,4 @@
-import type { Sat } from '../../../protocols/units.ts';
+import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { FundedInputs, FundsRequest } from '../sweep/sweep-wallet.ts';
 import {
   CHANGE_DUST_SAT,
@@ -25,6 +25,7 @@ export interface Shortage {
   readonly feeratePerKw: number;
   /** The fee beyond what the feerate asks for the weight. */
   readonly extraFeeSat: Sat;
+  readonly leastFeeSat?: (weight: number) => Sat;
   readonly needsChange?: boolean;
 }
 
@@ -33,7 +34,7 @@ export type AddedFunds = Selection & { readonly weight: number };
 
 /** Makes a transaction that coins of `confirmed` pay for: see `SweepWallet.addFunds`. */
 export function withFunds(
-  { inputs, outputs, lockTime, feeratePerKw, extraFeeSat, keep, singlesSat = [] }: FundsRequest,
+  { lockTime, keep, singlesSat = [], ...shortage }: FundsRequest,
   confirmed: readonly Coin[],
   changeScript: () => Uint8Array,
 ): FundedInputs {
@@ -41,7 +42,7 @@ export function withFunds(
     ({ txid, outputIndex }) => confirmed.find((coin) => coin.txid === txid && coin.outputIndex === outputIndex) ?? [],
   );
   const others = confirmed.filter((coin) => !kept.includes(coin));
-  const shortage = { inputs, outputs, feeratePerKw, extraFeeSat };
+  const { inputs, outputs } = shortage;
   const { coins, feeSat, changeSat, weight } = selectBeside(singlesSat, shortage, kept, others);
   const change = changeSat === 0n ? [] : [{ script: changeScript(), amountSat: changeSat }];
   const added = coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
@@ -101,17 +102,19 @@ export function selectFunds(shortage: Shortage, first: readonly Coin[], others: 
 
 /** Returns the transaction with so many coins of this sum, or undefined if they do not suffice. */
 function complete(shortage: Shortage, coinCount: number, coinsSat: Sat): Omit<AddedFunds, 'coins'> | undefined {
-  const { inputs, outputs, feeratePerKw, extraFeeSat } = shortage;
+  const { inputs, outputs } = shortage;
   const leftSat = sumOf(inputs) + coinsSat - sumOf(outputs);
   const changeWeight = weightOf(shortage, coinCount, true);
-  const changeFeeSat = feeFor(changeWeight, feeratePerKw) + extraFeeSat;
+  const changeFeeSat = feeAt(shortage, changeWeight);
   const changeSat = leftSat - changeFeeSat;
   if (changeSat >= CHANGE_DUST_SAT) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
   const weight = weightOf(shortage, coinCount, false);
-  if (outputs.length === 0 || shortage.needsChange || leftSat < feeFor(weight, feeratePerKw) + extraFeeSat)
-    return undefined;
+  if (outputs.length === 0 || shortage.needsChange || leftSat < feeAt(shortage, weight)) return undefined;
   return { feeSat: leftSat, changeSat: 0n, weight };
 }
+
+const feeAt = ({ feeratePerKw, extraFeeSat, leastFeeSat }: Shortage, weight: number): Sat =>
+  maxOf(feeFor(weight, feeratePerKw) + extraFeeSat, leastFeeSat?.(weight) ?? 0n);
 
 function weightOf({ inputs, outputs }: Shortage, coinCount: number, hasChange: boolean): number {
   const lengths = outputs.map(({ script }) => script.length);
@@ -124,11 +127,10 @@ function weightOf({ inputs, outputs }: Shortage, coinCount: number, hasChange: b
 }
 
 function insufficientFunds(shortage: Shortage, coins: readonly Coin[]): WalletError {
-  const { inputs, outputs, feeratePerKw, extraFeeSat } = shortage;
+  const { inputs, outputs } = shortage;
   const needsChange = outputs.length === 0;
   const weight = weightOf(shortage, Math.max(coins.length, 1), needsChange);
-  const neededSat =
-    sumOf(outputs) + feeFor(weight, feeratePerKw) + extraFeeSat + (needsChange ? CHANGE_DUST_SAT : 0n) - sumOf(inputs);
+  const neededSat = sumOf(outputs) + feeAt(shortage, weight) + (needsChange ? CHANGE_DUST_SAT : 0n) - sumOf(inputs);
   const availableSat = sumOf(coins);
   return new WalletError(
     'insufficient_funds',

@@ -75,11 +75,11 @@ describe('a sweep whose fee the wallet pays', () => {
     expect([build().feeSat, wallet.signInputs.mock.calls.length]).toEqual([1_004n, 1]);
   });
 
-  it('keeps its UTXOs in an RBF attempt, and pays more until that suffices, also if it grows', () => {
+  it('keeps its UTXOs in an RBF attempt, and pays a higher fee and feerate at any weight', () => {
     const { build, requests } = funding([1_000], { replaced });
-    const { feeSat } = build();
-    expect([feeSat >= 5_250n, feeSat < 5_300n, requests.map(({ keep }) => keep.length)]).toEqual([true, true, [1, 1]]);
-    expect(funding([1_000, 2_000], { replaced }).build().feeSat).toBeGreaterThan(10_000n);
+    build();
+    const [{ keep, leastFeeSat }] = requests;
+    expect([keep.length, leastFeeSat(1_000), leastFeeSat(2_000)]).toEqual([1, 5_253n, 10_002n]);
   });
 
   it('leaves the fee reserve to other channels, and counts its change less its fee', () => {
