@@ -126,9 +126,17 @@ export function drawn(mutants: readonly Mutant[], seed: string, count: number): 
 export const overlap = (a: Mutant, b: Mutant): boolean => a.file === b.file && a.start < b.end && b.start < a.end;
 
 /** Returns the text of a file with these mutants. */
-export const mutated = (text: string, mutants: readonly Pick<Mutant, 'start' | 'end' | 'replacement'>[]): string =>
-  mutants
+export function mutated(text: string, mutants: readonly Pick<Mutant, 'start' | 'end' | 'replacement'>[]): string {
+  // Without its function, any test that reaches such a mutant would kill it.
+  const missing = Object.entries({ minOf: '<', maxOf: '>' })
+    .filter(([name]) => mutants.some(({ replacement }) => replacement === name) && !text.includes(name))
+    .map(([name, sign]) => `function ${name}(a: bigint, b: bigint): bigint { return a ${sign} b ? a : b; }\n`);
+  return mutants
     .toSorted((a, b) => b.start - a.start)
-    .reduce((rest, { start, end, replacement }) => rest.slice(0, start) + replacement + rest.slice(end), text);
+    .reduce(
+      (rest, { start, end, replacement }) => rest.slice(0, start) + replacement + rest.slice(end),
+      text + missing.join(''),
+    );
+}
 
 export const mutantText = ({ file, line, before, after }: Mutant): string => `${file}:${line}\n- ${before}\n+ ${after}`;

@@ -66,10 +66,7 @@ export function gatedNetwork(network: Network, gate: Gate): Network {
       onLink(nodeId, bytes, () => network.send(nodeId, messages));
     },
     queuedBytes: (nodeId) => network.queuedBytes(nodeId) + (links.get(nodeId)?.heldBytes ?? 0),
-    startGossip(nodeId, sinceSeconds) {
-      if (gate.isOpen) return network.startGossip(nodeId, sinceSeconds);
-      onLink(nodeId, 0, () => network.startGossip(nodeId, sinceSeconds));
-    },
+    startGossip: (nodeId, sinceSeconds) => onLink(nodeId, 0, () => network.startGossip(nodeId, sinceSeconds)),
     followGossip: (nodeId, sinceSeconds) => onLink(nodeId, 0, () => network.followGossip?.(nodeId, sinceSeconds)),
     publishGossip: (message) => gate.through(() => network.publishGossip(message)),
     tellGossip: (news) => gate.after(() => network.tellGossip(news)),

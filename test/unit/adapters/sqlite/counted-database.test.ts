@@ -1,8 +1,8 @@
 import { copyFileSync, linkSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { commitPathOf, readCommitFile } from '../../../../src/adapters/sqlite/commit-file.ts';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { CommitFile, commitPathOf, readCommitFile } from '../../../../src/adapters/sqlite/commit-file.ts';
 import { openNodeDatabase, takeDatabase } from '../../../../src/adapters/sqlite/node-database.ts';
 import { rehearse, type Database } from '../../../../src/common/storage/database.ts';
 import { lastCommitOf } from '../../../../src/common/storage/last-commit.ts';
@@ -42,6 +42,18 @@ it('syncs each commit, and numbers only those that change something', () => {
   rehearse(database, () => add(database, 2));
   expect([readCommitFile(path)?.number, lastCommitOf(database)?.number]).toEqual([before + 1, before + 1]);
   expect(database.get('PRAGMA synchronous')).toEqual({ synchronous: 2 });
+});
+
+it('closes the gate if the number of a commit cannot be noted beside the database', () => {
+  const database = open();
+  database.migrate('items', schema);
+  const note = vi.spyOn(CommitFile.prototype, 'note').mockImplementation(() => {
+    throw new Error('no space');
+  });
+  onTestFinished(() => note.mockRestore());
+  add(database, 1);
+  expect([database.gate.isOpen, failures.length]).toEqual([false, 1]);
+  expect(() => add(database, 2)).toThrow('no space');
 });
 
 it('closes the gate when the disk fails, writes nothing more, and notes no clean stop', async () => {

@@ -94,6 +94,17 @@ describe('a payment of the wallet', () => {
     expect([spent(12_000n), spent(30_000n)]).toEqual([[0x22, 0x33], [0x11]]);
   });
 
+  it('orders its outputs by amount, and then by script (BIP 69)', () => {
+    const outputs = [
+      [2, 1],
+      [1, 3],
+      [1, 2],
+      [3, 0],
+    ].map(([sat, byte]) => ({ amountSat: BigInt(sat!), script: Uint8Array.of(byte!) }));
+    const { outs } = buildTransaction([utxo(1, 9n)], outputs, 0, signer.onchain);
+    expect(outs.map(({ script }) => script[0])).toEqual([2, 3, 1, 0]);
+  });
+
   it('orders its inputs by BIP 69, and takes no wrong signature from the signer', () => {
     const coins = [utxo(2, 1n), utxo(1, 1n, { outputIndex: 1 }), utxo(1, 1n), utxo(3, 1n)];
     const { ins } = buildTransaction(coins, [], 0, signer.onchain);

@@ -37,6 +37,16 @@ describe('a transaction that stays unconfirmed', () => {
     watch.update([], 137);
     expect(codes()).toEqual([]);
   });
+
+  it('counts from the force close if a splice has given the channel another commitment', () => {
+    const { alarms, codes } = notedAlarms();
+    const watch = new UnconfirmedWatch(alarms);
+    for (const height of [100, 135, 136]) {
+      const commitment = transactionOf([outpoint(height)]);
+      watch.update([commitment], height, new Map([[1, commitment.getId()]]));
+      expect(codes()).toHaveLength(height === 136 ? 1 : 0);
+    }
+  });
 });
 
 describe('a transaction that a light node has announced', () => {

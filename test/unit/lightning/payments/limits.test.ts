@@ -1,6 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
+import { makeRefund } from '../../../../protocols/offer/invoice-request.ts';
+import { makeInvoice, writeBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import { MAX_MSAT } from '../../../../protocols/units.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
@@ -54,6 +57,28 @@ const inFlight = (amountMsat: bigint, more = {}) =>
   });
 
 describe('the plan of a payment', () => {
+  it('lets no blinded path take the whole amount if the invoice requires MPP, unless that is 1 msat', () => {
+    const [key, chainHash] = [filled(7), filled(9)];
+    const nodeId = secp256k1.publicKey(key);
+    const fees = { feeBaseMsat: 0n, feeProportionalMillionths: 0, cltvExpiryDelta: 40 };
+    const payInfo = { ...fees, htlcMinimumMsat: 1n, htlcMaximumMsat: 9_000n, features: new Uint8Array() };
+    const path = { firstNode: nodeId, firstPathKey: nodeId, hops: [{ blindedNodeId: nodeId, encryptedData: key }] };
+    function maxMsat(amountMsat: bigint, maxParts = 2) {
+      const refund = makeRefund({ metadata: key, payerId: nodeId, amountMsat, description: 'tea', chainHash });
+      const features = encodeFeatures({ basic_mpp: 'required' });
+      const terms = { paths: [{ path, payInfo }], createdAt: 0, paymentHash: key, amountMsat, nodeId, features };
+      const invoice = writeBolt12Invoice(makeInvoice(refund, terms, (hash) => secp256k1.signSchnorr(hash, key)));
+      const plan = planInvoice(
+        { invoice, maxParts },
+        fake({ chainHash, isOwnInvoice: () => false, randomBytes: (size: number) => filled(1, size) }),
+        moment,
+      );
+      return fake(plan.search.request).blindedPaths[0].policy.htlcMaximumMsat;
+    }
+    expect([maxMsat(5_000n), maxMsat(20_000n), maxMsat(1n, 1)]).toEqual([4_999n, 9_000n, 9_000n]);
+    expect(thrownBy(() => maxMsat(5_000n, 1)).code).toBe('parts_required');
+  });
+
   it('has by default 16 parts, 100 attempts, a minute, 2016 blocks, and a fee of 1 % or 5 sat', () => {
     const plan = (amountMsat: bigint, limits = {}) =>
       planInvoice({ invoice: invoiceOf({}, { basic_mpp: 'optional' }), amountMsat, ...limits }, payer, moment);
