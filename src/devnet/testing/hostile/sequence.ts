@@ -1,18 +1,7 @@
 /** A sequence is all that decides one run: the circumstances, and the moves. This module draws and varies it. */
 import { z } from 'zod';
-import {
-  draw,
-  drawnBy,
-  escalated,
-  flag,
-  maybe,
-  oneOf,
-  roles,
-  varied,
-  whole,
-  type Dice,
-  type Role,
-} from '../scenarios/fields.ts';
+import type { Dice, Role } from '../scenarios/fields.ts';
+import { draw, drawnBy, escalated, flag, maybe, oneOf, recast, roles, varied, whole } from '../scenarios/fields.ts';
 import { sequenceText, type Guidance } from '../scenarios/guided.ts';
 import { Seeded, weighted } from '../seeded.ts';
 import { MAX_COINS, NEIGHBOURS, NUM_LAYOUTS, VICTIM } from './layouts.ts';
@@ -45,6 +34,7 @@ const [FULFILMENT_BLOCKS, EXPIRY_DELTA] = [18, 80];
 
 const names = z.array(oneOf(...NEIGHBOURS)).max(NEIGHBOURS.length);
 const coinSat = whole(2_000, 12_000_000, 10_000, 30_000, 89_470, 100_000, 215_060, 430_550, 12_000_000);
+const smallUtxos = z.strictObject({ count: whole(3, 400, 12, 140, 400, 400), sat: whole(294, 20_000, 680, 1_000) });
 
 const circumstances = z.strictObject({
   /** The seed decides the delays of messages and the noise of the fee market. */
@@ -70,7 +60,7 @@ const circumstances = z.strictObject({
   coinsSat: drawnBy(z.array(coinSat).max(MAX_COINS).readonly(), (dice) =>
     Array.from({ length: dice.random.pick([0, 1, 1, 1, 2, 3, MAX_COINS]) }, () => draw(coinSat, dice)),
   ),
-  smallCoins: maybe(z.strictObject({ count: whole(3, 400, 12, 140, 400), sat: whole(294, 20_000, 680, 1_000) }), 25),
+  smallCoins: maybe(smallUtxos, 25),
   /** The owner has just spent from the wallet at the lowest feerate, so its change is unconfirmed. */
   isChangeUnconfirmed: oneOf(true, ...Array<boolean>(7).fill(false)),
   /** Blocks ask this between spikes, and the mempool's floor tends to this share of what they ask. */
@@ -112,7 +102,7 @@ function castOf(sequence: Sequence, role: Role): readonly string[] {
 }
 
 type Entry = (typeof MOVES)[number];
-const entryOf = ({ kind }: Move): Entry => MOVES.find((each) => each.kind === kind) as Entry;
+const entryOf = ({ kind }: Pick<Move, 'kind'>): Entry => MOVES.find((each) => each.kind === kind) as Entry;
 
 /** Tells whether the parties of a move are in the sequence, differ, and have the character and the settings for it. */
 export function isPossible(sequence: Sequence, move: Move): boolean {
@@ -235,11 +225,17 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
 /** Lets a second neighbour make each move of a dishonest one too, so that their channels compete for the wallet. */
 function withAccomplice(sequence: Sequence, random: Seeded): Sequence {
   const [first, second = 'alice'] = new Set([...random.shuffled(sequence.dishonest), ...NEIGHBOURS]);
-  const moves = sequence.moves.flatMap((move) => {
-    const [key] = Object.entries(move).find(([, value]) => value === first) ?? [];
-    return key === undefined ? move : [move, { ...move, [key]: second }];
-  });
+  const moves = sequence.moves.flatMap((move) => [move].concat(recast(move, first, second) ?? []));
   return { ...sequence, moves, dishonest: [...new Set([...sequence.dishonest, second])] };
+}
+
+/** Lets a crowd open channels first, and make the moves of a dishonest neighbour in its place. */
+function withCrowd(sequence: Sequence, dice: Dice): Sequence {
+  const name = dice.random.pickIfAny(sequence.dishonest.filter((each) => dice.nearby.includes(each)));
+  const isZeroFee = sequence.zeroFee?.some((each) => each === name);
+  const opening = { ...(draw(entryOf({ kind: 'crowd' }).schema, dice) as Move), isZeroFee };
+  const later = sequence.moves.map((move) => ({ ...(recast(move, name, CROWD) ?? move), block: move.block + 4 }));
+  return withMoves(sequence, [opening, ...later]);
 }
 
 /** Returns a sequence with a few small changes. Most moves that had no effect in its run are left out. */
@@ -272,6 +268,8 @@ export function variationOf(
       [8, () => withMoves(last, without.toSpliced(place, 0, moved))],
       [25, () => ({ ...last, ...(random.chance(70) && walletOf(dice)), moves: moves.map(escalate) })],
       [moves.some((each) => 'owner' in each) ? 0 : 15, () => ({ ...last, members: last.members?.slice(0, 1) })],
+      [allowed.includes('crowd') && moves.length < 5 ? 7 : 0, () => withCrowd(last, dice)],
+      [last.smallCoins ? 20 : 0, () => ({ ...last, smallCoins: draw(smallUtxos, dice) })],
       [5, () => withAccomplice(last, random)],
       [3, () => withMoves(last, moves.toSpliced(index, 0, move))],
       [3, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],

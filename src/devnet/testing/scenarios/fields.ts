@@ -48,6 +48,12 @@ export function escalated<Value extends object>({ shape }: z.ZodObject, value: V
   return { ...value, ...Object.fromEntries(fields.map(([key, field]) => [key, extremes.get(field)])) };
 }
 
+/** Returns the move with another party in place of this one, or undefined if it does not name that. */
+export function recast<Move extends object>(move: Move, party: string | undefined, other: string): Move | undefined {
+  const [key] = Object.entries(move).find(([, value]) => value !== undefined && value === party) ?? [];
+  return key === undefined ? undefined : { ...move, [key]: other };
+}
+
 export const maybe = <Schema extends z.ZodType>(schema: Schema, percent: number): z.ZodOptional<Schema> =>
   drawnBy(schema.optional(), (dice) => (dice.random.chance(percent) ? draw(schema, dice) : undefined));
 
