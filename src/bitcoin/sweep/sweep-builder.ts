@@ -107,7 +107,7 @@ export class SweepBuilder {
     return { transaction: claimTransaction(claims, [...paired, { script, amountSat: totalSat - feeSat }]), feeSat };
   }
 
-  /** Builds a transaction whose fee the wallet pays. A replacement takes the UTXOs in `keep` first. */
+  /** Builds a transaction whose fee the wallet pays. A replacement keeps its UTXO while that is enough. */
   #funded(
     job: Job,
     feeratePerKw: number,
@@ -133,12 +133,10 @@ export class SweepBuilder {
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
-    if (funded.transaction.version !== TRUC_VERSION) return funded;
-    // Fewer UTXOs may do in place of those of the replaced transaction. A CPFP transaction must exceed the feerate of a
-    // tiny pin, so it takes as few as it can.
-    const isHeavy = funded.weight > maxWeight || (job.parent !== undefined && funded.coins.length > 1);
-    if (isHeavy && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, []);
-    if (funded.weight <= maxWeight) return funded;
+    // Fewer UTXOs may do in place of those of the replaced transaction. Each input takes from the budget, and makes it
+    // more expensive to exceed the feerate of a tiny pin.
+    if (funded.coins.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, []);
+    if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }

@@ -116,7 +116,7 @@ describe('fees', () => {
     expect(left).toBeLessThan(2_000n);
   });
 
-  it('keeps the coins of what it replaces, and takes more where they do not suffice', async () => {
+  it('keeps the UTXO of what it replaces, and takes a larger one in its place where it does not suffice', async () => {
     const rig = new SweepRig({ coinsSat: [6_000n, 500_000n, 7_000n] });
     const expiry = rig.height + 3;
     const closing = rig.close({ owner: 'us', htlcs: [htlcOf(0n, 'offered', 200_000n, expiry)] });
@@ -130,7 +130,7 @@ describe('fees', () => {
       pass(rig);
       await rig.update([claim]);
       const next = rig.only();
-      expect(spent(next).slice(0, 2)).toEqual(spent(first).slice(0, 2));
+      expect(spent(next).map((input, index) => input === spent(first)[index])).toEqual([true, feeratePerKw === 2_000]);
       expect(next.outs[0]).toEqual(first.outs[0]);
       expect(feerateOf(rig, next)).toBeGreaterThanOrEqual(feeratePerKw);
     }
@@ -196,7 +196,7 @@ describe('our commitment', () => {
   });
 
   it('reaches a higher feerate although its child needs a second UTXO for that', async () => {
-    const rig = new SweepRig({ coinsSat: [12_000n, 500_000n] });
+    const rig = new SweepRig({ coinsSat: [12_000n, 12_000n] });
     const htlcs = Array.from({ length: 60 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 900));
     const closing = rig.close({ owner: 'us', htlcs });
     const bump = bumpOf(closing, { deadline: rig.height + 100, valueAtStakeSat: 100_000n });

@@ -53,7 +53,7 @@ describe('a sweep whose fee the wallet pays', () => {
         const feeSat = BigInt(Math.ceil((weight * request.feeratePerKw) / 1_000)) + request.extraFeeSat;
         const transaction = transactionOf([outpoint(1), outpoint(50)]);
         transaction.ins[0]!.sequence = request.inputs[0].sequence;
-        return { transaction, weight, feeSat, coins: [outpoint(50)] };
+        return { transaction, weight, feeSat, coins: (weight > 4_000 ? [50, 51] : [50]).map((id) => outpoint(id)) };
       },
     };
     const builder = new SweepBuilder({ wallet: fake(wallet), sign });
