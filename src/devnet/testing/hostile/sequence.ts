@@ -256,6 +256,9 @@ export function variationOf(
     const { moves, ...rest } = last;
     const [index, place] = [random.below(moves.length), random.below(moves.length)];
     const move = moves[index];
+    // An exchange that nothing has interrupted yet is worth interrupting.
+    const waits = ({ kind }: Pick<Move, 'kind'>): boolean => WAITING.has(kind);
+    if (!moves.some(waits) && random.chance(35)) return add(last, anyStake(last, random), waits);
     if (move === undefined || random.chance(40)) return add(last, anyStake(last, random), () => true);
     const [dice, without] = [diceFor(last, random, moves), moves.toSpliced(index, 1)];
     const moved = { ...move, block: blockFor(random, last, moves[place], moments) };
