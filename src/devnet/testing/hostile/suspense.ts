@@ -47,6 +47,8 @@ export class Suspense {
 
   /** Tells whether any HTLC is left, be it one that can no longer cost anything, unless the victim waits for lower fees for it. */
   get hasHtlcs(): boolean {
+    // After data loss the victim cannot claim its HTLCs, so they may stay unspent for ever.
+    if (this.#world.rollback.hasHappened) return false;
     return this.#world.payments.all.some((payment) =>
       [payment.incoming, payment.outgoing].some(
         (leg) => leg !== undefined && this.#isPending(payment, leg) && !this.#isPostponed(payment, leg),

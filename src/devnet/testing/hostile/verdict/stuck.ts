@@ -50,9 +50,9 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
     if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding`);
     if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'waits for its funding') : [];
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
-    const splices = data.splices ?? [];
-    const isWaiting = splices.length > 0 && splices.every(({ funding }) => !blocks.find(displayTxid(funding.txid)));
-    return isWaiting ? waitOf(owner, channel, `waits for attempt ${splices.length} of its splice`) : [];
+    const splices = (data.splices ?? []).map(({ funding }) => displayTxid(funding.txid));
+    const isWaiting = splices.length > 0 && splices.every((txid) => !blocks.find(txid));
+    return isWaiting ? waitOf(owner, channel, `waits for its splice ${splices.at(-1)?.slice(0, 8)}`) : [];
   });
   const waiting = wallet.unconfirmedTransactions();
   const isFirst = ({ ins }: (typeof waiting)[number]): boolean =>
