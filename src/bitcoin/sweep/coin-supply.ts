@@ -44,6 +44,11 @@ const LAST_BLOCKS = 2;
 const GROWTH = 1.25;
 /** The weight of a split into one piece. */
 const SPLIT_WEIGHT = 440;
+/** A fee is too large to waste if it would pay for this weight in the next block, as that of a padded commitment does. */
+const COSTLY_WEIGHT = 4_000;
+
+/** Raises a transaction to this feerate if it pays less, and tells whether it can then confirm. */
+export type Hasten = (sweep: Sweep, feeratePerKw: number) => boolean;
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
   const left = blocksLeft({ deadline, height }) ?? Infinity;
@@ -70,7 +75,7 @@ export class CoinSupply {
   }
 
   /** Makes a split for the jobs that lack coins in this round, or raises the fee of the one that waits. */
-  provide(shortages: readonly Shortage[], round: Round): void {
+  provide(shortages: readonly Shortage[], round: Round, hasten: Hasten): void {
     const { height, estimates } = round;
     const urgent = shortages
       .filter(({ job }) => isUrgent(job.deadline, height))
@@ -85,8 +90,9 @@ export class CoinSupply {
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
+      const spared = this.#spared(first.job, urgent.length, round, hasten);
       for (const source of this.#sources(first, shortages.length, round))
-        if (this.#split(source, estimate, budgetSat, height)) return;
+        if (!spared.has(source.holder) && this.#split(source, estimate, budgetSat, height)) return;
       return;
     }
     const [coin] = coinsOf(split);
@@ -113,6 +119,27 @@ export class CoinSupply {
     return sweep === undefined ? 0n : sumOf(coinsOf(sweep).map((coin) => this.#options.wallet.coinSat(coin)));
   }
 
+  /**
+   * Returns the transactions that no split may replace in this round. A split must pay their fee again, which the reserve
+   * does not cover twice. So one of them pays for the next block instead, and its change then serves the job. That takes
+   * a block for each job that waits.
+   */
+  #spared(job: Job, numJobs: number, round: Round, hasten: Hasten): ReadonlySet<Sweep | undefined> {
+    const estimate = estimateFor(round.estimates, 1);
+    const costly = (): Sweep[] =>
+      this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
+    const changeSat = (holder: Sweep): Sat =>
+      this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
+    const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= LAST_BLOCKS + numJobs;
+    const serves = (holder: Sweep): boolean =>
+      holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && hasten(holder, estimate);
+    return new Set(hasTime && costly().some(serves) ? costly() : []);
+  }
+
+  #sweepOf({ claims: [first] }: Job): Sweep | undefined {
+    return first && this.#options.book.takerOf(outpointKey(first.claim.outpoint));
+  }
+
   /** Returns the coins that may be split for the most important job, the largest first. */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
@@ -129,7 +156,7 @@ export class CoinSupply {
     const { height, estimates } = round;
     // A coin that cannot get the job into a block must stay where it is. A split would only burn it.
     const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
-    const own = book.takerOf(job.claims[0] === undefined ? '' : outpointKey(job.claims[0].claim.outpoint));
+    const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
     const helps = ({ coin, holder }: Source): boolean => {

@@ -56,7 +56,14 @@ export interface EnforcementTerms {
    * change the order by settling HTLCs, and let one expensive channel take the backing of several cheap ones.
    */
   readonly last?: ReadonlySet<number> | undefined;
+  readonly heldSat?: HeldSat | undefined;
 }
+
+/**
+ * The value of the UTXOs in each channel's unconfirmed transactions. A channel can raise its fees out of these, so it
+ * needs that much less in free UTXOs.
+ */
+export type HeldSat = ReadonlyMap<number, Sat>;
 
 /** What one channel with HTLCs at stake may cost, and what it gets of the wallet. */
 export interface ChannelShare {
@@ -99,19 +106,23 @@ export interface Enforcement {
  * fit. No later channel gets what is left then, since the earlier one may well be enforced with it.
  */
 export function enforcement(terms: EnforcementTerms): Enforcement {
-  const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last } = terms;
+  const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last, heldSat } = terms;
   const isLast = ({ channelIndex }: ChannelCost): number => (last?.has(channelIndex) === true ? 1 : 0);
   const costs = channelCosts(htlcs, feeratePerKw).sort(
     (a, b) => isLast(a) - isLast(b) || Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex,
   );
   const maxInputs = maxFeeInputs(costs.flatMap(({ format, outputs }) => (outputs ? format : [])));
   const availableSat = worthForFees(utxos, feeratePerKw, maxInputs);
-  let leftSat = availableSat - sumOf(costs.map(({ baseSat }) => baseSat));
+  const lackingSat = ({ channelIndex }: ChannelCost, sat: Sat): Sat =>
+    maxOf(sat - (heldSat?.get(channelIndex) ?? 0n), 0n);
+  let leftSat = availableSat - sumOf(costs.map((cost) => lackingSat(cost, cost.baseSat)));
   const isBaseCovered = leftSat >= 0n;
   const singles = new Singles(utxos);
-  const numFitting = costs.findIndex(
-    (cost) => (leftSat -= cost.worstPaddingSat) < 0n || !singles.keep(singleSatOf(cost)),
-  );
+  const numFitting = costs.findIndex((cost) => {
+    const worstSat = lackingSat(cost, worstSatOf(cost));
+    leftSat -= worstSat - lackingSat(cost, cost.baseSat);
+    return leftSat < 0n || (worstSat > 0n && !singles.keep(singleSatOf(cost)));
+  });
   const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
   const shares = new Map<number, ChannelShare>();
   for (const [rank, cost] of costs.entries()) {

@@ -1,6 +1,6 @@
 /** Says what the transactions of one channel must leave in the wallet for the HTLCs of the others. */
 import { maxOf, type Sat } from '../../../protocols/units.ts';
-import { FEERATE_MULTIPLE, type ChannelShare, type Enforcement } from './enforcement.ts';
+import { FEERATE_MULTIPLE, type ChannelShare, type Enforcement, type HeldSat } from './enforcement.ts';
 
 export interface KeptFunds {
   /** The channel's own share, if it has HTLCs at stake. */
@@ -18,14 +18,11 @@ export interface KeptFunds {
   readonly singlesSat: readonly Sat[];
 }
 
-/**
- * `heldSat` has the value of the UTXOs in each channel's unconfirmed transactions. A channel can raise its fees out of
- * these, so it needs that much less in free UTXOs. Without a channel, the result is for a transaction of the wallet.
- */
+/** Without a channel, the result is for a transaction of the wallet. */
 export function keptFunds(
   all: Pick<Enforcement, 'shares'> | undefined,
   channelIndex: number = -1,
-  heldSat?: ReadonlyMap<number, Sat>,
+  heldSat?: HeldSat,
 ): KeptFunds {
   const share = all?.shares.get(channelIndex);
   // Such a channel was backed until feerates rose. It leaves to the others what they need at the estimate, without a margin.

@@ -49,7 +49,7 @@ const hasUrgentClaim = ({ claims, height }: Round): boolean =>
   [...claims.values()].some(({ claim }) => isUrgent(claim.deadline, height));
 
 /** Near its deadline, a transaction keeps its UTXOs for as long as a higher fee may get it past a pin. */
-function isBidding({ feeratePerKw }: Sweep, job: Job, rejection: Rejection, height: number): boolean {
+export function isBidding({ feeratePerKw }: Sweep, job: Job, rejection: Rejection, height: number): boolean {
   const left = blocksLeft({ deadline: job.deadline, height }) ?? Infinity;
   if (rejection.kind === 'other' || Math.abs(left) > URGENT_BLOCKS) return false;
   return isWorthReplacing(feeratePerKw, highestBid(job, rejection), left);

@@ -23,6 +23,8 @@ export class SweepBook {
   readonly #takers = new Map<string, Sweep>();
   /** The txids of the active transactions that the wallet does not count on, so that their UTXOs are free. */
   readonly #suspended = new Set<string>();
+  /** Each new transaction asks for the value of the UTXOs in all others. */
+  readonly #valuesSat = new WeakMap<Sweep, Sat>();
 
   constructor(database: Database, wallet: SweepWallet | undefined) {
     this.#database = database;
@@ -46,14 +48,13 @@ export class SweepBook {
     return this.active().find(({ claimed }) => claimed.length === 0);
   }
 
-  /** Returns the value of the wallet's UTXOs that the transactions of each channel hold. */
-  heldSat(): Map<number, Sat> {
-    const [wallet, held] = [this.#wallet, new Map<number, Sat>()];
+  /** Returns the value of the wallet's UTXOs that each channel's transactions hold, without one that is being replaced. */
+  heldSat(replaced?: Sweep): Map<number, Sat> {
+    const held = new Map<number, Sat>();
     for (const sweep of this.active()) {
-      const [index, utxos] = [sweep.claimed[0]?.channelIndex, coinsOf(sweep)];
-      // The wallet expects no transaction that is suspended, or that is being replaced.
-      if (index === undefined || utxos.length === 0 || !wallet?.expects(sweep.txid)) continue;
-      held.set(index, (held.get(index) ?? 0n) + sumOf(utxos.map((utxo) => wallet.coinSat(utxo))));
+      const [index, sat] = [sweep.claimed[0]?.channelIndex, this.#utxosSat(sweep)];
+      if (index === undefined || sat === 0n || sweep.txid === replaced?.txid || this.isSuspended(sweep)) continue;
+      held.set(index, (held.get(index) ?? 0n) + sat);
     }
     return held;
   }
@@ -177,6 +178,12 @@ export class SweepBook {
     return (
       wallet.conflictHeight(sweep.txid) !== undefined || coinsOf(sweep).some((coin) => wallet.coinSat(coin) === 0n)
     );
+  }
+
+  #utxosSat(sweep: Sweep): Sat {
+    const sat = this.#valuesSat.get(sweep) ?? sumOf(coinsOf(sweep).map((utxo) => this.#wallet?.coinSat(utxo) ?? 0n));
+    this.#valuesSat.set(sweep, sat);
+    return sat;
   }
 
   #lacksUtxos(sweep: Sweep): boolean {

@@ -68,9 +68,10 @@ export class SweepBuilder {
    */
   build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
-    const built = job.isFunded ? this.#funded(job, feeratePerKw, replaced) : this.#paying(job, feeratePerKw, replaced);
+    const kept = job.isFunded ? this.#kept(job, replaced) : undefined;
+    const built = kept ? this.#funded(job, feeratePerKw, replaced, kept) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
-    this.check(job, feeratePerKw, built);
+    this.check(job, feeratePerKw, built, kept);
     const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
       const sighash = claimSighash(built.transaction, index, claim, sighashes);
@@ -82,16 +83,17 @@ export class SweepBuilder {
   }
 
   /** Throws as `build` does if the transaction may not take the wallet's UTXOs in it, which must still be free. */
-  check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep): void {
+  check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep, kept?: KeptFunds): void {
     const coins = coinsOf({ transaction, claimed: job.claims });
     if (coins.length === 0) return;
     // What the claims bring beyond the fee is not the wallet's yet.
     const changeSat = sumOf(coins.map((coin) => this.#wallet.coinSat(coin))) - feeSat;
-    checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat, this.#kept(job));
+    checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat, kept ?? this.#kept(job));
   }
 
-  #kept({ claims }: Job): KeptFunds {
-    return keptFunds(this.#wallet.reserve.enforcement(), claims[0]?.channelIndex, this.#options.book?.heldSat());
+  #kept({ claims }: Job, replaced?: Sweep): KeptFunds {
+    const heldSat = this.#options.book?.heldSat(replaced);
+    return keptFunds(this.#wallet.reserve.enforcement(heldSat), claims[0]?.channelIndex, heldSat);
   }
 
   /** Builds a transaction whose claims pay its fee. */
@@ -112,6 +114,7 @@ export class SweepBuilder {
     job: Job,
     feeratePerKw: number,
     replaced: Sweep | undefined,
+    kept: KeptFunds,
     keep = replaced ? coinsOf(replaced) : [],
   ): BuiltSweep {
     const all = job.claims.map(({ claim }) => claim);
@@ -129,13 +132,13 @@ export class SweepBuilder {
       extraFeeSat: parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw),
       leastFeeSat: leastFeeAfter(replaced),
       keep,
-      singlesSat: this.#kept(job).singlesSat,
+      singlesSat: kept.singlesSat,
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
     // Fewer UTXOs may do in place of those of the replaced transaction. Each input takes from the budget, and makes it
     // more expensive to exceed the feerate of a tiny pin.
-    if (funded.coins.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, []);
+    if (funded.coins.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });

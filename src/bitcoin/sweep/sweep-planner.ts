@@ -33,7 +33,7 @@ import {
   worthSat,
   type Job,
 } from './job.ts';
-import { refusalOf, type RejectionOf } from './refused-sweeps.ts';
+import { isBidding, refusalOf, type RejectionOf } from './refused-sweeps.ts';
 import { byPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
@@ -151,7 +151,9 @@ export class SweepPlanner {
     const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];
     for (const job of jobs.sort((a, b) => byPriority(a, b, height))) this.#start(job, round);
     for (const sweep of last) this.#improve(sweep, round);
-    this.#options.supply?.provide([...this.#shortages.values()], round);
+    this.#options.supply?.provide([...this.#shortages.values()], round, (sweep, perKw) =>
+      this.#hasten(sweep, perKw, round),
+    );
     this.#watchDeadlines(round);
   }
 
@@ -240,6 +242,14 @@ export class SweepPlanner {
     } else if (isWorthReplacing(sweep.feeratePerKw, wanted, blocksLeft({ ...round, deadline: job.deadline }))) {
       this.#make(job, wanted, round, sweep);
     }
+  }
+
+  #hasten(sweep: Sweep, feeratePerKw: number, round: Round): boolean {
+    const job = jobOfSweep(sweep, round);
+    const refusal = refusalOf(job, this.#options.rejectionOf);
+    if (refusal !== undefined && !isBidding(sweep, job, refusal, round.height)) return false;
+    if (sweep.feeratePerKw >= feeratePerKw) return true;
+    return feeratePerKw <= budgetFeerates(job).inHaste && this.#try(job, feeratePerKw, round, sweep) === 'made';
   }
 
   #resume(sweep: Sweep, job: Job, { height }: Round): boolean {

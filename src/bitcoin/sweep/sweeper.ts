@@ -257,7 +257,10 @@ export class Sweeper {
     return true;
   }
 
-  /** Returns everything that waits for a block: first the commitments with the children that pay for them. */
+  /**
+   * Returns everything that waits for a block, in the order in which it was made. An RBF attempt may have freed a UTXO
+   * that a later transaction spends, and the mempool refuses that one until it has the attempt.
+   */
   #offers(bumps: readonly ChannelBump[], height: number, estimates: FeeEstimates): ToOffer[] {
     const children = new Set<string>();
     const offers = bumps.map(({ channelIndex, bump }): ToOffer => {
@@ -283,7 +286,9 @@ export class Sweeper {
       const transactions = [{ name: first.key, transaction: sweep.transaction, feeratePerKw: sweep.feeratePerKw }];
       offers.push({ channelIndex: first.channelIndex, transactions, isUrgent: this.#planner.isUrgent(sweep.txid) });
     }
-    return offers;
+    const places = new Map(this.#book.active().map(({ claimed }, place) => [claimed[0]?.key, place]));
+    const placeOf = ({ transactions }: ToOffer): number => places.get(transactions.at(-1)?.name) ?? -1;
+    return offers.sort((a, b) => placeOf(a) - placeOf(b));
   }
 
   #watchConfirmations(height: number): void {

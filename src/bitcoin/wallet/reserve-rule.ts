@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
-import type { Enforcement } from '../sweep/enforcement.ts';
+import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
 import { keptFunds } from '../sweep/kept-funds.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
@@ -51,8 +51,8 @@ export class ReserveRule {
   }
 
   /** Returns what the HTLCs in flight need of the wallet, or undefined if the wallet serves no channels. */
-  enforcement(): Enforcement | undefined {
-    return this.#options.enforcement?.();
+  enforcement(heldSat?: HeldSat): Enforcement | undefined {
+    return this.#options.enforcement?.(heldSat);
   }
 
   /** Returns the part of the reserve that the HTLCs in flight need, without those of one channel. */

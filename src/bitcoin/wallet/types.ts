@@ -3,7 +3,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { ColdWallet } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
-import type { Enforcement } from '../sweep/enforcement.ts';
+import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
 import type { Payment } from './coin-selection.ts';
 import type { Movement } from './history.ts';
 import type { Outpoint, Replaceable } from './records.ts';
@@ -133,7 +133,7 @@ export interface WalletOptions {
   /** The amount that payments leave for the fees of channels. The default is 0. */
   readonly reserveSat?: () => Sat;
   /** Says what the HTLCs in flight need of the reserve. By default there are none. */
-  readonly enforcement?: () => Enforcement;
+  readonly enforcement?: (heldSat?: HeldSat) => Enforcement;
   /** So many UTXOs can pay for a commitment of any of the node's channels: see `maxFeeInputs`. */
   readonly maxFeeInputs?: () => number;
   /** The txids of the node's own zero-conf fundings that wait for a block. By default there are none. */

@@ -108,7 +108,7 @@ export class Rooms {
       const refusal = this.#refusalBy(part.channel, part.amountMsat);
       if (refusal !== undefined) return refusal;
     }
-    return this.#parts.reserve.refusesAny(parts) ? 'reserve' : undefined;
+    return this.#parts.reserve.refusesAny(parts, amountMsat) ? 'reserve' : undefined;
   }
 
   /** Tells whether a peer has offered an HTLC with this hash, on which the node has not decided yet. */

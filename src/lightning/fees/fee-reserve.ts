@@ -3,7 +3,7 @@ import { FORMATS } from '../../../machines/commitment/formats.ts';
 import type { HtlcLocation, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
-import { maxOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import {
   enforcement,
@@ -12,6 +12,7 @@ import {
   type ChannelOutputs,
   type Enforcement,
   type EnforcementTerms,
+  type HeldSat,
   type HtlcAtStake,
 } from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
@@ -52,6 +53,9 @@ const UNKNOWN_CHANNEL: ChannelOutputs = {
   format: 'anchors',
   outputs: { now: 1, max: FORMATS.anchors.maxAcceptedHtlcs },
 };
+
+/** An invoice is tried alone in so many channels, since each try divides the wallet among all of them. */
+const MAX_TRIED_CHANNELS = 16;
 
 type Need = Pick<Enforcement, 'neededSat' | 'singlesSat'>;
 
@@ -113,8 +117,8 @@ export class FeeReserve {
   }
 
   /** Says what these HTLCs need of the wallet; by default those in flight. */
-  enforcement(accepted?: readonly AcceptedHtlc[]): Enforcement {
-    return this.#enforcement(this.#atStake(accepted), { last: this.#unbacked });
+  enforcement(accepted?: readonly AcceptedHtlc[], heldSat?: HeldSat): Enforcement {
+    return this.#enforcement(this.#atStake(accepted), { last: this.#unbacked, heldSat });
   }
 
   /**
@@ -206,22 +210,31 @@ export class FeeReserve {
     return certainMsat < leftMsat && leftMsat < wantedMsat && isTaken(leftMsat) ? leftMsat : certainMsat;
   }
 
-  /** Tells whether the node would refuse any of these payments, each tried alone in its channel. */
-  refusesAny(payments: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[]): boolean {
-    const outputs = payments.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
+  /**
+   * Tells whether the node would refuse a payment of which each channel can carry this part. Each part is tried alone, and
+   * the largest ones together if the payment needs several (MPP).
+   */
+  refusesAny(parts: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[], totalMsat: Msat): boolean {
+    const outputs = parts.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
     if (outputs.length === 0) return false;
     const htlcs = this.#atStake();
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
-    // Among channels of one kind that have nothing at stake, the largest payment stands for all.
-    const tried = new Map<string | number, HtlcAtStake>();
-    for (const { channel, amountMsat } of outputs) {
+    // Among channels of one kind that have nothing at stake, the largest part stands for all.
+    const [idle, busy, together] = [new Map<string, HtlcAtStake>(), [] as HtlcAtStake[], [] as HtlcAtStake[]];
+    let leftMsat = totalMsat;
+    for (const { channel, amountMsat } of outputs.sort((a, b) => Number(b.amountMsat - a.amountMsat))) {
       const side = channelOutputs(channel);
-      const kind = before.shares.has(channel.index) ? channel.index : `${side.format} ${side.outputs?.max}`;
-      if (amountMsat > (tried.get(kind)?.amountMsat ?? 0n)) tried.set(kind, { amountMsat, channels: [side] });
+      const [kind, channels] = [`${side.format} ${side.outputs?.max}`, [side]];
+      if (before.shares.has(channel.index)) busy.push({ amountMsat, channels });
+      else if (!idle.has(kind)) idle.set(kind, { amountMsat, channels });
+      if (leftMsat > 0n) together.push({ amountMsat: minOf(amountMsat, leftMsat), channels });
+      leftMsat -= amountMsat;
     }
     const refuses = (...more: HtlcAtStake[]): boolean =>
       this.fault(() => before, this.#enforcement([...htlcs, ...more]), false) !== undefined;
-    return refuses(...tried.values()) && [...tried.values()].some((htlc) => refuses(htlc));
+    // The first HTLC of a channel needs far more of the reserve than a further one.
+    const alone = [...idle.values(), ...busy].slice(0, MAX_TRIED_CHANNELS);
+    return (together.length > 1 && refuses(...together)) || (refuses(...alone) && alone.some((htlc) => refuses(htlc)));
   }
 
   /** Says what the wallet must have, so that the node takes a further payment of this amount. */
@@ -299,7 +312,7 @@ export class FeeReserve {
 
   #enforcement(
     htlcs: readonly HtlcAtStake[],
-    { countsChange, last }: Pick<EnforcementTerms, 'last'> & { countsChange?: boolean } = {},
+    { countsChange, last, heldSat }: Pick<EnforcementTerms, 'last' | 'heldSat'> & { countsChange?: boolean } = {},
   ): Enforcement {
     const wallet = this.#options.wallet();
     const utxos = htlcs.length === 0 ? [] : [...wallet.reserve.utxos(), ...(countsChange ? wallet.ownChange() : [])];
@@ -307,6 +320,7 @@ export class FeeReserve {
       htlcs,
       utxos,
       last,
+      heldSat,
       feeratePerKw: this.#feeratePerKw,
       maxUnbackedMsat: toMsat(this.maxUnbackedSat),
     });

@@ -51,7 +51,7 @@ export function createChain(
     network: chainName,
     gapLimit: options.addressGap ?? 100,
     reserveSat: () => reserve.neededSat(),
-    enforcement: () => reserve.enforcement(),
+    enforcement: (heldSat) => reserve.enforcement(undefined, heldSat),
     maxFeeInputs: () => reserve.maxFeeInputs(),
     zeroConfFundings: () => zeroConfFundings(channels),
     contestedUtxos: () => contestedUtxos(channels),

@@ -21,6 +21,7 @@ import {
   Sweeper,
   type SweeperOptions,
 } from '../../../src/bitcoin/sweep/sweeper.ts';
+import type { WalletOptions } from '../../../src/bitcoin/wallet/types.ts';
 import { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import { type Alarm, Alarms } from '../../../src/common/alarms/alarms.ts';
 import type { Logger } from '../../../src/common/logging.ts';
@@ -66,7 +67,7 @@ export interface ClosingOptions {
   readonly toLocalSat?: bigint;
 }
 
-export interface RigOptions {
+export interface RigOptions extends Pick<WalletOptions, 'enforcement'> {
   readonly coinsSat?: readonly bigint[];
   readonly chain?: TestChain;
   readonly logger?: Logger;
@@ -89,11 +90,18 @@ export class SweepRig {
   onOffer: (transactions: readonly Transaction[]) => void = () => {};
   readonly #rpc: RpcChain;
   readonly #logger: Logger;
+  readonly #enforcement: RigOptions['enforcement'];
   /** The blocks that the wallet has been told of, and where they begin: it has no coins before. */
   readonly #told: string[] = [];
   readonly #first: number;
 
-  constructor({ coinsSat = [1_000_000n], chain = TestChain.funded(8), logger = silentLog }: RigOptions = {}) {
+  constructor({
+    coinsSat = [1_000_000n],
+    chain = TestChain.funded(8),
+    logger = silentLog,
+    enforcement,
+  }: RigOptions = {}) {
+    this.#enforcement = enforcement;
     this.chain = chain;
     this.#logger = logger;
     this.#first = chain.height;
@@ -149,7 +157,13 @@ export class SweepRig {
   }
 
   #openWallet(): Wallet {
-    return new Wallet({ database: this.database, signer: ourSigner.onchain, network: 'regtest', gapLimit: 3 });
+    return new Wallet({
+      database: this.database,
+      signer: ourSigner.onchain,
+      network: 'regtest',
+      gapLimit: 3,
+      enforcement: this.#enforcement,
+    });
   }
 
   /** A payment to the wallet, not broadcast. */

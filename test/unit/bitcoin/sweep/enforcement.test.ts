@@ -29,6 +29,26 @@ describe('enforcing HTLCs', () => {
     expect(kept).toMatchObject({ backedSat: sat, largerSat: sat, allSat: sat, singlesSat });
   });
 
+  it.each([
+    ['zero-fee', zeroFee, 89_470n, [89_470n]],
+    ['anchor', anchors, 215_060n, []],
+  ])(
+    'backs an open %s channel with the free UTXO, once the close of a larger one holds its own',
+    (_, of, sat, singlesSat) => {
+      const htlcs = [htlc(900_000n, of(1)), htlc(800_000n, of(2))];
+      const terms = { htlcs, utxos: [{ amountSat: sat }], feeratePerKw: 2_500, maxUnbackedMsat: 0n };
+      const heldSat = new Map([[1, sat]]);
+      expect(keptFunds(enforcement({ ...terms, heldSat }), 3, heldSat).singlesSat).toEqual(singlesSat);
+      expect(enforcement({ ...terms, heldSat }).unbackedMsat).toBe(0n);
+      expect(enforcement({ ...terms, heldSat: new Map([[1, sat - 1n]]) }).unbackedMsat).toBe(800_000_000n);
+    },
+  );
+
+  it('keeps no backing from a channel that has no HTLCs at stake, which must leave all that is needed', () => {
+    const kept = keptFunds(judge([htlc(900_000n, anchors(1))], 300_000n), 2);
+    expect(kept).toMatchObject({ backedSat: 0n, largerSat: 0n, allSat: 215_060n });
+  });
+
   it('backs the channel with the most at stake first, and none after one that does not fit', () => {
     const { shares, unbackedMsat } = judge(
       [htlc(200_000n, anchors(1)), htlc(900_000n, anchors(2)), htlc(50_000n, zeroFee(3))],

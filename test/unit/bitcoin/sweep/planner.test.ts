@@ -68,6 +68,20 @@ function planning() {
   return { ...options, planner, plan, world, rejections, codes, numBuilt: () => count };
 }
 
+it.each([
+  ['is raised to the feerate', 2_000, undefined, true, 2_000],
+  ['stays if it pays enough', 900, undefined, true, 1_000],
+  ['goes on bidding against a pin', 2_000, rejected('fee', { isOutbid: true }), true, 2_000],
+  ['cannot confirm if the chain refuses it at any fee', 900, rejected('other'), false, 1_000],
+  ['keeps to its budget', 60_000, undefined, false, 1_000],
+])('a transaction whose UTXO another job needs %s', (_name, askedPerKw, rejection, canConfirm, paidPerKw) => {
+  const { plan, supply, book, rejections } = planning();
+  plan([htlcClaimOf(1, 50_000n, leaving(18))]);
+  if (rejection) rejections.set(keyOf(1), rejection);
+  const hasten = supply.provide.mock.lastCall![2];
+  expect([hasten(book.active()[0], askedPerKw), book.active()[0]!.feeratePerKw]).toEqual([canConfirm, paidPerKw]);
+});
+
 describe('a refused transaction', () => {
   const contested = [claimOf(1, { isContested: true }), claimOf(2, { isContested: true })];
 

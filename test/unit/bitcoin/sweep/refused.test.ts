@@ -86,3 +86,50 @@ describe('a transaction that the chain refuses', () => {
     expect(feeSat).toBeLessThan(maxSat);
   });
 });
+
+describe('an RBF attempt that takes a larger UTXO', () => {
+  /** The first transaction spends the UTXO of 6,000 sat, which cannot pay the estimate of the next round. */
+  async function outgrown(...moreSat: bigint[]) {
+    const rig = new SweepRig({ coinsSat: [6_000n, 500_000n, ...moreSat] });
+    const closing = rig.close({ owner: 'us', channelIndex: 2 });
+    const claim = received(rig, 1)(30);
+    await rig.update([claim]);
+    const feeSat = rig.feeOf(rig.only());
+    rig.estimates.set(12, 9_000);
+    mineEmpty(rig);
+    return { rig, claim, closing, feeSat };
+  }
+
+  it('leaves the balance right if it is refused, and the earlier transaction confirms', async () => {
+    const { rig, claim, feeSat } = await outgrown();
+    refuse(rig, 'too many potential replacements');
+    await rig.update([claim]);
+    rig.chain.mine();
+    await rig.update([]);
+    expect([rig.wallet.balance().confirmedSat, rig.booked()]).toEqual([506_000n - feeSat, []]);
+  });
+
+  it('confirms later if it is refused, and a withdrawal takes the UTXO of the earlier transaction', async () => {
+    const { rig, claim } = await outgrown(400_000n);
+    const accept = refuse(rig, 'too many potential replacements');
+    await rig.update([claim]);
+    const { address } = rig.chain.miner;
+    rig.chain.send(
+      rig.wallet.buildSend({ address, amountSat: 3_700n, feeratePerKw: 5_000, reference: 'a' }).transaction,
+    );
+    accept();
+    await rig.update([claim]);
+    expect(rig.chain.mempool).toContain(rig.sweeper.status(claim.claim.outpoint)?.txid);
+    rig.chain.mine();
+    expect(rig.chain.mempool).toEqual([]);
+  });
+
+  it('does not delay a commitment whose CPFP transaction is made in the same round', async () => {
+    const { rig, claim, closing } = await outgrown();
+    const bump = bumpOf(closing, { deadline: rig.height + 2, valueAtStakeSat: 100_000n });
+    await rig.update([claim], [bump]);
+    expect(rig.chain.mempool).toContain(rig.sweeper.status(bump.bump.anchor!.outpoint)?.txid);
+    for (const _ of [1, 2, 3]) await rig.update([claim], [bump]);
+    expect(rig.chain.mempool).toContain(rig.sweeper.status(bump.bump.anchor!.outpoint)?.txid);
+  });
+});

@@ -50,15 +50,48 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
   };
   const { logger, lines } = notedLog();
   const supply = new CoinSupply(fake({ book, wallet, logger }));
+  const hasten = vi.fn(() => true);
   function provide(short: ChannelClaim[], others: ChannelClaim[] = [], height = 100) {
     supply.provide(
       short.map((claim) => ({ job: claimJob([claim]), feeratePerKw: 1_000 })),
       roundWith([...short, ...others], [], height),
+      hasten,
     );
     return made.splice(0);
   }
-  return { supply, provide, book, wallet, lines, made };
+  return { supply, provide, book, wallet, lines, made, hasten };
 }
+
+describe('a transaction whose fee is too large to pay twice', () => {
+  const holding = (feeSat: bigint, utxoSat = 1_000_000n) => supplyOf({ 11: utxoSat }, [sweepOf([9], [11], { feeSat })]);
+  const holder = [urgent(9, 50_000n, 30)];
+  const due = (blocks: number, ...ids: number[]) => ids.map((id) => urgent(id, 100_000n, blocks));
+
+  it.each([
+    ['a fee above that for 1,000 vB', 1_000_000n, due(10, 1)],
+    ['change that pays for the job', 4_001n + COST_SAT, due(10, 1)],
+    ['a block for each job, and two more', 1_000_000n, due(4, 1, 2)],
+  ])('pays for the next block in place of a split, with %s', (_name, utxoSat, short) => {
+    const { provide, hasten } = holding(4_001n, utxoSat);
+    expect(provide(short, holder)).toEqual([]);
+    expect(hasten).toHaveBeenCalledWith(expect.objectContaining({ feeSat: 4_001n }), 1_000);
+  });
+
+  it.each([
+    ['a smaller fee', holding(4_000n), due(10, 1), 1],
+    ['less change', holding(4_001n, 4_000n + COST_SAT), due(10, 1), 0],
+    ['fewer blocks', holding(4_001n), due(3, 1, 2), 1],
+    ['no other job than its own', holding(4_001n), due(10, 9), 1],
+  ])('keeps its feerate with %s', (_name, { provide, hasten }, short, numSplits) => {
+    expect([provide(short, holder).length, hasten.mock.calls]).toEqual([numSplits, []]);
+  });
+
+  it('is replaced by a split if it cannot confirm', () => {
+    const { provide, hasten } = holding(4_001n);
+    hasten.mockReturnValue(false);
+    expect(provide(due(10, 1), holder)).toMatchObject([{ id: 11 }]);
+  });
+});
 
 describe('a split of unconfirmed change', () => {
   it.each([
@@ -89,7 +122,7 @@ describe('a split of unconfirmed change', () => {
     ['need not if no piece could have it', 89_469n, 0n, 3],
   ])('%s', (_name, changeSat, freeSat, pieces) => {
     const { provide, wallet } = supplyOf({ 11: changeSat }, [], freeSat);
-    wallet.reserve.enforcement.mockReturnValue({ singlesSat: [89_470n] });
+    wallet.reserve.enforcement.mockReturnValue({ singlesSat: freeSat === 89_470n ? [89_470n] : [29_380n, 89_470n] });
     expect(provide([urgent(1)])).toMatchObject([{ pieces }]);
   });
 
@@ -136,6 +169,7 @@ describe('a split replaces the sweep that holds a UTXO', () => {
     ['not of an urgent one, for a job that can pay the estimate', COST_SAT, 0n, 18, 0],
     ['of one that has time', COST_SAT, 0n, 19, 1],
     ['for a job that cannot pay the estimate', COST_SAT - 1n, 0n, 18, 1],
+    ['not for one that lacks only its margin', COST_SAT, 2n * COST_SAT, 18, 0],
     ['or cannot after the worst move of its peer', COST_SAT, 2n * COST_SAT + 2n, 18, 1],
   ])('to take the whole UTXO: %s', (_name, ownSat, neededSat, blocks, count) => {
     const { provide, wallet } = supplyOf({ 11: SMALL, 12: ownSat }, [sweepOf([2], [11]), sweepOf([1], [12])]);

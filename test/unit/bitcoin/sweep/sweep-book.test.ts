@@ -231,6 +231,7 @@ it('adds up the UTXOs that the transactions of each channel hold, without splits
   const { book } = bookWith(first, second, suspended, sweepOf([], [15]), sweepOf([4]));
   book.suspend(suspended);
   expect([...book.heldSat()]).toEqual([[first.claimed[0]!.channelIndex, 30_000n]]);
+  expect([...book.heldSat(first).values()], 'without one that is being replaced').toEqual([10_000n]);
 });
 
 describe('the subsidy for closing empty channels', () => {

@@ -8,6 +8,7 @@ import { BudgetExceededError } from '../../../../src/bitcoin/sweep/errors.ts';
 import { claimJob } from '../../../../src/bitcoin/sweep/job.ts';
 import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
 import type { Outpoint } from '../../../../src/bitcoin/wallet/records.ts';
+import { paysSingles, Singles } from '../../../../src/bitcoin/wallet/singles.ts';
 import { unsignedTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';
 import { bytes, fake } from '../../../harness/chain/fakes.ts';
 import { claimOf, htlcClaimOf } from '../../../harness/sweep/fakes.ts';
@@ -59,6 +60,21 @@ describe('the single UTXO of a zero-fee channel', () => {
     const [job, kept] = [claimJob([htlcClaimOf(OTHER, 50_000n)]), keptFunds(reserve.enforcement(), OTHER)];
     expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT), 1n, kept)).not.toThrow();
     expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT - 1n), 1n, kept)).toThrow('deposit more');
+  });
+
+  it('may go into a splice of its own channel, if small UTXOs remain for the others', () => {
+    const shares = new Map([...enforcing([]).shares, [OTHER, fake({ neededSat: 50_000n, singleSat: 0n })]]);
+    const rig = new WalletChain({ enforcement: () => fake({ shares, neededSat: SINGLE_SAT + 50_000n }) });
+    rig.deposit(100_000n, 25_000n, 25_000n);
+    const { reserve } = rig.wallet;
+    expect(reserve.sparesHtlcs(reserve.utxos().slice(0, 1), ZERO_FEE)).toBe(true);
+  });
+
+  it('pays only what it can spare in an RBF attempt that keeps it', () => {
+    const { wallet, large } = walletWith(100_000n);
+    const request = { inputs: [], outputs: [], lockTime: 0, feeratePerKw: 1_000, keep: [large], extraFeeSat: 20_000n };
+    const { coins } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
+    expect(coins.map((coin) => wallet.coinSat(coin))).toEqual([100_000n, 20_000n]);
   });
 
   it('pays no subsidy for an empty channel', () => {
@@ -124,9 +140,32 @@ describe('a command beside a zero-fee channel', () => {
     expect(needs().unbackedMsat).toBe(0n);
   });
 
+  it('keeps the single UTXO confirmed if small ones can pay', () => {
+    const { needs, withdraw } = backed([200_000n, 60_000n, 60_000n, 60_000n]);
+    withdraw(100_000n);
+    expect(needs().unbackedMsat).toBe(0n);
+  });
+
+  it('names the fee reserve if no change can be large enough', () => {
+    expect(() => backed([200_000n]).withdraw(150_000n)).toThrow(expect.objectContaining({ code: 'fee_reserve' }));
+  });
+
   it('consolidates none of the UTXOs that three channels need', () => {
     const { rig, needs } = backed([150_000n, 150_000n, 90_000n, 5_000n, 5_000n], [7, 8, 9]);
     rig.send(rig.wallet.buildMerge({ feeratePerKw: 253, reference: 'a' }).transaction);
     expect(needs().unbackedMsat).toBe(0n);
   });
+});
+
+it('keeps several amounts in one UTXO up to its value, and takes the largest UTXO first', () => {
+  const pays = (utxosSat: bigint[], ...singlesSat: bigint[]) =>
+    paysSingles(
+      utxosSat.map((amountSat) => ({ amountSat })),
+      singlesSat,
+    );
+  expect([pays([30n], 10n, 10n, 10n), pays([29n], 10n, 10n, 10n), pays([], 0n)]).toEqual([true, false, true]);
+  const [small, large] = [{ amountSat: 20n }, { amountSat: 30n }];
+  const singles = new Singles([small, large]);
+  singles.keep(10n);
+  expect([singles.keptSat(small), singles.keptSat(large)]).toEqual([0n, 10n]);
 });

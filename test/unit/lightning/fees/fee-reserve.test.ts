@@ -223,6 +223,7 @@ describe('the fee reserve', () => {
     ['the rest of that limit', withHtlc(200_000_000n, 0n), 900_000_000n, 50_000_000n],
     ['nothing whose claim would cost a large HTLC its backing', withHtlc(300_000_000n, 20_270n), 9_600_000n, 0n],
     ['what keeps both within the limit then', withHtlc(245_000_000n, 20_270n), 9_600_000n, 5_000_000n],
+    ['no part of a large payment then', withHtlc(300_000_000n, 20_270n), 900_000_000n, 0n],
     ['no output beyond it', withHtlc(300_000_000n, 0n), 354_000n, 0n],
     ['dust beyond it', withHtlc(300_000_000n, 0n), 353_999n, 353_999n],
   ])('lets the node receive %s', (_name, { reserve }, wantedMsat, receivableMsat) => {
@@ -234,6 +235,7 @@ describe('the fee reserve', () => {
     const refuses = (walletSat: bigint, ...amountsMsat: bigint[]) =>
       reserveOf([busy, idle, other], walletSat, [incoming(300_000_000n)]).reserve.refusesAny(
         amountsMsat.map((amountMsat, place) => ({ channel: [busy, idle, other][place]!, amountMsat })),
+        amountsMsat[0]!,
       );
     const large = 260_000_000n;
     expect([refuses(22_030n, large, 353_999n), refuses(22_029n, large)]).toEqual([false, true]);
@@ -317,4 +319,51 @@ describe('the alarm about the fee reserve', () => {
       expect(blocks).toBe(expected);
     },
   );
+});
+
+describe('the warning of an invoice', () => {
+  const amountMsat = 300_000_000n;
+
+  it.each([
+    [300_000_000n, false],
+    [550_000_000n, false],
+    [550_000_001n, true],
+  ])('adds up the MPP parts of %s msat, of which the wallet backs one', (totalMsat, isRefused) => {
+    const channels = [1, 2, 3].map((index) => fakeChannel({}, { index }));
+    const parts = channels.map((channel, place) => ({ channel, amountMsat: place === 0 ? 1_000_000n : amountMsat }));
+    expect(reserveOf(channels, 28_100n).reserve.refusesAny(parts, totalMsat)).toBe(isRefused);
+  });
+
+  it('tries each kind of channel without HTLCs, and no dust', () => {
+    const channels = [30, 483].map((maxAcceptedHtlcs, index) =>
+      fakeChannel({ local: { ...LOCAL, maxAcceptedHtlcs } }, { index }),
+    );
+    const parts = channels.map((channel) => ({ channel, amountMsat }));
+    expect(reserveOf(channels, 20_270n).reserve.refusesAny(parts, amountMsat)).toBe(true);
+    const { reserve } = reserveOf([receiving(amountMsat)], 0n, [incoming(amountMsat)]);
+    expect(reserve.refusesAny([{ channel: channels[0]!, amountMsat: 353_999n }], 353_999n)).toBe(false);
+  });
+
+  it('tries no more channels among 100 with HTLCs than among 20', () => {
+    function tries(count: number): number {
+      const channels = Array.from({ length: count }, (_, index) => receiving(amountMsat, {}, { index }));
+      const accepted = channels.map(({ index }) => incoming(amountMsat, index));
+      // The wallet can pay for one more claim in any channel, but not in all.
+      const { reserve } = reserveOf(channels, BigInt(count) * 20_270n + 5_000n, accepted);
+      const fault = vi.spyOn(reserve, 'fault');
+      expect(
+        reserve.refusesAny(
+          channels.map((channel) => ({ channel, amountMsat })),
+          amountMsat,
+        ),
+      ).toBe(false);
+      return fault.mock.calls.length;
+    }
+    expect(tries(100)).toBe(tries(20));
+  });
+});
+
+it('counts the UTXOs that the close of a channel holds for that channel', () => {
+  const { reserve } = reserveOf([receiving(300_000_000n)], 0n, [incoming(300_000_000n)]);
+  expect(reserve.enforcement(undefined, new Map([[1, 20_270n]])).unbackedMsat).toBe(0n);
 });
