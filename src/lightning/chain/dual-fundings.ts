@@ -22,7 +22,7 @@ import { SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
 import { CLOSING_TARGET_BLOCKS, estimateFor } from '../fees/feerates.ts';
 import { nameOf } from './endings.ts';
 import type { Funding } from './funding.ts';
-import { outbiddingBudgetSat, raiseReclaim, recordReclaim } from './reclaiming.ts';
+import { raiseReclaim, reclaimFees, recordReclaim } from './reclaiming.ts';
 
 /** After so many blocks, a funding with coins of the peer has to be in our mempool. */
 export const MISSING_BLOCKS = 6;
@@ -121,8 +121,8 @@ export class DualFundings {
     const isInMempool = isLight || spender !== undefined;
     const feeratePerKw = (await estimateFor(chain, CLOSING_TARGET_BLOCKS)) ?? attempt.feeratePerKw;
     if (channel.isConfirmed) return;
-    const budgetSat = outbiddingBudgetSat(attempt.contribution, height - channel.data.openedAtHeight);
-    const reclaim = { wallet, funding, utxo, feeratePerKw, budgetSat };
+    const fees = reclaimFees(attempt.contribution, height - channel.data.openedAtHeight, feeratePerKw);
+    const reclaim = { wallet, funding, utxo, ...fees };
     const rival = spender && attemptWithTxid(channel.data, spender.getHash());
     const waiting = this.#waitingReclaim(utxo);
     if (waiting !== undefined) {

@@ -6,15 +6,18 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
-import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { BLOCKS_A_DAY, maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
-import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
+import { feerateOf } from '../../bitcoin/sweep/fee-policy.ts';
+import { CHANGE_DUST_SAT, feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import type { Outpoint } from '../../bitcoin/wallet/records.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Funding } from './funding.ts';
 
 const MIN_DAILY_BUDGET_SAT = 2_000n;
+/** The weight of one input and one output. */
+const RECLAIM_WEIGHT = 440;
 
 /**
  * Returns the most that a reclaim transaction pays above the estimate: 1% of our contribution at once, or for each day of
@@ -34,6 +37,23 @@ export interface Reclaim {
   /** The transaction pays this estimate, whatever the budget is. */
   readonly feeratePerKw: number;
   readonly budgetSat: Sat;
+}
+
+/**
+ * Cuts the estimate and the budget to what our largest UTXO can pay, and to half of all locked ones. Otherwise a fee spike
+ * would burn small UTXOs, or leave them without a reclaim transaction.
+ */
+export function reclaimFees(
+  contribution: Contribution,
+  waitedBlocks: number,
+  estimatePerKw: number,
+): Pick<Reclaim, 'feeratePerKw' | 'budgetSat'> {
+  const largestSat = contribution.inputs.map(({ amountSat }) => amountSat).reduce(maxOf, 0n);
+  const maxSat = minOf(largestSat - CHANGE_DUST_SAT, totalSat(contribution.inputs) / 2n);
+  return {
+    feeratePerKw: Math.min(estimatePerKw, Math.max(feerateOf(maxSat, RECLAIM_WEIGHT), FLOOR_FEERATE_PER_KW)),
+    budgetSat: minOf(outbiddingBudgetSat(contribution, waitedBlocks), maxSat),
+  };
 }
 
 /** Returns a reclaim transaction that outbids this fee, as far as the budget allows. The wallet has recorded it. */

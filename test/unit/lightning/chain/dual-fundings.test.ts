@@ -5,7 +5,7 @@ import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/b
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { contestedUtxos, DualFundings } from '../../../../src/lightning/chain/dual-fundings.ts';
-import { outbiddingBudgetSat } from '../../../../src/lightning/chain/reclaiming.ts';
+import { outbiddingBudgetSat, reclaimFees } from '../../../../src/lightning/chain/reclaiming.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import {
   attemptOf,
@@ -131,6 +131,16 @@ describe('a dual funding that stalls before we have signed', () => {
     for (const channel of [inState('negotiating'), later, later]) changed(channel);
     expect([clock.pending, wallet.release.mock.calls.length]).toEqual([0, releases]);
   });
+});
+
+it.each([
+  ['the estimate and its budget', [400_000n, 700_000n], 50_000, 10_000n],
+  ['half of the locked UTXOs', [8_800n], 10_000, 4_400n],
+  ['what leaves an output of the largest one', [600n, 734n, 700n], 1_000, 440n],
+  ['no less than nodes relay', [300n], 253, 6n],
+])('a reclaim transaction pays %s', (_name, amountsSat, feeratePerKw, budgetSat) => {
+  const inputs = amountsSat.map((amountSat) => ({ amountSat }));
+  expect(reclaimFees(fake({ ...contribution, inputs }), 0, 50_000)).toEqual({ feeratePerKw, budgetSat });
 });
 
 describe('a signed dual funding', () => {
