@@ -6,7 +6,8 @@ import type { Network, NetworkHandlers } from '../../../lightning/network/networ
 /** Thrown into a process that has ended, where it would otherwise write on. */
 export class ProcessEnded extends Error {}
 
-const never = new Promise<never>(() => {});
+/** A shared promise would keep each ended process that waits for it in memory, together with its whole simulation. */
+const never = (): Promise<never> => new Promise(() => {});
 
 /** A process tells its program of these events. */
 export interface MeshProcessEvents {
@@ -147,7 +148,7 @@ export class MeshProcess {
     return {
       call: (method, params) => {
         const isEffect = method === 'sendrawtransaction' || method === 'submitpackage';
-        if (isEffect && !this.passes()) return never;
+        if (isEffect && !this.passes()) return never();
         return this.#promise(rpc.call(method, params));
       },
     };
@@ -159,15 +160,15 @@ export class MeshProcess {
       start: (handlers) => this.#promise(network.start(this.#handlers(handlers))),
       stop: () => network.stop(),
       listenAddresses: () => network.listenAddresses(),
-      connect: (nodeId, address) => (this.passes() ? this.#promise(network.connect(nodeId, address)) : never),
-      disconnect: (nodeId, reason) => (this.passes() ? this.#promise(network.disconnect(nodeId, reason)) : never),
+      connect: (nodeId, address) => (this.passes() ? this.#promise(network.connect(nodeId, address)) : never()),
+      disconnect: (nodeId, reason) => (this.passes() ? this.#promise(network.disconnect(nodeId, reason)) : never()),
       send: (nodeId, messages) => {
         if (this.passes()) network.send(nodeId, messages);
       },
       queuedBytes: (nodeId) => network.queuedBytes(nodeId),
       startGossip: (nodeId, sinceSeconds) => network.startGossip(nodeId, sinceSeconds),
       followGossip: (nodeId, sinceSeconds) => network.followGossip?.(nodeId, sinceSeconds),
-      publishGossip: (message) => (this.passes() ? this.#promise(network.publishGossip(message)) : never),
+      publishGossip: (message) => (this.passes() ? this.#promise(network.publishGossip(message)) : never()),
       tellGossip: (news) => {
         if (this.passes()) network.tellGossip(news);
       },
@@ -187,7 +188,7 @@ export class MeshProcess {
         this.run(() => (busy = handlers.onMessage(nodeId, message)));
         return busy;
       },
-      onGossip: (message, from) => (this.#alive ? this.#promise(handlers.onGossip(message, from)) : never),
+      onGossip: (message, from) => (this.#alive ? this.#promise(handlers.onGossip(message, from)) : never()),
       onGossipDistrusted: (nodeId) => {
         let isKept = true;
         this.run(() => (isKept = handlers.onGossipDistrusted(nodeId)));
@@ -215,10 +216,10 @@ export class MeshProcess {
   async #promise<T>(promise: Promise<T>): Promise<T> {
     try {
       const value = await promise;
-      return this.#alive ? value : await never;
+      return this.#alive ? value : await never();
     } catch (error) {
       if (this.#alive) throw error;
-      return never;
+      return never();
     }
   }
 }
