@@ -233,10 +233,6 @@ class Life {
     const { chain } = world.mesh;
     chain.estimator = () => FLOOR_FEERATE_PER_KW;
     const spliced = (): Tactics[] => world.tactics.filter(({ peer, isClosed }) => peer.splices.size > 0 && !isClosed);
-    const closeSpliced = async (): Promise<void> => {
-      for (const { peer } of spliced()) this.#mover.forceClose(peer);
-      if (spliced().length > 0) await world.runFor(BLOCK_MS);
-    };
     const isLeft = (): boolean =>
       chain.hasUnconfirmed ||
       spliced().length > 0 ||
@@ -244,7 +240,8 @@ class Life {
       this.#world.honest.some(({ node }) => [...node.channels.all()].some(({ data }) => data.outputs.some(isUnswept)));
     for (let count = 0, portion = 0; count < CALM_BLOCKS && isLeft(); count += portion) {
       // The rule for cold storage may splice another channel at any time.
-      await closeSpliced();
+      for (const { peer } of spliced()) this.#mover.forceClose(peer);
+      if (spliced().length > 0) await world.runFor(BLOCK_MS);
       portion = chain.hasUnconfirmed ? 1 : Math.min(CALM_PORTION, world.suspense.quietBlocks);
       await world.calmBlocks(portion);
     }

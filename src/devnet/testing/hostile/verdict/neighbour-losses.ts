@@ -116,7 +116,9 @@ export class NeighbourLosses {
         contribution.inputs.some((coin) => wallet.coinSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
     );
     const isForbidden = owner.member.splicePeers?.every((name) => name !== peer.name) === true && splices.hasOwnSigned;
-    const isStuck = isPlayedOut && peer.splices.size > 0 && !isClosed && splices.lost.length === 0;
+    // closing.md, "Fees": the close of an empty zero-fee channel may wait for the peer or for `bumpfee`.
+    const mayWait = peer.commitments[0]?.isZeroFee === true && peer.context.data.toRemoteMsat < 5_000_000n;
+    const isStuck = isPlayedOut && peer.splices.size > 0 && !isClosed && splices.lost.length === 0 && !mayWait;
     return [
       ...(dearest > agreedSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${agreedSat}`] : []),
       ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
