@@ -9,7 +9,7 @@ it('spares the single UTXO of an open channel, while the close of a larger one h
     channels: [{ channelIndex, format: 'zero_fee' as const, outputs: { now: 1, max: 114 } }],
   }));
   const rig: SweepRig = new SweepRig({
-    coinsSat: [90_000n, 90_000n, 1_000n, 1_000n, 1_000n],
+    coinsSat: [89_470n, 89_470n, 800n, 800n, 800n],
     enforcement: (heldSat) =>
       enforcement({ htlcs, heldSat, utxos: rig.wallet.reserve.utxos(), feeratePerKw: 2_500, maxUnbackedMsat: 0n }),
   });
@@ -19,5 +19,5 @@ it('spares the single UTXO of an open channel, while the close of a larger one h
     return htlcTransaction(close, 0n, { deadline: rig.height + 30 });
   });
   await rig.update(claims);
-  expect([rig.chain.mempool.length, rig.wallet.reserve.utxos()[0]?.amountSat]).toEqual([2, 90_000n]);
+  expect([rig.chain.mempool.length, rig.wallet.reserve.utxos()[0]?.amountSat]).toEqual([2, 89_470n]);
 });
