@@ -95,8 +95,10 @@ export class Provider {
   start(): void {
     const { clock, events } = this.#selling.options;
     const unsubscribe = events.subscribe((event) => {
-      if (event.type === 'block') this.#wakeIfNeeded();
-      else if (event.type === 'invoice' && event.status === 'accepted') this.#wakeIfNeeded();
+      if (event.type === 'block') {
+        this.#selling.feerates.expire();
+        this.#wakeIfNeeded();
+      } else if (event.type === 'invoice' && event.status === 'accepted') this.#wakeIfNeeded();
       else if (event.type === 'peer' && event.connected && this.#isPaymentWaiting()) this.#wake();
     });
     this.#running = { sinceMs: clock.now(), unsubscribe };

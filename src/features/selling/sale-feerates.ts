@@ -5,7 +5,7 @@ import { commitmentFeerate } from '../../lightning/fees/feerates.ts';
 
 /** A sold channel's funding pays for a confirmation within this many blocks. */
 export const CONFIRMS_WITHIN_BLOCKS = 6;
-/** Strangers ask for prices, so the chain is asked no more often than this. */
+/** Anybody can ask for prices, so between two blocks the chain is asked no more often than this. */
 const FRESH_MS = 10_000;
 
 export type Feerates = Pick<OpenRequest, 'fundingFeeratePerKw' | 'feeratePerKw'>;
@@ -31,6 +31,11 @@ export class SaleFeerates {
       this.#onFetched();
     });
     return undefined;
+  }
+
+  /** Must be called for each block. At an outdated feerate, the mempool may refuse a funding transaction. */
+  expire(): void {
+    this.#staleAtMs = 0;
   }
 
   /** Resolves with the feerate that prices follow. Rejects with `LspsRefusal`. */
