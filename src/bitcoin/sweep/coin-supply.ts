@@ -40,6 +40,8 @@ const MAX_PIECES = 25;
 const PIECE_MARGIN = 4n;
 /** A transaction with so few blocks left has no time to wait for a split. */
 const LAST_BLOCKS = 2;
+/** A claim stops waiting for the change of another transaction while it has so many blocks left. */
+const SPARE_BLOCKS = 6;
 /** The feerate of a split grows by this factor with each block that leaves it out. */
 const GROWTH = 1.25;
 /** The weight of a split into one piece. */
@@ -130,7 +132,9 @@ export class CoinSupply {
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
     const changeSat = (holder: Sweep): Sat =>
       this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
-    const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= LAST_BLOCKS + numJobs;
+    // A peer can keep that transaction from confirming. The deadline of a commitment has time to spare already.
+    const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
+    const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
       holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && hasten(holder, estimate);
     return new Set(hasTime && costly().some(serves) ? costly() : []);

@@ -70,7 +70,7 @@ describe('a transaction whose fee is too large to pay twice', () => {
   it.each([
     ['a fee above that for 1,000 vB', 1_000_000n, due(10, 1)],
     ['change that pays for the job', 4_001n + COST_SAT, due(10, 1)],
-    ['a block for each job, and two more', 1_000_000n, due(4, 1, 2)],
+    ['a block for each job, and six more', 1_000_000n, due(8, 1, 2)],
   ])('pays for the next block in place of a split, with %s', (_name, utxoSat, short) => {
     const { provide, hasten } = holding(4_001n, utxoSat);
     expect(provide(short, holder)).toEqual([]);
@@ -80,10 +80,21 @@ describe('a transaction whose fee is too large to pay twice', () => {
   it.each([
     ['a smaller fee', holding(4_000n), due(10, 1), 1],
     ['less change', holding(4_001n, 4_000n + COST_SAT), due(10, 1), 0],
-    ['fewer blocks', holding(4_001n), due(3, 1, 2), 1],
+    ['fewer blocks', holding(4_001n), due(7, 1, 2), 1],
     ['no other job than its own', holding(4_001n), due(10, 9), 1],
   ])('keeps its feerate with %s', (_name, { provide, hasten }, short, numSplits) => {
     expect([provide(short, holder).length, hasten.mock.calls]).toEqual([numSplits, []]);
+  });
+
+  it.each([
+    [3, 0],
+    [2, 1],
+  ])('for a commitment with %i blocks left, gives way to %i splits', (blocks, numSplits) => {
+    const { supply, hasten, made } = holding(4_001n);
+    const parent = commitmentOf(1, { deadline: leaving(blocks), valueAtStakeSat: 100_000n });
+    const round = roundWith(holder, [parent]);
+    supply.provide([{ job: anchorJob(claimOf(1), parent, round), feeratePerKw: 1_000 }], round, hasten);
+    expect(made).toHaveLength(numSplits);
   });
 
   it('is replaced by a split if it cannot confirm', () => {
