@@ -21,7 +21,7 @@ function evidenceOf(facts: Facts): Evidence {
   const weather = new Weathers();
   weather.note(0, 250 * satPerVb, fake({ estimatePerKw: () => 250 * satPerVb, floorPerKw: 253 }));
   const node = {
-    wallet: { owns: () => true, listUnspent: () => [], unconfirmedTransactions: () => [] },
+    wallet: { owns: () => true, expects: () => false, listUnspent: () => [], unconfirmedTransactions: () => [] },
     alarms: { list: () => [] },
     channels: {},
     features: {
@@ -30,6 +30,7 @@ function evidenceOf(facts: Facts): Evidence {
     },
   };
   return fake({
+    isPlayedOut: facts.isPlayedOut,
     weather,
     payments,
     tactics,
@@ -191,7 +192,7 @@ const payer = (sat: Sat): Facts =>
 
 function reorg(startSat: Sat): Facts {
   const splices = { mined: [], agreedFeeSat: 0n, lost: [{ contribution: { amountSat: 300_000n } }] };
-  return { startSat, shownSat: 0n, tactics: [{ peer: { splices: new Map() }, splices }] };
+  return { startSat, shownSat: 0n, tactics: [{ peer: { splices: new Map(), commitments: [] }, splices }] };
 }
 
 /** The verdict allows `marginSat` beyond the figure of the docs. */
@@ -272,6 +273,21 @@ describe('the verdict', () => {
       expect(faultsOf(plant(docsSat + marginSat + 1n))).toEqual([expect.stringContaining(fault)]);
     });
   }
+
+  it.each([
+    [true, 4_999_999n, []],
+    [true, 5_000_000n, ['bob cannot close his channel with dave']],
+    [false, 0n, ['bob cannot close his channel with dave']],
+  ])('lets only an empty zero-fee channel stay unclosed (%s, %s msat)', (isZeroFee, toRemoteMsat, faults) => {
+    const peer = {
+      name: 'dave',
+      splices: new Map([['a', {}]]),
+      commitments: [{ isZeroFee }],
+      context: { data: { toRemoteMsat } },
+    };
+    const splices = { mined: [], lost: [], agreedFeeSat: 0n };
+    expect(faultsOf({ isPlayedOut: true, tactics: [{ peer, splices }] })).toEqual(faults);
+  });
 
   it('counts for empty channels neither a close of 144 blocks ago nor one by `close --force`', () => {
     const statement = { channels: channels({ failure: { code: FORCED }, closedBy: mined(0n) }) };
