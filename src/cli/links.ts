@@ -29,6 +29,6 @@ export function withLink(given: Given, warn: (warning: string) => void, { field,
   const { amountMsat, warnings } = termsOfLink(text, way, { isAmountOpen });
   for (const warning of warnings) warn(warning);
   if (amountMsat === undefined) return given;
-  if (instead !== undefined) warn(`the link asks for ${formatMsat(amountMsat)} sat, ${instead}`);
+  if (instead !== undefined) warn(`the link asks for ${formatMsat(amountMsat)}, ${instead}`);
   return isAmountOpen ? { ...given, [key]: String(way === 'chain' ? toSatFloor(amountMsat) : amountMsat) } : given;
 }

@@ -1,18 +1,22 @@
-/** Amounts in answers and messages, as people read them. */
+/** The one format of amounts that people read. `readAmountMsat` reads each of them back as the same amount. */
 
-import { toSatFloor, type Msat } from '../../protocols/units.ts';
+import { toMsat, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
+
+/**
+ * A narrow no-break space, which SI recommends between groups of digits. A comma or a point would be a decimal mark to
+ * some readers, and a shell would split the number at a plain space.
+ */
+const SEPARATOR = '\u202f';
+
+/** Groups the digits before the decimal point: `1 234 567.5`. */
+export const grouped = (number: bigint | string): string =>
+  String(number).replace(/[0-9]+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, SEPARATOR));
+
+/** Removes the separators from the numbers in a text, for places that take only ASCII. */
+export const ungrouped = (text: string): string => text.replaceAll(SEPARATOR, '');
 
 /** Tells whether a number such as `1.420` is a whole one to those who write thousands with a point. */
 export const looksLikeThousands = (number: string): boolean => /^-?[1-9][0-9]{0,2}\.[0-9]{3}$/.test(number);
-
-/**
- * Returns a number in a form that nobody takes for thousands: `1.420` becomes `1.42`, and `1.425` becomes `1.4250`.
- * Any other number stays as it is. Every amount and price that people read passes here.
- */
-export function unambiguous(number: string): string {
-  if (!looksLikeThousands(number)) return number;
-  return number.endsWith('0') ? number.replace(/\.?0+$/, '') : `${number}0`;
-}
 
 /** Writes msat as sat for programs, with three decimals or none. */
 export function plainSat(amountMsat: Msat): string {
@@ -22,5 +26,21 @@ export function plainSat(amountMsat: Msat): string {
   return `${sign}${toSatFloor(size)}${rest === 0n ? '' : `.${rest.toString().padStart(3, '0')}`}`;
 }
 
-/** Writes msat as sat for people: `98995500n` is `98995.500`, and `12500n` is `12.5`. Whole sat have no decimals. */
-export const formatMsat = (amountMsat: Msat): string => unambiguous(plainSat(amountMsat));
+/** Returns the number and the unit of `formatMsat`, for pages that style them differently. */
+export function amountParts(amountMsat: Msat): { readonly number: string; readonly unit: 'sat' | 'msat' } {
+  const sat = plainSat(amountMsat).replace(/(\.[0-9]*[1-9])0+$/, '$1');
+  return looksLikeThousands(sat)
+    ? { number: grouped(amountMsat), unit: 'msat' }
+    : { number: grouped(sat), unit: 'sat' };
+}
+
+/**
+ * Writes an amount with its unit: `250 000 sat`, `4 996.998 sat` or `12.5 sat`. Some people would read `2.998 sat` as
+ * thousands, so that amount is written as `2 998 msat`.
+ */
+export function formatMsat(amountMsat: Msat): string {
+  const { number, unit } = amountParts(amountMsat);
+  return `${number} ${unit}`;
+}
+
+export const formatSat = (amountSat: Sat): string => formatMsat(toMsat(amountSat));

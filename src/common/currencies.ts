@@ -1,6 +1,6 @@
 /** Computes with prices in other currencies than bitcoin, in whole numbers only. */
 import { toMsat, toSatCeil, type Msat } from '../../protocols/units.ts';
-import { unambiguous } from './amounts.ts';
+import { grouped, looksLikeThousands } from './amounts.ts';
 
 /** The currencies of ISO 4217 by the decimals of their minor unit. `Intl` has other decimals for some, such as HUF. */
 const CODES = {
@@ -49,8 +49,14 @@ export function decimalText(value: bigint, currency: string, decimals = MAX_DECI
   return digits.slice(0, point) + (fraction === '' ? '' : `.${fraction}`);
 }
 
-/** Writes a price for people, in a form that `readFiatPrice` reads. */
-export const formatPrice = ({ amount, currency }: FiatPrice): string => `${unambiguous(amount)} ${currency}`;
+/**
+ * Writes a price for people, in a form that `readFiatPrice` reads. A price in fractions of a cent, such as 1.425 USD,
+ * could be read as thousands and has no smaller unit, so it gets a trailing zero.
+ */
+export function formatPrice({ amount, currency }: FiatPrice): string {
+  const isAmbiguous = looksLikeThousands(amount) && decimalsOf(currency) !== 3;
+  return `${grouped(amount)}${isAmbiguous ? '0' : ''} ${currency}`;
+}
 
 /** Writes what one bitcoin costs. */
 export const formatRate = ({ rate, currency }: { readonly rate: string; readonly currency: string }): string =>

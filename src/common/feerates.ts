@@ -10,7 +10,11 @@ export function perVbyte(feeratePerKw: number): string {
   return `${Math.floor(tenths / 10)}.${tenths % 10} sat/vB`;
 }
 
-/** Says why a user may not choose this feerate. Returns undefined if he may. */
+/** Writes a minimum feerate. It rounds up, so that a user who types the printed value meets the minimum. */
+export const minPerVbyte = (feeratePerKw: number): string =>
+  perVbyte(feeratePerKw === FLOOR_FEERATE_PER_KW ? feeratePerKw : Math.ceil(feeratePerKw / 25) * 25);
+
+/** Says why a user may not choose this feerate, or returns undefined. A bare number is in sat/kw, so it names both units. */
 export function feerateProblem(feeratePerKw: number): string | undefined {
   const isInRange = feeratePerKw >= FLOOR_FEERATE_PER_KW && feeratePerKw <= MAX_FEERATE_PER_KW;
   if (Number.isInteger(feeratePerKw) && isInRange) return undefined;

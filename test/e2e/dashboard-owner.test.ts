@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { formatGroupedMsat } from '../../src/common/short-amounts.ts';
+import { formatMsat } from '../../src/common/amounts.ts';
 import { startMesh } from '../../src/devnet/testing/testing.ts';
 import { createClient } from '../../src/sdk/client/client.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
@@ -205,7 +205,7 @@ describeInBrowser('an owner at the dashboard', () => {
       );
       expect(bookedMsat).toBeGreaterThan(0n);
       const plot = visitor.find('region', title);
-      expect(await plot.locator('.sum').textContent()).toBe(`${formatGroupedMsat(bookedMsat)} sat`);
+      expect(await plot.locator('.sum').textContent()).toBe(formatMsat(bookedMsat));
       expect(await plot.locator('.day-bar').count()).toBeGreaterThan(0);
     }
     await visitor.sees('This token may only read');

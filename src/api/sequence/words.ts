@@ -51,7 +51,7 @@ function deedOf({ step, peerId, htlcs }: Row, { nameOf, formatMsat }: Wording): 
       .join(' and ');
   switch (step.kind) {
     case 'update_add_htlc':
-      return ` offers ${added} of ${formatMsat(htlcs[0]?.amountMsat ?? 0n)} sat`;
+      return ` offers ${added} of ${formatMsat(htlcs[0]?.amountMsat ?? 0n)}`;
     case 'update_fulfill_htlc':
       return ` shows the preimage of ${removed}`;
     case 'update_fail_htlc':

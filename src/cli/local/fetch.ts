@@ -79,7 +79,7 @@ async function readLimit(text: string, confirm: Confirm): Promise<Msat> {
 async function askFor(error: PayError, { host }: URL, ask: Surroundings['ask'], confirm: Confirm): Promise<Msat> {
   const { askedMsat, per } = error.details;
   const priceMsat = BigInt(String(askedMsat));
-  const price = `${formatMsat(priceMsat)} sat`;
+  const price = formatMsat(priceMsat);
   const declined = (hint: string): NotDoneError =>
     new NotDoneError(exitStatus.failed, 'payment_declined', `${host} asks for ${price}. Nothing was paid`, hint);
   if (per !== 'request') {
@@ -139,11 +139,11 @@ const amountsOf = ({ msat, paidMsat, leftMsat, paymentHash, channel }: Payment) 
 
 function costOf({ msat, paidMsat, leftMsat, channel }: Payment, host: string): string {
   if (channel !== undefined) {
-    return `cost ${formatMsat(msat)} sat, by stream channel; ${formatMsat(leftMsat ?? 0n)} sat left in it`;
+    return `cost ${formatMsat(msat)}, by stream channel; ${formatMsat(leftMsat ?? 0n)} left in it`;
   }
-  const paid = paidMsat > 0n ? `, ${formatMsat(paidMsat)} sat paid now` : ', from credit';
-  const left = leftMsat === undefined ? '' : `; ${formatMsat(leftMsat)} sat left at ${host}`;
-  return `cost ${formatMsat(msat)} sat${paid}${left}`;
+  const paid = paidMsat > 0n ? `, ${formatMsat(paidMsat)} paid now` : ', from credit';
+  const left = leftMsat === undefined ? '' : `; ${formatMsat(leftMsat)} left at ${host}`;
+  return `cost ${formatMsat(msat)}${paid}${left}`;
 }
 
 /** Says what to do next in terms of this verb. A paid answer is printed also if it cost too much. */

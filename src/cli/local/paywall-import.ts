@@ -1,6 +1,6 @@
 /** `runnel paywall import` moves a paywall's credit from its folder to PostgreSQL. */
 import { Argument, Option } from 'commander';
-import { formatGroupedMsat } from '../../common/short-amounts.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import { json } from '../../common/text.ts';
 import { UsageError } from '../exit.ts';
 import type { LocalVerb } from './local-verbs.ts';
@@ -27,7 +27,7 @@ export const paywallImportVerb: LocalVerb = {
     const { isNew, credits, leftMsat, streams } = imported;
     const text = [
       isNew ? 'The folder is imported.' : 'The folder was imported before, so nothing was copied now.',
-      `It has credits: ${credits}, with ${formatGroupedMsat(leftMsat)} sat left, and stream channels: ${streams}.`,
+      `It has credits: ${credits}, with ${formatMsat(leftMsat)} left, and stream channels: ${streams}.`,
     ].join('\n');
     out(`${asJson ? json(imported) : text}\n`);
   },

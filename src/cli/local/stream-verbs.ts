@@ -97,7 +97,7 @@ export const streamCloseVerb: LocalVerb = {
     if (asJson) surroundings.out(`${json({ channel: found.channel, spentMsat: String(spentMsat) })}\n`);
     else if (spentMsat > 0n)
       surroundings.out(
-        `${found.peer} closes the channel, and takes ${formatMsat(spentMsat)} sat of it\n` +
+        `${found.peer} closes the channel, and takes ${formatMsat(spentMsat)} of it\n` +
           `the rest comes back with its closing transaction; if that is not worth its fee, all comes back from block ${found.expiryHeight} on\n`,
       );
     // The payee has nothing to take, so it makes no transaction.

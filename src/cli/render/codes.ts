@@ -82,6 +82,6 @@ function renderPath({ firstNode, firstChannel, hops, terms }: DecodedBolt12['bli
   const start = firstNode ?? `end ${firstChannel?.direction} of channel ${firstChannel?.shortChannelId}`;
   const way = `from ${start}, ${hops} ${hops === 1 ? 'node' : 'nodes'}`;
   if (terms === undefined) return way;
-  const fee = `${formatMsat(terms.feeBaseMsat)} sat + ${terms.feeProportionalMillionths} ppm`;
+  const fee = `${formatMsat(terms.feeBaseMsat)} + ${terms.feeProportionalMillionths} ppm`;
   return `${way}, fee ${fee}, ${terms.cltvExpiryDelta} blocks`;
 }

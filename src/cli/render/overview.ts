@@ -118,7 +118,7 @@ export function renderForwards({ forwards, total, feeMsat, limitedFeeMsat, lostM
   ]);
   const titles = ['TIME', 'STATUS', 'FROM', 'TO', 'SAT', 'FEE', 'PAYMENT HASH'];
   const shown = withTotal(table(titles, rows, 'No such forwards.'), rows.length, total);
-  const lost = lostMsat === 0n ? '' : `, ${formatMsat(lostMsat)} sat lost`;
-  const limited = limitedFeeMsat === undefined ? '' : `${formatMsat(limitedFeeMsat)} sat earned by these forwards\n`;
-  return `${shown}\n\n${limited}${formatMsat(feeMsat)} sat earned by all forwards so far${lost}`;
+  const lost = lostMsat === 0n ? '' : `, ${formatMsat(lostMsat)} lost`;
+  const limited = limitedFeeMsat === undefined ? '' : `${formatMsat(limitedFeeMsat)} earned by these forwards\n`;
+  return `${shown}\n\n${limited}${formatMsat(feeMsat)} earned by all forwards so far${lost}`;
 }

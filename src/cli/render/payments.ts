@@ -158,7 +158,7 @@ function withAttempts(payment: Payment, failure?: string): string {
       ...renderBlindedPath(attempt.route),
       ...(learnt.length === 0 ? [] : ['learnt:', ...learnt]),
     ];
-    return section(`attempt ${index + 1}, ${formatMsat(attempt.route.amountMsat)} sat, ${outcome}`, body.join('\n'));
+    return section(`attempt ${index + 1}, ${formatMsat(attempt.route.amountMsat)}, ${outcome}`, body.join('\n'));
   });
   return [head, ...attempts].join('\n\n');
 }
@@ -250,7 +250,7 @@ function renderReasons(reasons: NonNullable<Weighed['reasons']>): string {
 }
 
 const renderWeights = ({ attemptCostMsat, attemptCostPpm, timeValuePpb }: Output<'route'>['weights']): string =>
-  `Prices: a failed attempt costs ${formatMsat(attemptCostMsat)} sat and ${attemptCostPpm} millionths of the amount; ` +
+  `Prices: a failed attempt costs ${formatMsat(attemptCostMsat)} and ${attemptCostPpm} millionths of the amount; ` +
   `a block of locked time costs ${timeValuePpb} billionths (--attempt-cost, --attempt-ppm, --time-ppb).`;
 
 const percent = (ppm: number): string => `${(ppm / 10_000).toFixed(2)} %`;

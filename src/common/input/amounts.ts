@@ -75,13 +75,12 @@ export function readAmountMsat(text: string, field: AmountField, onAmbiguity?: O
   const problem = unit === 'btc' ? undefined : thousandsProblem(number);
   if (problem !== undefined) throw refusal(problem);
   const places = DECIMALS[unit] + power;
-  // `formatMsat` adds a zero to three decimals.
   if (/[1-9]/.test(decimals.slice(places)) || (places === 0 && decimals !== '')) throw notAnAmount(field);
   const amountMsat = BigInt(whole + decimals.padEnd(places, '0').slice(0, places));
   if (field.isWholeSat && amountMsat % 1_000n !== 0n) throw refusal('expected a whole number of sat');
   if (unit === 'sat' && looksLikeThousands(number)) {
     const [read, other] = [formatMsat(amountMsat), whole + decimals];
-    const message = `${number} is read as ${read} sat, which is less than ${BigInt(whole) + 1n} sat. If the point stands for thousands, write ${other}`;
+    const message = `${number} is read as ${read}, which is less than ${BigInt(whole) + 1n} sat. If the point stands for thousands, write ${other}`;
     onAmbiguity?.({ message, amountMsat });
   }
   return amountMsat;

@@ -50,8 +50,8 @@ export function termsOfLink(text: string, way: Way, { isAmountOpen }: { readonly
     typeof price === 'bigint' ? [{ name, price }] : [],
   );
   const dueMsat = isAmountOpen ? (paid?.price ?? amountMsat) : undefined;
-  const due = typeof dueMsat === 'bigint' ? `. The amount that counts here is ${formatMsat(dueMsat)} sat` : '';
-  const said = claims.map(({ name, price }) => `its ${name} says ${formatMsat(price)} sat`).join(', and ');
+  const due = typeof dueMsat === 'bigint' ? `. The amount that counts here is ${formatMsat(dueMsat)}` : '';
+  const said = claims.map(({ name, price }) => `its ${name} says ${formatMsat(price)}`).join(', and ');
   // The amount of a link is rounded to whole sat, which is no contradiction.
   const isContradictory = claims.some((one) => claims.some((other) => one.price - other.price >= 1_000n));
   const warnings = [
@@ -76,7 +76,7 @@ function amountOf(amounts: readonly string[], way: Way): { readonly amountMsat?:
   const amountMsat = BigInt(whole + decimals.padEnd(11, '0'));
   if (way === 'chain' && amountMsat % 1_000n !== 0n)
     return {
-      fault: `the link asks for ${formatMsat(amountMsat)} sat, but the chain has only whole sat. Name an amount`,
+      fault: `the link asks for ${formatMsat(amountMsat)}, but the chain has only whole sat. Name an amount`,
     };
   return amountMsat === 0n ? {} : { amountMsat };
 }

@@ -63,7 +63,7 @@ export function readFiatPrice(text: string, { isFine = false } = {}): FiatPrice 
   if (before + after === '') throw refusal(FORMS);
   const currency = currencyOf([before, after].filter((word) => word !== ''));
   const decimals = isFine ? MAX_DECIMALS : (decimalsOf(currency) ?? 0);
-  const { whole, fraction } = digitsOf(number, decimals);
+  const { whole, fraction } = digitsOf(number, currency, decimals);
   if (whole.length > MAX_WHOLE_DIGITS) throw refusal(`expected a price of at most ${MAX_WHOLE_DIGITS} digits`);
   if (/[1-9]/.test(fraction.slice(decimals)))
     throw refusal(`expected ${decimals === 0 ? 'no' : `at most ${decimals}`} decimals in a price in ${currency}`);
@@ -99,12 +99,20 @@ function meaningsOf(word: string): readonly string[] {
   throw refusal(`expected a currency of ISO 4217, such as USD, EUR or JPY${got}`);
 }
 
-function digitsOf(number: string, decimals: number): { readonly whole: string; readonly fraction: string } {
+function digitsOf(
+  number: string,
+  currency: string,
+  decimals: number,
+): { readonly whole: string; readonly fraction: string } {
   const [, head, tail = ''] = AMBIGUOUS.exec(number) ?? [];
   if (head !== undefined) {
     // Nobody writes three decimals of a currency that has none.
     if (decimals === 0) return { whole: head + tail, fraction: '' };
-    const small = `${head}.${tail.endsWith('0') || decimals < 3 ? tail.slice(0, 2) : `${tail}0`}`;
+    // Prices in dinars and rials are always written with three decimals, as in `2.750 KWD`.
+    const hasThreeDecimals = decimalsOf(currency) === 3;
+    if (hasThreeDecimals && number.includes('.')) return { whole: head, fraction: tail };
+    const padded = tail.endsWith('0') || decimals < 3 ? tail.slice(0, 2) : `${tail}0`;
+    const small = `${head}.${hasThreeDecimals ? tail : padded}`;
     throw refusal(
       `expected ${head}${tail} or ${small}, since some people read ${number} as thousands, and others as decimals`,
     );

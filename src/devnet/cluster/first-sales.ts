@@ -24,8 +24,7 @@ export async function withFirstSales(cluster: Cluster, layout: Topology, paid: R
     if (empty !== true || !liquidity?.maxPriceSat || report.nodes[index]?.channels.length !== 0) continue;
     const payerId = payerIn(report.nodes, layout)?.id;
     const payer = cluster.nodes.find(({ id }) => id === payerId);
-    if (payer === undefined)
-      say(`${shop.name} is not paid: no node can send ${formatMsat(AMOUNT_MSAT)} sat to a provider`);
+    if (payer === undefined) say(`${shop.name} is not paid: no node can send ${formatMsat(AMOUNT_MSAT)} to a provider`);
     else report = await withSale({ cluster, layout, payer, shop, say }, report);
   }
   return report;
@@ -60,7 +59,7 @@ async function withSale({ cluster, layout, payer, shop, say }: FirstSale, report
   const provider = cluster.nodes.find(({ id }) => id === jit?.provider);
   if (jit === undefined || provider === undefined) return failed(`${shop.name} found no provider: ${inboundWarning}`);
   say(
-    `${shop.name} has no channel; its first payment buys one from ${provider.name} for ${formatMsat(jit.priceMsat)} sat:`,
+    `${shop.name} has no channel; its first payment buys one from ${provider.name} for ${formatMsat(jit.priceMsat)}:`,
   );
   const earlierFeesSat = await fundingFeesOf(provider);
   const outcome = await makePayment(payer, shop, { kind: 'invoice', amountMsat: AMOUNT_MSAT, invoice });

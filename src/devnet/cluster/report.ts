@@ -92,11 +92,11 @@ export function renderOutcome({
   failure,
   ...rest
 }: PaymentOutcome): string {
-  const what = `${from} → ${to}  ${formatMsat(amountMsat)} sat by ${kind}`;
+  const what = `${from} → ${to}  ${formatMsat(amountMsat)} by ${kind}`;
   if (status !== 'succeeded') return `${what}: ${status}${failure === undefined ? '' : `: ${failure}`}`;
   const hops = hopsOf({ status, ...rest });
   const length = hops === undefined ? '' : `${hops} ${hops === 1 ? 'hop' : 'hops'}, `;
-  return `${what}  ${length}fee ${formatMsat(feeMsat)} sat, ${elapsedMs} ms`;
+  return `${what}  ${length}fee ${formatMsat(feeMsat)}, ${elapsedMs} ms`;
 }
 
 function nodeTable(nodes: readonly NodeSnapshot[], outcomes: readonly PaymentOutcome[]): string {

@@ -101,7 +101,7 @@ function streamBalances(stream: Stream, [opening, closing]: Heights): Balances {
   const isOpen = isBy(closing, stream.confirmedHeight) && !isBy(closing, stream.data.spentHeight);
   const note =
     'The payments of a stream channel have no dates, so they count when it closes. ' +
-    `By today the node knows of ${formatMsat(paidMsat(stream))} sat.`;
+    `By today the node knows of ${formatMsat(paidMsat(stream))}.`;
   return {
     account: streamAccount(stream),
     type: 'stream',
@@ -204,7 +204,7 @@ function channelNotes(
     if (share === undefined) return `${why}. It is counted back from a later one, and not checked.`;
     return share.inFlightMsat === 0n
       ? []
-      : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} sat that were on their way out.`;
+      : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} that were on their way out.`;
   });
   if (!isBy(closing, funded?.blockHeight) && shares[1] !== undefined && shares[1].shareMsat < firstMsat)
     notes.push(
@@ -217,7 +217,6 @@ function channelNotes(
   if (!isPushKnown && !isBy(opening, funded?.blockHeight))
     notes.push('The journal no longer says whether anything was pushed at the opening. A push would be a remainder.');
   const heldMsat = ending !== undefined && ending.close.blockHeight <= closing ? ending.heldMsat(closing) : 0n;
-  if (heldMsat > 0n)
-    notes.push(`The channel is closed, and ${formatMsat(heldMsat)} sat were not swept yet at the end.`);
+  if (heldMsat > 0n) notes.push(`The channel is closed, and ${formatMsat(heldMsat)} were not swept yet at the end.`);
   return notes;
 }

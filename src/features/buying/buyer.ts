@@ -102,7 +102,7 @@ export class Buyer {
     const key = hexOf(purchase.paymentHash);
     if (!isBreach(purchase) || changedMs <= clock.now() - MONTH_MS || this.#providers.cheated(provider) === undefined)
       return alarms.clear('provider_cheated', key);
-    const risk = atRiskMsat === 0n ? '' : `; ${formatMsat(atRiskMsat)} sat depend on that funding`;
+    const risk = atRiskMsat === 0n ? '' : `; ${formatMsat(atRiskMsat)} depend on that funding`;
     alarms.raise('provider_cheated', key, {
       message: `the provider ${this.#providers.name(provider)} has not kept its word: ${problem}${risk}`,
     });

@@ -42,7 +42,7 @@ const renderLiquidityPurchase = (purchase: Output<'liquidityBuy'>): string =>
     state: purchase.text,
     provider: providerName(purchase),
     capacity: purchase.capacitySat === undefined ? undefined : `${purchase.capacitySat} sat`,
-    price: `${formatMsat(purchase.priceMsat)} sat`,
+    price: formatMsat(purchase.priceMsat),
     lease:
       purchase.leaseEndHeight === undefined
         ? blocksText(purchase.leaseBlocks)

@@ -223,7 +223,7 @@ const untilSplice = ({ reserve }: BuyerParts): string =>
   `until a splice has its confirmations, since channel.max_unbacked_sat allows only ${reserve.maxUnbackedSat} sat in that channel`;
 
 const untilConfirmed = (trustLeftMsat: Msat): string =>
-  `until the new channel confirms, since liquidity.max_trusted_sat allows only ${formatMsat(trustLeftMsat)} sat more`;
+  `until the new channel confirms, since liquidity.max_trusted_sat allows only ${formatMsat(trustLeftMsat)} more`;
 
 /** The channels have the room, but the payment may come over one that refuses it. */
 function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat): Obstacle {
@@ -246,17 +246,17 @@ const unbacked = ({ reserve }: BuyerParts, amountMsat: Msat): Obstacle => ({
 
 const tooSmall = ({ leastMsat }: Room): Obstacle => ({
   kind: 'lasting',
-  reason: `as it is, since no peer of the node forwards less than ${formatMsat(leastMsat)} sat`,
-  advice: `ask for ${formatMsat(leastMsat)} sat or more, or get a channel with a peer that forwards less`,
+  reason: `as it is, since no peer of the node forwards less than ${formatMsat(leastMsat)}`,
+  advice: `ask for ${formatMsat(leastMsat)} or more, or get a channel with a peer that forwards less`,
 });
 
 const overbooked = (lackMsat: Msat, remedy: string): Obstacle => ({
   kind: 'possible',
-  reason: `if other open invoices are paid first, since the node then lacks room for ${formatMsat(lackMsat)} sat. ${remedy}`,
+  reason: `if other open invoices are paid first, since the node then lacks room for ${formatMsat(lackMsat)}. ${remedy}`,
 });
 
 function shortOf({ nowMsat }: Room, ...remarks: readonly string[]): string {
-  const amount = nowMsat === 0n ? 'nothing' : `only ${formatMsat(nowMsat)} sat`;
+  const amount = nowMsat === 0n ? 'nothing' : `only ${formatMsat(nowMsat)}`;
   return `yet, since the node can receive ${amount}. ${remarks.join('. ')}`;
 }
 

@@ -74,7 +74,7 @@ export class Menus {
     const larger = allowed.map(({ entry }) => smallestSat(entry)).filter((sat) => toMsat(sat) > (amountMsat ?? 0n));
     if (larger.length > 0) throw unavailable(`the smallest payment that buys one is ${larger.reduce(minOf)} sat`);
     const largestMsat = allowed.map(({ entry }) => entry.max_payment_size_msat).reduce(maxOf);
-    throw unavailable(`the largest payment that buys one is ${formatMsat(largestMsat)} sat`);
+    throw unavailable(`the largest payment that buys one is ${formatMsat(largestMsat)}`);
   }
 
   /** Returns the amounts above `aboveMsat` whose payment can buy a channel. Throws `BuyingError` if there are none. */
@@ -93,7 +93,7 @@ export class Menus {
   amountProblem(amountMsat: Msat = 1n): string | undefined {
     const leftMsat = this.#trust.leftMsat();
     if (amountMsat > leftMsat)
-      return `liquidity.max_trusted_sat allows only ${formatMsat(leftMsat)} sat more before a channel confirms; \`runnel liquidity buy\` orders one in advance`;
+      return `liquidity.max_trusted_sat allows only ${formatMsat(leftMsat)} more before a channel confirms; \`runnel liquidity buy\` orders one in advance`;
     const isUnbacked = this.#parts.reserve.receivableMsat(amountMsat) < amountMsat;
     return isUnbacked ? 'the amount is above channel.max_unbacked_sat' : undefined;
   }

@@ -60,7 +60,7 @@ export class Orders {
       trustsProvider: false,
       ...order,
     } as const;
-    const price = `${this.#providers.name(provider)} asks ${formatMsat(order.priceMsat)} sat`;
+    const price = `${this.#providers.name(provider)} asks ${formatMsat(order.priceMsat)}`;
     return desk.command(() => {
       if (request.isNeeded?.() === false) throw unavailable(NOT_NEEDED);
       const overLimit = isAutomatic ? this.#purchases.overLimit(terms) : undefined;

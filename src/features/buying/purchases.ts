@@ -117,11 +117,11 @@ export class Purchases {
   /** Returns why the node may not make this purchase by itself, or undefined if it may. */
   overLimit(terms: Pick<Purchase, 'kind' | 'priceMsat'>): string | undefined {
     const { maxPriceSat, monthlyBudgetSat } = this.#parts.settings;
-    const price = `a channel costs ${formatMsat(terms.priceMsat)} sat`;
+    const price = `a channel costs ${formatMsat(terms.priceMsat)}`;
     if (terms.priceMsat > toMsat(maxPriceSat)) return `${price}, and liquidity.max_price_sat is ${maxPriceSat}`;
     const leftMsat = maxOf(0n, toMsat(monthlyBudgetSat) - this.spentMsat());
     if (costOf(terms) <= leftMsat) return undefined;
-    return `${price}, and ${formatMsat(leftMsat)} sat of liquidity.monthly_budget_sat are left`;
+    return `${price}, and ${formatMsat(leftMsat)} of liquidity.monthly_budget_sat are left`;
   }
 
   /** Must be called within a turn, as must `send` and `delete`. */

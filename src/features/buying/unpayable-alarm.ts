@@ -61,7 +61,7 @@ export class UnpayableAlarm {
   }
 
   #raise({ amountMsat, obstacle }: Missed): void {
-    const request = amountMsat === undefined ? 'a request' : `a request for ${formatMsat(amountMsat)} sat`;
+    const request = amountMsat === undefined ? 'a request' : `a request for ${formatMsat(amountMsat)}`;
     this.#parts.alarms.raise('inbound_low', 'payers', {
       message: `a payer was turned away: ${request} cannot be paid ${obstacle.reason}`,
       advice: obstacle.advice,

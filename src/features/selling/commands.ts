@@ -12,11 +12,11 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
   const summary = list({
     'capital in use': `${answer.capitalInUseSat} of ${capitalSat} sat`,
     'unpaid budget used': `${answer.unpaidBudgetUsedSat} of ${answer.unpaidBudgetSat} sat`,
-    'prices paid': `${formatMsat(pricesMsat)} sat`,
-    'routing fees': `${formatMsat(routingFeesMsat)} sat`,
+    'prices paid': formatMsat(pricesMsat),
+    'routing fees': formatMsat(routingFeesMsat),
     'on-chain fees': `${chainFeesSat} sat`,
     'lost in closes': lostSat > 0n ? `${lostSat} sat` : undefined,
-    income: `${formatMsat(pricesMsat + routingFeesMsat - toMsat(chainFeesSat + lostSat))} sat`,
+    income: formatMsat(pricesMsat + routingFeesMsat - toMsat(chainFeesSat + lostSat)),
     yield: yieldPercent === undefined ? undefined : `${yieldPercent}% a year`,
   });
   const rows = sales.map((sale) => [

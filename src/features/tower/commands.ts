@@ -93,7 +93,7 @@ function renderGuests({
 function paymentOf({ allowances }: Account): string {
   const { status = 'free', priceMsat = 0n } = allowances.at(-1) ?? {};
   const words = { paid: 'paid', open: 'not paid', void: 'not paid in time' };
-  return status === 'free' ? status : `${formatMsat(priceMsat)} sat ${words[status]}`;
+  return status === 'free' ? status : `${formatMsat(priceMsat)} ${words[status]}`;
 }
 
 function standingOf({ standing, untilMs = 0, lapseHeight }: Account): string {

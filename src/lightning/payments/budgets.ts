@@ -108,8 +108,8 @@ export class Budgets {
       if (neededMsat <= atLeast0(leftMsat)) continue;
       throw new PaymentError(
         'budget_exceeded',
-        `${what} may cost up to ${formatMsat(neededMsat)} sat with its fee, and of the payer's ` +
-          `${formatMsat(limitMsat)} sat a day for ${only ?? 'all hosts'}, ${formatMsat(atLeast0(leftMsat))} sat are left`,
+        `${what} may cost up to ${formatMsat(neededMsat)} with its fee, and of the payer's ` +
+          `${formatMsat(limitMsat)} a day for ${only ?? 'all hosts'}, ${formatMsat(atLeast0(leftMsat))} are left`,
         { ...(only !== undefined && { host: only }), neededMsat, leftMsat },
       );
     }
@@ -134,7 +134,7 @@ export class Budgets {
     const left = formatMsat(atLeast0(leftMsat));
     throw new PaymentError(
       'budget_exceeded',
-      `${what} may cost up to ${formatMsat(neededMsat)} sat with its fee, and the budget of the token ${name} ` +
+      `${what} may cost up to ${formatMsat(neededMsat)} with its fee, and the budget of the token ${name} ` +
         `has ${left} sat left`,
       { token: name, neededMsat, leftMsat },
     );

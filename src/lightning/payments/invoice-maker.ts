@@ -222,7 +222,7 @@ function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<Mad
 export function checkAmount(amountMsat: Msat): void {
   if (amountMsat >= 1n && amountMsat <= MAX_MSAT) return;
   const expected = amountMsat < 1n ? 'more than 0' : `at most ${toSatFloor(MAX_MSAT)} sat`;
-  throw new PaymentError('amount_invalid', `expected an amount of ${expected}, got ${formatMsat(amountMsat)} sat`, {
+  throw new PaymentError('amount_invalid', `expected an amount of ${expected}, got ${formatMsat(amountMsat)}`, {
     amountMsat,
   });
 }

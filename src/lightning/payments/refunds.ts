@@ -166,7 +166,7 @@ function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
   const message =
     leftMsat < 1n
       ? 'all that the invoice received has been given back'
-      : `expected a refund of at most ${formatMsat(leftMsat)} sat with its fee, got ${formatMsat(neededMsat)} sat`;
+      : `expected a refund of at most ${formatMsat(leftMsat)} with its fee, got ${formatMsat(neededMsat)}`;
   return new PaymentError('refund_exceeds', message, { neededMsat, leftMsat });
 }
 

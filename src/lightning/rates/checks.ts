@@ -1,6 +1,5 @@
 /** Decides whether the answers of sources give a rate that can be believed. */
 import { maxOf, minOf } from '../../../protocols/units.ts';
-import { unambiguous } from '../../common/amounts.ts';
 import { decimalText, formatRate, scaled } from '../../common/currencies.ts';
 import { FIXED, RateError, type ExchangeRate, type RateAnswer, type RateSettings } from './rate.ts';
 
@@ -51,7 +50,7 @@ export function agreedRate(
   if (median === undefined) throw new RangeError('expected at least one rate');
   const agreeing = sorted.filter((rate) => isNear(rate, median, maxSpreadPercent)).length;
   if (agreeing * 2 > sorted.length && agreeing >= minSources) return median;
-  const said = sorted.map(({ source, rate }) => `${source} says ${unambiguous(rate)}`).join(', ');
+  const said = sorted.map((each) => `${each.source} says ${formatRate(each)}`).join(', ');
   throw new RateError(
     'rate_disputed',
     `the rates for ${median.currency} differ by more than ${maxSpreadPercent} %: ${said}`,
@@ -64,7 +63,7 @@ export function checkBounds(found: ExchangeRate, { bounds }: RateSettings): void
     if (currency === found.currency && (rate < scaled(lowest) || rate > scaled(highest)))
       throw new RateError(
         'rate_out_of_bounds',
-        `${claimOf(found)}, which is not from ${unambiguous(lowest)} to ${unambiguous(highest)}`,
+        `${claimOf(found)}, which is not from ${formatRate({ rate: lowest, currency })} to ${formatRate({ rate: highest, currency })}`,
       );
   }
 }
@@ -83,7 +82,7 @@ export function checkJump(
     const passedMs = Math.max(0, found.timeMs - before.timeMs);
     const percent = Math.floor(maxJumpPercent * Math.sqrt(Math.max(1, passedMs / HOUR_MS)));
     if (isNear(found, before, percent)) continue;
-    const then = `${unambiguous(before.rate)} of ${Math.round(passedMs / 60_000)} min before`;
+    const then = `${formatRate(before)} of ${Math.round(passedMs / 60_000)} min before`;
     throw new RateError('rate_jumped', `${claimOf(found)}, more than ${percent} % away from the ${then}`);
   }
 }

@@ -153,7 +153,7 @@ export function noRoute(
   const ruledOut = (tally ?? new ConstraintTally()).counts();
   const examined = tally?.examined ?? 0;
   const sentences = [
-    `No route for ${formatMsat(request.amountMsat)} sat: ${REASONS[reason]}`,
+    `No route for ${formatMsat(request.amountMsat)}: ${REASONS[reason]}`,
     ...(sendable === undefined ? [] : [couldSend(sendable)]),
     ...(reason === 'limited' && least !== undefined ? [asksFor(least, request)] : []),
     ...(examined === 0 ? [] : [`Of ${examined} channel directions looked at: ${listed(ruledOut, examined)}`]),
@@ -171,11 +171,11 @@ export function noRoute(
 }
 
 function couldSend({ localMsat, onePartMsat, inPartsMsat }: Sendable): string {
-  const local = `Our channels can send ${formatMsat(localMsat)} sat in total, fees included`;
+  const local = `Our channels can send ${formatMsat(localMsat)} in total, fees included`;
   if (onePartMsat === 0n) return `${local}, but nothing to this payee`;
   return (
-    `${local}. By what channels announce and what failed before, no more than ${formatMsat(onePartMsat)} sat can reach ` +
-    `this payee in one part, or ${formatMsat(inPartsMsat)} sat in parts of at least a twentieth of the amount, and ` +
+    `${local}. By what channels announce and what failed before, no more than ${formatMsat(onePartMsat)} can reach ` +
+    `this payee in one part, or ${formatMsat(inPartsMsat)} in parts of at least a twentieth of the amount, and ` +
     `fees come off that`
   );
 }
@@ -185,7 +185,7 @@ function asksFor(
   { maxFeeMsat, maxTotalCltvDelta, maxHops }: RouteRequest,
 ): string {
   const limits = [
-    `fees of at least ${formatMsat(feeMsat)} sat (the limit is ${formatMsat(maxFeeMsat)})`,
+    `fees of at least ${formatMsat(feeMsat)} (the limit is ${formatMsat(maxFeeMsat)})`,
     `a time lock of at least ${blocks} blocks (the limit is ${maxTotalCltvDelta ?? MAX_HTLC_CLTV})`,
     `at least ${hops} hops (the limit is ${maxHops ?? MAX_HOPS})`,
   ];
@@ -228,7 +228,7 @@ export function causeOf(
     Object.entries(ruledOut).every(([each, count]) => count === 0 || constraints.includes(each as Constraint));
   if (reason === 'limited') {
     if (!isAny('cltv_limit', 'hop_limit'))
-      return `every route costs more than the fee limit, ${formatMsat(maxFeeMsat)} sat`;
+      return `every route costs more than the fee limit, ${formatMsat(maxFeeMsat)}`;
     if (!isAny('fee_limit', 'hop_limit'))
       return `every route locks funds for more than ${maxTotalCltvDelta} blocks, the limit`;
     if (!isAny('fee_limit', 'cltv_limit')) return `every route has more than ${maxHops} hops, the limit`;

@@ -108,7 +108,7 @@ function expectSame(
     throw new Error(`the challenge names the payment hash ${statedHash}, and its invoice has ${paymentHash}`);
   }
   if (statedSat !== undefined && BigInt(statedSat) !== toSatCeil(amountMsat)) {
-    throw new Error(`the challenge names ${statedSat} sat, and its invoice is for ${formatMsat(amountMsat)} sat`);
+    throw new Error(`the challenge names ${statedSat} sat, and its invoice is for ${formatMsat(amountMsat)}`);
   }
 }
 

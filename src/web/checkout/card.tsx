@@ -1,8 +1,8 @@
 /** Shows what is to be paid, and how the payment stands. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { formatMsat } from '../../common/amounts.ts';
 import { qrPath } from '../../common/qr.ts';
-import { formatGroupedMsat } from '../../common/short-amounts.ts';
 import type { PaymentView } from '../../sdk/checkout/payment-view.ts';
 import { localPrice } from './local-price.ts';
 import { timeLeftText } from './time-left.ts';
@@ -29,7 +29,7 @@ interface CardProps extends Shown {
 export function Card({ view, isLost, heading: Heading, children }: CardProps): JSX.Element {
   const { status, shop, description, amountMsat, price, note, invoice, unpayable, secondsLeft = 0 } = view ?? {};
   const state = unpayable ? UNPAYABLE : status ? STATUS[status] : 'Loading …';
-  const sat = amountMsat && `${formatGroupedMsat(BigInt(amountMsat))} sat`;
+  const sat = amountMsat && formatMsat(BigInt(amountMsat));
   return (
     <section class={`card ${unpayable ? 'unavailable' : (status ?? '')}`} part="card">
       {view?.playMoney && <p class="play-money">Play money: not real bitcoin</p>}

@@ -26,7 +26,7 @@ export function searchFile(query: Query, file: NamedFile, nameOf: (nodeId: strin
       .map(({ paymentHash: id, amountMsat, outcome }): Match => ({
         kind: 'htlc',
         id,
-        text: `${formatMsat(amountMsat)} sat, ${OUTCOME_WORDS[outcome]}`,
+        text: `${formatMsat(amountMsat)}, ${OUTCOME_WORDS[outcome]}`,
       })),
     ...nodes.map((id): Match => ({ kind: 'node', id, text: `${nameOf(id)}, in the channel ${channel}` })),
     ...(isNamed ? [{ kind: 'channel', id: channelId, text: channel } as const] : []),

@@ -23,13 +23,13 @@ import { requestFactsOf } from '../payments/request-facts.ts';
 export function lossMessage({ paymentHash, amountMsat, reason, isCertain }: LossNotice, reserve?: FeeReserve): string {
   const shortage = reserve && feeReserveWarning(reserve);
   const cause = shortage === undefined ? '' : `; a claim on chain needs coins, and ${shortage}`;
-  return `${isCertain ? 'lost' : 'at risk'}: ${formatMsat(amountMsat)} sat of payment ${hexOf(paymentHash)}: ${reason}${cause}`;
+  return `${isCertain ? 'lost' : 'at risk'}: ${formatMsat(amountMsat)} of payment ${hexOf(paymentHash)}: ${reason}${cause}`;
 }
 
 /** The text of the alarm about a peer whose forwards take its share of a channel. */
 export const jamMessage = ({ count, amountMsat, limit }: JamNotice, peerName: string): string =>
   `forwards from ${peerName} stay in the channel and take that peer's share of its ${limit} ` +
-  `(${count} with ${formatMsat(amountMsat)} sat), so the node refuses further ones`;
+  `(${count} with ${formatMsat(amountMsat)}), so the node refuses further ones`;
 
 /** The event for the API's listeners. Forwards, jams and losses have none. */
 export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: NodeName): NodeEvent | undefined {

@@ -31,11 +31,11 @@ function textOf(learnt: Finding, nameOf: NodeName): string {
   const where = nodeId === undefined ? channelName(learnt, nameOf) : `node ${nameOf(nodeId)}`;
   switch (kind) {
     case 'carried':
-      return `${where} can carry ${formatMsat(amountMsat)} sat: it carried the HTLC, which failed at a later node`;
+      return `${where} can carry ${formatMsat(amountMsat)}: it carried the HTLC, which failed at a later node`;
     case 'settled':
-      return `${where} carried ${formatMsat(amountMsat)} sat, which is now on the other side of the channel`;
+      return `${where} carried ${formatMsat(amountMsat)}, which is now on the other side of the channel`;
     case 'failed': {
-      const what = amountMsat <= 1n ? 'cannot be used' : `cannot carry ${formatMsat(amountMsat)} sat`;
+      const what = amountMsat <= 1n ? 'cannot be used' : `cannot carry ${formatMsat(amountMsat)}`;
       const how =
         isPermanent === true
           ? ', and its node says that this will not change'

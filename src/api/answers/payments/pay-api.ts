@@ -154,7 +154,7 @@ async function invoiceOfAddress(node: ApiNode, code: string, terms: FetchTerms) 
   // The domain can put any price into its record, and nobody would see that before it is paid.
   if (terms.amountMsat === undefined) {
     const priceMsat = offer.offerCurrency === undefined ? offer.offerAmount : undefined;
-    const price = priceMsat === undefined ? '' : `, and this one asks for ${formatMsat(priceMsat)} sat or more`;
+    const price = priceMsat === undefined ? '' : `, and this one asks for ${formatMsat(priceMsat)} or more`;
     throw new ApiError('invalid', 'amount_missing', `an address needs an amount${price}`);
   }
   return invoiceOfOffer(node, offer, { ...terms, bip353Name: found.bip353Name, timeoutSeconds: secondsLeft() });
@@ -184,10 +184,10 @@ async function conversionCheck(rates: ApiNode['rates'], offer: Offer, { quantity
   const percent = rates.settings.maxSpreadPercent;
   return (askedMsat: Msat): void => {
     if (askedMsat <= toMsat(toSatCeil((worthMsat * BigInt(100 + percent)) / 100n))) return;
-    const asked = `the issuer asks ${formatMsat(askedMsat)} sat for ${formatPrice(price)}`;
+    const asked = `the issuer asks ${formatMsat(askedMsat)} for ${formatPrice(price)}`;
     throw new RateError(
       'rate_exceeded',
-      `${asked}, over ${percent} % more than the ${formatMsat(worthMsat)} sat at your rate`,
+      `${asked}, over ${percent} % more than the ${formatMsat(worthMsat)} at your rate`,
     );
   };
 }

@@ -100,7 +100,7 @@ function heldOf(
   const where = isWithPeer
     ? `${nameOf(nodeId)}, or a node behind it on the route, holds the HTLC, which left through our channel ${shortChannelId}. This node cannot know which of them`
     : `the HTLC waits in our own channel ${shortChannelId}: ${nameOf(nodeId)} has not taken it yet`;
-  const until = `It comes back by height ${cltvExpiry} (in ${blocksLeft} blocks), or the node recovers it on chain; until then ${formatMsat(amountMsat)} sat are locked`;
+  const until = `It comes back by height ${cltvExpiry} (in ${blocksLeft} blocks), or the node recovers it on chain; until then ${formatMsat(amountMsat)} are locked`;
   return { shortChannelId, nodeId, amountMsat, cltvExpiry, blocksLeft, isWithPeer, text: `${where}. ${until}` };
 }
 

@@ -41,6 +41,6 @@ export function findHash(
 
 export const labelOf = ({ amountMsat, description }: HashMatch): string =>
   [
-    amountMsat === undefined ? 'any amount' : `${formatMsat(amountMsat)} sat`,
+    amountMsat === undefined ? 'any amount' : formatMsat(amountMsat),
     ...(description === undefined || description === '' ? [] : [description]),
   ].join(', ');

@@ -51,7 +51,7 @@ const release: ClusterVerb = {
       amountMsat: string;
     };
     const htlcs = json.numHtlcs === 1 ? '1 HTLC' : `${json.numHtlcs} HTLCs`;
-    return { json, text: `${node} gives back ${htlcs} with ${formatMsat(BigInt(json.amountMsat))} sat.` };
+    return { json, text: `${node} gives back ${htlcs} with ${formatMsat(BigInt(json.amountMsat))}.` };
   },
 };
 

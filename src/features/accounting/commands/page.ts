@@ -1,6 +1,6 @@
 /** Writes the books as one page of HTML, which has no script and loads nothing. */
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatMsat, unambiguous } from '../../../common/amounts.ts';
+import { formatMsat } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { timeInZone } from '../../../common/local-time.ts';
 import { escapeMarkup } from '../../../common/markup.ts';
@@ -169,4 +169,6 @@ export function amountMarkup(amountMsat: Msat): string {
 const grouped = (digits: string): string => digits.replace(/\B(?=(\d{3})+$)/g, '\u202f');
 
 const priceNote = ({ price, exchangeRate }: Entry): string =>
-  price && exchangeRate ? ` (${formatPrice(price)} at ${unambiguous(exchangeRate.rate)}, ${exchangeRate.source})` : '';
+  price && exchangeRate
+    ? ` (${formatPrice(price)} at ${formatPrice({ amount: exchangeRate.rate, currency: price.currency })}, ${exchangeRate.source})`
+    : '';

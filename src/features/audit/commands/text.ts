@@ -1,7 +1,6 @@
 /** Renders audits for people. */
-import { formatMsat } from '../../../common/amounts.ts';
+import { formatMsat, ungrouped } from '../../../common/amounts.ts';
 import { localTime } from '../../../common/local-time.ts';
-import { ungrouped } from '../../../common/short-amounts.ts';
 import { harmless, list, paragraph, section, table } from '../../../common/text.ts';
 import type { Output } from '../../all/contract.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../compare.ts';
@@ -30,7 +29,7 @@ export function renderProof(proof: StreamProof): string {
     'funding script': fundingScript,
   });
   return [
-    `The payer has signed for ${formatMsat(paidMsat)} sat.`,
+    `The payer has signed for ${formatMsat(paidMsat)}.`,
     section('CHANNEL', facts),
     section(
       'WHAT THIS DOES NOT PROVE',

@@ -1,9 +1,9 @@
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatGroupedMsat } from '../../../common/short-amounts.ts';
+import { formatMsat } from '../../../common/amounts.ts';
 
 export const NAMES = { node: 'this node', peer: 'the peer' } as const;
 
-export const sat = (amountMsat: Msat): string => `${formatGroupedMsat(amountMsat)} sat`;
+export const sat = (amountMsat: Msat): string => formatMsat(amountMsat);
 
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
 

@@ -25,7 +25,7 @@ export async function buyLiquidity(call: Call<Order>): Promise<Purchase> {
   const { paymentHash } = purchase;
   if (!json && UNDER_WAY.has(purchase.state))
     surroundings.err(
-      `Ordered from ${providerName(purchase)} for ${formatMsat(purchase.priceMsat)} sat. Ctrl-C ends only the waiting: see \`runnel liquidity list\`.\n`,
+      `Ordered from ${providerName(purchase)} for ${formatMsat(purchase.priceMsat)}. Ctrl-C ends only the waiting: see \`runnel liquidity list\`.\n`,
     );
   let shown: string | undefined;
   while (UNDER_WAY.has(purchase.state)) {

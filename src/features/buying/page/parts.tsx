@@ -2,7 +2,8 @@
 import type { Signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { BLOCKS_A_DAY } from '../../../../protocols/units.ts';
-import { grouped, msatOf } from '../../../common/short-amounts.ts';
+import { grouped } from '../../../common/amounts.ts';
+import { msatOf } from '../../../common/short-amounts.ts';
 import { hrefOf } from '../../../web/dashboard/api/location.ts';
 import { clusterMesh } from '../../../web/dashboard/api/server.ts';
 import type { Output } from '../../../web/dashboard/api/types.ts';

@@ -1,6 +1,7 @@
 /** Asks providers for their prices, and buys a channel once the owner has confirmed one. */
 import { useSignal } from '@preact/signals';
-import { grouped, msatOf, satToMsat } from '../../../common/short-amounts.ts';
+import { grouped } from '../../../common/amounts.ts';
+import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { satField } from '../../../web/dashboard/actions/fields.ts';
 import { ConfirmAction } from '../../../web/dashboard/actions/spend-action.tsx';
 import { newKey, type Quote as Spending } from '../../../web/dashboard/actions/spending.ts';

@@ -78,7 +78,7 @@ export class Tips {
     const { store, clock, presentTurn } = this.#options;
     checkAmount(amountMsat);
     if (amountMsat > MAX_TIP_MSAT) {
-      const message = `expected a tip of at most ${formatMsat(MAX_TIP_MSAT)} sat, got ${formatMsat(amountMsat)} sat`;
+      const message = `expected a tip of at most ${formatMsat(MAX_TIP_MSAT)}, got ${formatMsat(amountMsat)}`;
       throw new PaymentError('amount_invalid', message, { amountMsat });
     }
     const problem = sharesProblem(shares);

@@ -170,6 +170,6 @@ const unanswered = (nodeId: NodeId, totalMsat: Msat): StreamError =>
   new StreamError(
     'stream_unanswered',
     `${nodeId} has not answered in time; the payment is signed, and the peer gets it when it is back: ` +
-      `it makes the total ${formatMsat(totalMsat)} sat`,
+      `it makes the total ${formatMsat(totalMsat)}`,
     { totalMsat: String(totalMsat) },
   );

@@ -1,10 +1,10 @@
 /** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
+import { formatMsat } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import { formatGroupedMsat } from '../../../common/short-amounts.ts';
 import { invoiceFacts, pageAnswer, STATUS_LIMITS, viewAnswer, type InvoiceState } from '../../checkout/payment-page.ts';
 import type { PaymentView } from '../../checkout/payment-view.ts';
 import type { Answer } from '../admission/answer.ts';
@@ -107,7 +107,7 @@ export class PaymentPages {
 
   /** Returns the page that asks before credit is spent. */
   confirmation(tariff: Tariff, freeMsat: Msat): Answer {
-    const note = `This costs ${costText(tariff)}. Your credit here is ${formatGroupedMsat(freeMsat)} sat.`;
+    const note = `This costs ${costText(tariff)}. Your credit here is ${formatMsat(freeMsat)}.`;
     const view: PaymentView = { status: 'confirm', shop: this.#shop, description: tariff.description, note };
     return pageAnswer(402, { view, paidRoute: { method: 'GET' } });
   }
@@ -179,6 +179,6 @@ function termsOf(tariff: Tariff, amountMsat: Msat): Pick<PaymentView, 'price' | 
 }
 
 function costText({ unit, price, rateMsat }: Tariff): string {
-  const amount = price ? formatPrice(price) : `${formatGroupedMsat(rateMsat)} sat`;
+  const amount = price ? formatPrice(price) : formatMsat(rateMsat);
   return { request: amount, maximum: `up to ${amount}`, second: `${amount} a second`, byte: `${amount} a byte` }[unit];
 }

@@ -38,6 +38,6 @@ export function priceText(price: Price, { isForJson = false } = {}): string {
   const { unit, rateMsat, price: fiat } = tariffOf(price);
   if (rateMsat === 0n) return 'free';
   const plain = fiat ? `${fiat.amount} ${fiat.currency}` : `${plainSat(rateMsat)} sat`;
-  const amount = isForJson ? plain : fiat ? formatPrice(fiat) : `${formatMsat(rateMsat)} sat`;
+  const amount = isForJson ? plain : fiat ? formatPrice(fiat) : formatMsat(rateMsat);
   return unit === 'maximum' ? `up to ${amount} a request` : `${amount} a ${unit}`;
 }

@@ -1,5 +1,6 @@
+import { formatMsat } from '../../../common/amounts.ts';
 /** Settles and cancels invoices. */
-import { formatGroupedMsat, msatOf } from '../../../common/short-amounts.ts';
+import { msatOf } from '../../../common/short-amounts.ts';
 import type { NodeClient, Output } from '../api/types.ts';
 import { Field, FormAction } from '../ui/action.tsx';
 
@@ -9,7 +10,7 @@ type Invoice = Output<'invoices'>['invoices'][number];
 export function HeldPayment({ client, invoice }: { readonly client: NodeClient; readonly invoice: Invoice }) {
   const { paymentHash, heldMsat, cancelHeight } = invoice;
   if (heldMsat === undefined) return null;
-  const amount = `${formatGroupedMsat(msatOf(heldMsat))} sat`;
+  const amount = formatMsat(msatOf(heldMsat));
   return (
     <>
       <small class="muted">

@@ -1,7 +1,8 @@
 /** Makes text from strangers (aliases, descriptions, errors) harmless to read. */
 import { harmless as withoutControls } from '../../../../protocols/harmless-text.ts';
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatGroupedMsat, formatWholeSat } from '../../../common/short-amounts.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import { formatWholeSat } from '../../../common/short-amounts.ts';
 
 const ACCENT = '(?=\\p{M})\\p{Script=Inherited}';
 /**
@@ -31,7 +32,7 @@ export function nameOr(alias: string | undefined, id: string): string {
 /** Writes a number with the name of what it counts, such as `2 channels`. */
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
 
-export const satText = (amountMsat: Msat): string => `${formatGroupedMsat(amountMsat)} sat`;
+export const satText = (amountMsat: Msat): string => formatMsat(amountMsat);
 
 /** Writes a small amount without decimals, since many people read `1.420` as 1420. */
 export function roughSatText(amountMsat: Msat): string {

@@ -1,5 +1,6 @@
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatGroupedMsat, formatWholeSat, share } from '../../../common/short-amounts.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import { formatWholeSat, share } from '../../../common/short-amounts.ts';
 
 /** Shows an amount in sat. With `whole`, the decimals are only in the title. */
 export function Sat({
@@ -11,7 +12,7 @@ export function Sat({
   readonly whole?: boolean;
   readonly unit?: boolean;
 }) {
-  const exact = formatGroupedMsat(msat);
+  const exact = formatMsat(msat);
   return (
     <span class="amount" title={whole && exact !== formatWholeSat(msat) ? `${exact} sat` : undefined}>
       {whole ? formatWholeSat(msat) : exact}

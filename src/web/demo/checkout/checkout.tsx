@@ -1,7 +1,8 @@
 /** Shows the shop as on a buyer's phone. A node of the cluster stands in for the wallet app. */
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { formatGroupedMsat, msatOf } from '../../../common/short-amounts.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import { msatOf } from '../../../common/short-amounts.ts';
 
 const WAYS = [
   {
@@ -77,5 +78,5 @@ async function payWith({ node, token, name }: Wallet, invoice: string): Promise<
   const answer = await fetch(`${node}/v1/payments`, { method: 'POST', headers, body: JSON.stringify({ invoice }) });
   const { status, amountMsat, feeMsat, message } = (await answer.json()) as Partial<Record<string, string>>;
   if (status !== 'succeeded') return `${name} could not pay: ${message ?? status}`;
-  return `${name} has paid ${formatGroupedMsat(msatOf(amountMsat))} sat, and ${formatGroupedMsat(msatOf(feeMsat))} sat in fees.`;
+  return `${name} has paid ${formatMsat(msatOf(amountMsat))}, and ${formatMsat(msatOf(feeMsat))} in fees.`;
 }

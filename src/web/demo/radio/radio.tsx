@@ -91,7 +91,7 @@ export function Radio({ purse }: { readonly purse: string }) {
             {playing === undefined ? 'Play' : 'Pause'}
           </button>
           <p class="spent" role="status">
-            {formatMsat(answer?.payment?.msat ?? 0n)} sat
+            {formatMsat(answer?.payment?.msat ?? 0n)}
           </p>
           <p class="muted">for this {playing === undefined ? 'listening' : 'listening so far'}, at 1 sat a second</p>
           {problem !== undefined && <p role="alert">{problem}</p>}
@@ -104,7 +104,7 @@ export function Radio({ purse }: { readonly purse: string }) {
                 aria-label="What is left in the channel"
               />
               <p>
-                {formatMsat(BigInt(channel.paidMsat))} sat paid in all, {formatMsat(leftMsat)} sat left: enough for{' '}
+                {formatMsat(BigInt(channel.paidMsat))} paid in all, {formatMsat(leftMsat)} left: enough for{' '}
                 {String(leftMsat / MSAT_PER_SECOND / 60n)} minutes
               </p>
               <button type="button" disabled={!isOpen} onClick={() => void close()}>

@@ -25,7 +25,7 @@ export function Shop({ node, token, names, dashboard }: Address) {
   const takeBack = async (): Promise<void> => {
     try {
       const { refundedMsat } = await purse.refund(location.host);
-      setRefund(`${formatMsat(refundedMsat)} sat came back.`);
+      setRefund(`${formatMsat(refundedMsat)} came back.`);
     } catch (error) {
       setRefund((error as Error).message);
     }
@@ -50,7 +50,7 @@ export function Shop({ node, token, names, dashboard }: Address) {
         <Live title="Live weather" price="0.5 sat a second" path="/live" fetch={purse.fetch} onEnd={showCredit} />
       </div>
       <p>
-        You have <strong>{formatMsat(leftMsat)} sat</strong> left at the shop.{' '}
+        You have <strong>{formatMsat(leftMsat)}</strong> left at the shop.{' '}
         {leftMsat > 0n && (
           <button type="button" onClick={() => void takeBack()}>
             Take it back

@@ -40,7 +40,7 @@ export function Ware({ title, price, path, fetch, onEnd }: WareProps) {
       {typeof bought === 'object' && 'readings' in bought && (
         <>
           <Readings readings={bought.readings} />
-          <p class="muted">It cost {formatMsat(bought.msat)} sat.</p>
+          <p class="muted">It cost {formatMsat(bought.msat)}.</p>
         </>
       )}
     </Card>

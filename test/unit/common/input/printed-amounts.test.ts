@@ -8,7 +8,7 @@ import * as currencies from '../../../../src/common/currencies.ts';
 import { ambiguityOf, readAmountMsat } from '../../../../src/common/input/amounts.ts';
 import { readSetting } from '../../../../src/common/input/field-values.ts';
 import { namesCurrency, readFiatPrice, readRate } from '../../../../src/common/input/prices.ts';
-import { formatGroupedMsat, formatWholeSat } from '../../../../src/common/short-amounts.ts';
+import { formatWholeSat } from '../../../../src/common/short-amounts.ts';
 import { amount } from '../../../../src/devnet/topology/fields.ts';
 import { amountMarkup } from '../../../../src/features/accounting/commands/page.ts';
 import { tariffOf, type Price } from '../../../../src/sdk/paywall/prices.ts';
@@ -37,9 +37,9 @@ describe('an amount', () => {
   /** Each printer has the amount that its text means, since some round down. */
   const printers: [name: string, print: (amountMsat: Msat) => string, meant?: (amountMsat: Msat) => Msat][] = [
     ['a table', formatMsat],
-    ['a message in sat', (each) => `${formatMsat(each)} sat`],
+    ['a message in sat', (each) => formatMsat(each)],
     ['a message in msat', (each) => `${each} msat`],
-    ["the buyer's page", formatGroupedMsat],
+    ["the buyer's page", formatMsat],
     ['the dashboard', satText],
     ["the books' page", (each) => amountMarkup(each).replaceAll(/<[^>]*>/g, '')],
     ['an overview', formatWholeSat, whole],

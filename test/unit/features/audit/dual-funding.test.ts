@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { decodeMessage, encodeMessage } from '../../../../protocols/wire/messages.ts';
-import { ungrouped } from '../../../../src/common/short-amounts.ts';
+import { ungrouped } from '../../../../src/common/amounts.ts';
 import { renderState } from '../../../../src/common/state-text.ts';
 import { auditLines, verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';

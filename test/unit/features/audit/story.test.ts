@@ -2,7 +2,7 @@
 // @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ungrouped } from '../../../../src/common/short-amounts.ts';
+import { ungrouped } from '../../../../src/common/amounts.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';

@@ -3,7 +3,8 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatGroupedMsat, formatWholeSat, share } from '../../../../src/common/short-amounts.ts';
+import { formatMsat } from '../../../../src/common/amounts.ts';
+import { formatWholeSat, share } from '../../../../src/common/short-amounts.ts';
 import { formatRoute, parseRoute, views, type Route } from '../../../../src/devnet/cluster/dashboard-route.ts';
 import { requestOf } from '../../../../src/sdk/client/request.ts';
 import { msatField, satField } from '../../../../src/web/dashboard/actions/fields.ts';
@@ -19,13 +20,13 @@ describe('amounts', () => {
     [1_234_567_890_123n, '1 234 567 890.123'],
     [2_100_000_000_000_000_001n, '2 100 000 000 000 000.001'],
   ])('%d msat is shown as %s', (amountMsat, text) => {
-    expect(formatGroupedMsat(amountMsat).replaceAll('\u202f', ' ')).toBe(text);
+    expect(formatMsat(amountMsat).replaceAll('\u202f', ' ')).toBe(text);
   });
 
   it('come back as they were typed', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 1n, max: 2_100_000_000_000_000_000n }), (amountMsat) => {
-        expect(msatField({ amount: formatGroupedMsat(amountMsat) }, 'amount')).toBe(amountMsat.toString());
+        expect(msatField({ amount: formatMsat(amountMsat) }, 'amount')).toBe(amountMsat.toString());
       }),
     );
   });

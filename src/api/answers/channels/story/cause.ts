@@ -100,7 +100,7 @@ export function causeOf(scene: Scene): string | undefined {
       return `a reorg removed block ${event.height}`;
     case 'addHtlc': {
       const refusal = effects.find((effect) => effect.type === 'htlcRefused');
-      return refusal && `this node could not offer an HTLC of ${formatMsat(event.amountMsat)} sat (${refusal.reason})`;
+      return refusal && `this node could not offer an HTLC of ${formatMsat(event.amountMsat)} (${refusal.reason})`;
     }
     case 'removeHtlc': {
       const verb = event.removal.kind === 'fulfilled' ? 'fulfill' : 'fail';

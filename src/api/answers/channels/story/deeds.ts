@@ -136,7 +136,7 @@ function effectWords(scene: Scene, effect: ChannelEffect): string | undefined {
 // Words the updates of a channel: its HTLCs, and what a new commitment changes.
 
 export const htlcWords = ({ id, amountMsat }: { readonly id: bigint; readonly amountMsat: Msat }): string =>
-  `HTLC ${id} of ${formatMsat(amountMsat)} sat`;
+  `HTLC ${id} of ${formatMsat(amountMsat)}`;
 
 /** Names an HTLC with its amount, if the channel had it before the entry. */
 export function knownHtlc({ before }: Scene, direction: HtlcDetails['direction'], id: bigint): string {

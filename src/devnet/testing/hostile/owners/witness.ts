@@ -73,7 +73,7 @@ export class Witness {
     const { paymentHash, amountMsat = 0n, routeHints } = decodeInvoice(invoice);
     const hash = hexOf(paymentHash);
     if (this.#isPaid(hash)) return;
-    this.#world.mesh.trace(() => `${payee.name} asks for ${formatMsat(amountMsat)} sat without a warning`);
+    this.#world.mesh.trace(() => `${payee.name} asks for ${formatMsat(amountMsat)} without a warning`);
     const buys = payee.node.features.buying.buyer.purchases.get(hash) !== undefined;
     const peersMsat = buys ? undefined : this.#peersMsat(routeHints.flat());
     this.#requests.set(hash, { amountMsat, peersMsat, payerMsat: directMsat(this.#world, this.#payer, payee) });

@@ -151,12 +151,12 @@ function causeOf({ amountMsat, peersMsat, payerMsat, offeredMsat, isRefused }: T
   if (offeredMsat >= amountMsat) return 'left its payment waiting';
   if (payerMsat >= amountMsat) return 'a peer with enough in its channel did not pay';
   if (peersMsat === undefined || peersMsat >= amountMsat) return undefined;
-  return `its peers could send only ${formatMsat(peersMsat)} sat`;
+  return `its peers could send only ${formatMsat(peersMsat)}`;
 }
 
 const requestFaults = ({ owner, deeds }: Evidence): string[] =>
   deeds.trade.trials.flatMap((trial) => {
     const cause = trial.payee === owner && !trial.isPaid ? causeOf(trial) : undefined;
-    const asked = `${owner.name} asked for ${formatMsat(trial.amountMsat)} sat without a warning (${trial.way})`;
+    const asked = `${owner.name} asked for ${formatMsat(trial.amountMsat)} without a warning (${trial.way})`;
     return cause === undefined ? [] : `${asked}, and ${cause}`;
   });

@@ -1,6 +1,6 @@
 /** Shows an entry of the journal: the event, the messages that were sent with it, and what it changed. */
 import type { StateValue } from '../../../../api/fields.ts';
-import { grouped, formatGroupedMsat } from '../../../../common/short-amounts.ts';
+import { formatMsat, grouped } from '../../../../common/amounts.ts';
 import { harmless, shortId } from '../../lib/text.ts';
 import { words } from '../../ui/badge.tsx';
 import { activeWords } from '../../ui/chart/active.ts';
@@ -86,7 +86,7 @@ function Value({ field: { type, value, unit, fields } }: { readonly field: Field
     );
   }
   if (type === 'amount' && /^[0-9]+$/.test(value))
-    return <>{unit === 'sat' ? `${grouped(BigInt(value))} sat` : `${formatGroupedMsat(BigInt(value))} sat`}</>;
+    return <>{unit === 'sat' ? `${grouped(BigInt(value))} sat` : formatMsat(BigInt(value))}</>;
   const text = harmless(value, 100_000);
   if (text.length <= LONG) return <span class={type === 'hex' ? 'mono wrap' : 'wrap'}>{text}</span>;
   return (

@@ -2,8 +2,8 @@ import type { NodeId } from '../../../../../protocols/units.ts';
 import type { Row, Witness } from '../../../../api/sequence/sequence.ts';
 import { isMessage, type Step } from '../../../../api/sequence/trace.ts';
 import { rowWords } from '../../../../api/sequence/words.ts';
+import { formatMsat } from '../../../../common/amounts.ts';
 import { localTimeToMs } from '../../../../common/local-time.ts';
-import { formatGroupedMsat } from '../../../../common/short-amounts.ts';
 import { formatRoute, type Route } from '../../../../devnet/cluster/dashboard-route.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Id } from '../../ui/id.tsx';
@@ -29,7 +29,7 @@ export function SequenceRow(props: Surroundings & { readonly row: Row; readonly 
   const { row, lanes, nameOf, placeOf } = props;
   const { channel, step, witnesses, commitments, isUnreceived } = row;
   const [left, right] = [lanes.indexOf(channel.nodeIds[0]), lanes.indexOf(channel.nodeIds[1])];
-  const words = rowWords(row, { nameOf, formatMsat: formatGroupedMsat });
+  const words = rowWords(row, { nameOf, formatMsat: formatMsat });
   const heading = step.actorId === channel.nodeIds[0] ? 'rightwards' : 'leftwards';
   return (
     <li class="sequence-row">

@@ -1,7 +1,8 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Msat } from '../../../../../protocols/units.ts';
-import { formatWholeSat, grouped, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
+import { grouped } from '../../../../common/amounts.ts';
+import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { harmless, shortId } from '../../lib/text.ts';

@@ -1,5 +1,5 @@
+import { grouped } from '../../../../common/amounts.ts';
 import { localTime } from '../../../../common/local-time.ts';
-import { grouped } from '../../../../common/short-amounts.ts';
 import type { Output } from '../../api/types.ts';
 import { harmless, nameOr } from '../../lib/text.ts';
 import { Badge, type Tone } from '../../ui/badge.tsx';

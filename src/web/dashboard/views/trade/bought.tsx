@@ -1,4 +1,5 @@
-import { grouped, msatOf } from '../../../../common/short-amounts.ts';
+import { grouped } from '../../../../common/amounts.ts';
+import { msatOf } from '../../../../common/short-amounts.ts';
 import { hrefOf } from '../../api/location.ts';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';

@@ -1,5 +1,6 @@
 import type { Msat } from '../../../../../protocols/units.ts';
-import { formatGroupedMsat, grouped, msatOf, share } from '../../../../common/short-amounts.ts';
+import { formatMsat, grouped } from '../../../../common/amounts.ts';
+import { msatOf, share } from '../../../../common/short-amounts.ts';
 import { everyDay } from '../../lib/days.ts';
 import { nowMs } from '../../state/clock.ts';
 
@@ -20,12 +21,12 @@ export function Days(props: {
   const most = days.reduce<Msat>((largest, { msat }) => (msat > largest ? msat : largest), 0n);
   return (
     <figure class="days">
-      <p class="muted">most in a day: {formatGroupedMsat(most)} sat</p>
+      <p class="muted">most in a day: {formatMsat(most)}</p>
       <ol aria-label={props.label}>
         {days.map(({ day, msat }) => (
-          <li key={day} title={`${day}: ${formatGroupedMsat(msat)} sat`}>
+          <li key={day} title={`${day}: ${formatMsat(msat)}`}>
             <span class="hidden">
-              {day}: {formatGroupedMsat(msat)} sat
+              {day}: {formatMsat(msat)}
             </span>
             {msat > 0n && <span class="day-bar" style={{ height: `${share(msat, most) * 100}%` }} />}
           </li>
