@@ -100,7 +100,7 @@ function DayTable({ days }: { readonly days: readonly Day[] }) {
             <th scope="row">{each.day}</th>
             {SERIES.map((series) => (
               <td key={series.title} class="number">
-                <Sat msat={amountOf(series, each)} unit={false} />
+                <Sat msat={amountOf(series, each)} />
               </td>
             ))}
           </tr>

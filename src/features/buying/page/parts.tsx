@@ -80,7 +80,7 @@ export function Row(props: {
       <td class="mono">{channelId && <a href={hrefOf({ view: 'channel', id: channelId })}>{shortId(channelId)}</a>}</td>
       <td class="number">{capacitySat && grouped(BigInt(capacitySat))}</td>
       <td class="number">
-        <Sat msat={msatOf(priceMsat)} unit={false} />
+        <Sat msat={msatOf(priceMsat)} />
       </td>
       {props.children}
     </tr>

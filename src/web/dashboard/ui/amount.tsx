@@ -1,22 +1,15 @@
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatMsat } from '../../../common/amounts.ts';
+import { amountParts, formatMsat } from '../../../common/amounts.ts';
 import { formatWholeSat, share } from '../../../common/short-amounts.ts';
 
-/** Shows an amount in sat. With `whole`, the decimals are only in the title. */
-export function Sat({
-  msat,
-  whole = false,
-  unit = true,
-}: {
-  readonly msat: Msat;
-  readonly whole?: boolean;
-  readonly unit?: boolean;
-}) {
-  const exact = formatMsat(msat);
+/** Shows an amount with its unit. `whole` rounds it down to whole sat, and puts the exact amount in the tooltip. */
+export function Sat({ msat, whole = false }: { readonly msat: Msat; readonly whole?: boolean }) {
+  const isRounded = whole && msat % 1_000n !== 0n;
+  const { number, unit } = isRounded ? { number: formatWholeSat(msat), unit: 'sat' } : amountParts(msat);
   return (
-    <span class="amount" title={whole && exact !== formatWholeSat(msat) ? `${exact} sat` : undefined}>
-      {whole ? formatWholeSat(msat) : exact}
-      {unit && <span class="unit"> sat</span>}
+    <span class="amount" title={isRounded ? formatMsat(msat) : undefined}>
+      {number}
+      <span class="unit"> {unit}</span>
     </span>
   );
 }

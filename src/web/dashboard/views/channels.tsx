@@ -82,10 +82,10 @@ export function Channels() {
                         )}
                       </td>
                       <td class="number">
-                        <Sat msat={satToMsat(channel.capacitySat)} unit={false} />
+                        <Sat msat={satToMsat(channel.capacitySat)} />
                       </td>
                       <td class="number">
-                        <Sat msat={ours} unit={false} />
+                        <Sat msat={ours} />
                       </td>
                       <td class="bar-cell">
                         <BalanceBar
@@ -96,13 +96,13 @@ export function Channels() {
                         />
                       </td>
                       <td class="number">
-                        <Sat msat={theirs} unit={false} />
+                        <Sat msat={theirs} />
                       </td>
                       <td class="number">
-                        <Sat msat={msatOf(channel.spendableMsat)} whole unit={false} />
+                        <Sat msat={msatOf(channel.spendableMsat)} whole />
                       </td>
                       <td class="number">
-                        <Sat msat={msatOf(channel.receivableMsat)} whole unit={false} />
+                        <Sat msat={msatOf(channel.receivableMsat)} whole />
                       </td>
                       <td class="number">{channel.numHtlcs}</td>
                       <td class="long" title={harmless(status, 400)}>

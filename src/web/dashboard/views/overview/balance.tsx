@@ -19,7 +19,7 @@ export function Balance({ client, overview }: { readonly client: NodeClient; rea
           ([where, amountMsat]) =>
             amountMsat > 0n && (
               <li key={where}>
-                <Sat msat={amountMsat} whole unit={false} /> {where}
+                <Sat msat={amountMsat} whole /> {where}
               </li>
             ),
         )}

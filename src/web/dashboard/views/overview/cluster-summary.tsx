@@ -116,9 +116,7 @@ export function ClusterSummary() {
 
 function NodeRow({ node, view }: { readonly node: ClusterNode; readonly view: View | undefined }) {
   const { name, state } = node;
-  const amount = (msat: Msat | undefined) => (
-    <td class="number">{msat !== undefined && <Sat msat={msat} whole unit={false} />}</td>
-  );
+  const amount = (msat: Msat | undefined) => <td class="number">{msat !== undefined && <Sat msat={msat} whole />}</td>;
   return (
     <tr>
       <th scope="row">

@@ -241,7 +241,7 @@ function Row({ name, amountsSat }: { readonly name: string; readonly amountsSat:
       <th scope="row">{name}</th>
       {amountsSat.map((amountSat, place) => (
         <td key={place} class="number">
-          <Sat msat={satToMsat(amountSat)} unit={false} />
+          <Sat msat={satToMsat(amountSat)} />
         </td>
       ))}
     </tr>

@@ -55,8 +55,8 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
         label={label}
         note={of.payerNote ?? of.message}
       />
-      <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} unit={false} />}</td>
-      <td class="number">{paidMsat !== undefined && <Sat msat={msatOf(paidMsat)} unit={false} />}</td>
+      <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} />}</td>
+      <td class="number">{paidMsat !== undefined && <Sat msat={msatOf(paidMsat)} />}</td>
       <td>
         <Status status={status} />
         <HeldPayment client={client} invoice={of} />

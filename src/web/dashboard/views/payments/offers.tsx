@@ -86,7 +86,7 @@ function Row({ client, of }: { readonly client: NodeClient; readonly of: Offer }
       <td class="number">{askedText(of)}</td>
       <td class="number">{uses}</td>
       <td class="number">
-        <Sat msat={msatOf(receivedMsat)} unit={false} />
+        <Sat msat={msatOf(receivedMsat)} />
       </td>
       <td>
         <Ago timeMs={createdAt * 1_000} />

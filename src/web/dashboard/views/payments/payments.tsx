@@ -54,10 +54,10 @@ function Row({ of }: { readonly of: Output<'payments'>['payments'][number] }) {
       <WhatFor isKeysend={keysend} description={description} label={label} note={successText(of)} />
       {isPayeeHidden(of) ? <td class="muted">hidden</td> : <td title={destination}>{nameOfNode(destination)}</td>}
       <td class="number">
-        <Sat msat={msatOf(amountMsat)} unit={false} />
+        <Sat msat={msatOf(amountMsat)} />
       </td>
       <td class="number">
-        <Sat msat={msatOf(feeMsat)} unit={false} />
+        <Sat msat={msatOf(feeMsat)} />
       </td>
       <td class="number">{attempts.length}</td>
       <td>

@@ -80,7 +80,7 @@ function Commitment(
     <div>
       <dt>{nameOf(nodeId)}</dt>
       <dd>
-        <Sat msat={nodeId === ownerId ? ownerMsat : otherMsat} unit={false} />
+        <Sat msat={nodeId === ownerId ? ownerMsat : otherMsat} />
       </dd>
     </div>
   );
@@ -94,13 +94,13 @@ function Commitment(
         {balance(row.channel.nodeIds[0])}
         <div class={paymentMsat > 0n ? 'holds' : undefined}>
           <dt>this payment</dt>
-          <dd>{paymentMsat > 0n ? <Sat msat={paymentMsat} unit={false} /> : '–'}</dd>
+          <dd>{paymentMsat > 0n ? <Sat msat={paymentMsat} /> : '–'}</dd>
         </div>
         {otherHtlcsMsat > 0n && (
           <div>
             <dt>other HTLCs</dt>
             <dd>
-              <Sat msat={otherHtlcsMsat} unit={false} />
+              <Sat msat={otherHtlcsMsat} />
             </dd>
           </div>
         )}

@@ -54,7 +54,7 @@ function Htlcs({ sequence, nameOf }: Props) {
               {nameOf(offererId)} → {nameOf(receiverId)}
             </th>
             <td class="number">
-              <Sat msat={amountMsat} unit={false} />
+              <Sat msat={amountMsat} />
             </td>
             <td>
               <OutcomeBadge outcome={outcome} />

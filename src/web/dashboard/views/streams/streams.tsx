@@ -141,7 +141,7 @@ function Row(props: {
         <Badge tone={tones[state] ?? 'idle'}>{words(state)}</Badge>
       </td>
       <td class="number">
-        <Sat msat={paidMsat} unit={false} />
+        <Sat msat={paidMsat} />
       </td>
       <td class="number">{formatWholeSat(perMinuteMsat)}</td>
       <td class="bar-cell">
@@ -153,7 +153,7 @@ function Row(props: {
         />
       </td>
       <td class="number">
-        <Sat msat={leftMsat} unit={false} />
+        <Sat msat={leftMsat} />
       </td>
       <td class="number">{grouped(BigInt(Math.max(0, expiryHeight - blockHeight)))}</td>
     </tr>

@@ -75,7 +75,7 @@ export function Bought({ days }: { readonly days: number }) {
                     <td class="number">{grouped(BigInt(requests))}</td>
                     {[amountMsat, feeMsat, leftMsat].map((amount, index) => (
                       <td key={index} class="number">
-                        <Sat msat={msatOf(amount)} unit={false} />
+                        <Sat msat={msatOf(amount)} />
                       </td>
                     ))}
                   </tr>
@@ -122,10 +122,10 @@ function Latest({ purchases }: { readonly purchases: Output<'purchases'>['purcha
               <a href={hrefOf({ view: 'payment', id: paymentHash })}>{harmless(url, 80)}</a>
             </th>
             <td class="number">
-              <Sat msat={msatOf(amountMsat)} unit={false} />
+              <Sat msat={msatOf(amountMsat)} />
             </td>
             <td class="number">
-              <Sat msat={msatOf(leftMsat)} unit={false} />
+              <Sat msat={msatOf(leftMsat)} />
             </td>
             <td>
               <Status status={status} />

@@ -67,7 +67,7 @@ export function Sold({ days }: { readonly days: number }) {
                     <td class="long">{harmless(shop, 30)}</td>
                     <td class="number">{grouped(BigInt(requests))}</td>
                     <td class="number">
-                      <Sat msat={msatOf(amountMsat)} unit={false} />
+                      <Sat msat={msatOf(amountMsat)} />
                     </td>
                   </tr>
                 )}
@@ -95,7 +95,7 @@ function Latest({ sales }: { readonly sales: Output<'sales'>['sales'] }) {
             </th>
             <td class="number">{grouped(BigInt(requests))}</td>
             <td class="number">
-              <Sat msat={msatOf(amountMsat)} unit={false} />
+              <Sat msat={msatOf(amountMsat)} />
             </td>
           </tr>
         ))}

@@ -83,9 +83,9 @@ function Row({ of }: { readonly of: Output<'transactions'>['transactions'][numbe
       <td>{time === undefined ? <Badge tone="busy">waiting</Badge> : <Ago timeMs={time * 1_000} />}</td>
       <th scope="row">{words(kind)}</th>
       <td class="number">
-        <Sat msat={satToMsat(inSat) - satToMsat(outSat)} unit={false} />
+        <Sat msat={satToMsat(inSat) - satToMsat(outSat)} />
       </td>
-      <td class="number">{feeSat !== undefined && <Sat msat={satToMsat(feeSat)} unit={false} />}</td>
+      <td class="number">{feeSat !== undefined && <Sat msat={satToMsat(feeSat)} />}</td>
       <td class="number">{confirmations}</td>
       <td>
         <Id of={txid} what="txid" />
