@@ -54,11 +54,11 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     const [alice, bob] = cluster.nodes;
     await alice!.client.keysend({ nodeId: bob!.id, amountMsat: 1_000_000n });
     await visitor.goTo('#/@bob/overview');
-    await visitor.sees(/^Covered while you are away by attic, /);
+    await visitor.sees(/^Watched by attic, /);
     await visitor.clicks('button', 'Check now');
     await visitor.sees('attic passed the check');
     await visitor.goTo(`#/@bob/channel/${(await alice!.client.channel({ channel: 'bob' })).channelId}`);
-    await visitor.sees('Covered while you are away by attic (own)');
+    await visitor.sees('Watched by attic (own)');
   });
 
   it('says by itself that the cover is gone with the tower, and back with it', SLOW, async () => {
@@ -70,7 +70,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.clicks('button', 'Check now');
     await visitor.sees(/^the check failed: /);
     await dashboard.control.command('attic', 'restart');
-    await visitor.sees(/^Covered while you are away by attic, /);
+    await visitor.sees(/^Watched by attic, /);
   });
 
   it("shows each step of a cheat, the tower's breach, and the penalty at the victim", SLOW, async () => {

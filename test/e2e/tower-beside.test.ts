@@ -29,7 +29,7 @@ it(
     expect(await runnel(alice, 'tower', 'add', address, '--own', '--name', 'attic')).toContain('is on this machine');
     await alice.client.keysend({ nodeId: bob.id, amountMsat: 5_000n });
     expect(await runnel(alice, 'tower', 'check')).toContain('attic: passed: it signed a valid penalty');
-    expect(await runnel(alice, 'overview')).toMatch(/Covered while you are away by attic, .* ago; checked /);
+    expect(await runnel(alice, 'overview')).toMatch(/Watched by attic, .* ago; checked /);
 
     await bob.kill();
     await expect(runnel(alice, 'tower', 'check')).rejects.toMatchObject({

@@ -48,5 +48,5 @@ it('the overview does not call a node covered that would lose what a stream chan
   expect(coverOf(bob.node).covered).toBe(false);
   await mesh.mine(1);
   await mesh.runFor(2_000);
-  expect(coverOf(bob.node).text).toMatch(/^Covered while you are away/);
+  expect(coverOf(bob.node).text).toMatch(/^Watched/);
 });

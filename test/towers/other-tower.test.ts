@@ -274,12 +274,12 @@ describe("somebody else's tower", () => {
   it('is said to cover all but HTLCs, unless a tower of the owner watches too', async () => {
     const hosted = await Hosted.watched('line');
     const { mesh, bob } = hosted.guarded;
-    expect(hosted.line).toContain('but for HTLCs');
+    expect(hosted.line).toContain('except HTLCs');
     await hosted.pay();
-    expect(hosted.line).toMatch(/^Covered while you are away by attic, but for HTLCs, [\d.]+ s ago; not checked yet$/);
+    expect(hosted.line).toMatch(/^Watched by attic \(except HTLCs\), updated [\d.]+ s ago; not checked yet$/);
     const cellar = await MeshTower.create(mesh, 'cellar');
     await mesh.outcome(bob.node.towers.add({ address: cellar.ownAddress, isOwn: true, name: 'cellar' }));
     await mesh.runFor(1_000);
-    expect(hosted.line).toMatch(/^Covered while you are away by attic and cellar, [\d.]+ s ago; /);
+    expect(hosted.line).toMatch(/^Watched by attic and cellar, updated [\d.]+ s ago; /);
   });
 });

@@ -42,9 +42,7 @@ describe('the link to an own tower', () => {
     });
     await guarded.attic.watchFor(guarded.bob);
     await guarded.mesh.runFor(100);
-    expect((await ask(guarded, 'overview', {})).cover?.text).toBe(
-      'Covered while you are away by attic, 0.1 s ago; checked today',
-    );
+    expect((await ask(guarded, 'overview', {})).cover?.text).toBe('Watched by attic, updated 0.1 s ago; checked today');
     guarded.bob.crash();
     await guarded.cheat(kept);
     expect(guarded.attic.tower.own.breaches()).toMatchObject([{ state: 'punishing' }]);

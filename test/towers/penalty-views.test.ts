@@ -45,7 +45,7 @@ describe('the views of a channel', () => {
     expect((await look()).detail.cover).toEqual({
       covered: true,
       towers: [{ name: 'attic', own: true }],
-      text: 'Covered while you are away by attic (own)',
+      text: 'Watched by attic (own)',
     });
     attic.crash();
     await mesh.until('bob misses the tower', () => bob.node.towers.list()[0]?.state === 'away');

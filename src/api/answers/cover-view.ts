@@ -47,7 +47,7 @@ export function coverOf(node: ApiNode): Cover {
     };
   }
   const by = watchedBy(working, exposed, node.options.clock.now());
-  if (streams === undefined) return { covered: true, uncovered, text: `Covered while you are away ${by}` };
+  if (streams === undefined) return { covered: true, uncovered, text: `Watched ${by}` };
   return { covered: false, uncovered, streams, text: `${beBack(streams)}. Lightning channels are watched ${by}` };
 }
 
@@ -78,7 +78,7 @@ function watchedBy(working: readonly TowerStanding[], exposed: readonly LiveChan
     checkedAtMs === 0
       ? 'not checked yet'
       : `checked ${nowMs - checkedAtMs <= DAY_MS ? dayOf(checkedAtMs, nowMs) : ago(nowMs - checkedAtMs)}`;
-  return `by ${names}${coversHtlcs ? '' : ', but for HTLCs'}, ${ago(nowMs - coveredAtMs)}; ${checked}`;
+  return `by ${names}${coversHtlcs ? '' : ' (except HTLCs)'}, updated ${ago(nowMs - coveredAtMs)}; ${checked}`;
 }
 
 const dayOf = (atMs: number, nowMs: number): string =>

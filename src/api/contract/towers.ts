@@ -82,7 +82,7 @@ const exampleCheck = { atMs: EXAMPLE_MS, passed: true, numChannels: 2 };
 
 export const exampleCover = {
   covered: true,
-  text: 'Covered while you are away by attic, 0.1 s ago; checked today',
+  text: 'Watched by attic, updated 0.1 s ago; checked today',
   uncovered: { numChannels: 0, balanceSat: '0' },
 } satisfies z.input<typeof cover>;
 

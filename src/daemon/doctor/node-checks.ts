@@ -96,7 +96,7 @@ export function checkCopies({ copies, awaitsCopy }: Output<'peerbackups'>, numCh
 
 export function checkTowers(overview: Overview): Finding {
   const { cover } = overview;
-  if (cover?.covered === true) return ok(cover.text.replace(/^C/, 'c'));
+  if (cover?.covered === true) return ok(cover.text.replace(/^W/, 'w'));
   if (cover?.streams !== undefined)
     return warning(
       `no tower can take the ${cover.streams.earnedSat} sat earned in stream channels`,

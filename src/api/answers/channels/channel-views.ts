@@ -195,7 +195,7 @@ export function channelCover(all: readonly TowerStanding[], channel: LiveChannel
 
 function coveredText(towers: ChannelCover['towers']): string {
   const names = listed(towers.map(({ name, own }) => (own ? `${name} (own)` : name)));
-  return `Covered while you are away by ${names}${towers.some(({ own }) => own) ? '' : ', but for HTLCs'}`;
+  return `Watched by ${names}${towers.some(({ own }) => own) ? '' : ' (except HTLCs)'}`;
 }
 
 function exposedText(all: readonly TowerStanding[], channel: LiveChannel): string {
