@@ -14,17 +14,22 @@ function show(cell: Cell): string {
 }
 
 const NUMBER = /^-?[0-9]+(\.[0-9]+)?$/;
+const WITH_UNIT = /^[+-]?[0-9\u202f]+(\.[0-9]+)? (m?sat|sat\/vB)$/;
+/** These cells stand in for a number. */
+const PLACEHOLDER = /^(-|any|no limit)$/;
+
+const isNumeric = (cell: string): boolean => NUMBER.test(cell) || WITH_UNIT.test(cell);
 
 /**
- * Renders columns below their titles, two spaces apart. A column that has only numbers is aligned to the right, with
- * the decimal points below each other.
+ * Renders columns below their titles, two spaces apart. A column of numbers or amounts is aligned to the right. Numbers
+ * without a unit are aligned on their decimal points.
  */
 export function table(titles: readonly string[], rows: readonly (readonly Cell[])[], none: string): string {
   if (rows.length === 0) return none;
   const columns = titles.map((title, index) => {
     const cells = rows.map((row) => show(row[index]));
-    const right = cells.some((cell) => NUMBER.test(cell)) && cells.every((cell) => cell === '-' || NUMBER.test(cell));
-    const aligned = right ? withPointsAligned(cells) : cells;
+    const right = cells.some(isNumeric) && cells.every((cell) => PLACEHOLDER.test(cell) || isNumeric(cell));
+    const aligned = right && !cells.some((cell) => WITH_UNIT.test(cell)) ? withPointsAligned(cells) : cells;
     return { cells: aligned, right, width: Math.max(title.length, ...aligned.map((cell) => cell.length)) };
   });
   const line = (cells: readonly string[]): string =>
@@ -56,13 +61,13 @@ export function list(pairs: Readonly<Record<string, Cell | readonly string[]>>):
   return shown.map(([name, value]) => `${name.padEnd(width)}  ${value}`).join('\n');
 }
 
-/** Wraps longer text so that it fits an indented part of an answer. */
+/** Wraps longer text so that it fits an indented part of an answer. An amount is never split. */
 export function paragraph(text: string): string {
   return text
     .split('\n')
     .map((line) =>
       harmless(line)
-        .replace(/(?=\S)(.{1,90})(?:\s+|$)/g, '$1\n')
+        .replace(/(?=\S)(.{1,90})(?:[^\S\u202f]+(?!m?sat\b)|$)/g, '$1\n')
         .trimEnd(),
     )
     .join('\n');
