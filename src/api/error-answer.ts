@@ -34,7 +34,7 @@ export function answerTo(
     return { status: errorKinds[kindOfStatus(status)], body: { code, message, details: {} } };
   }
   onUnexpected(error);
-  const message = 'the node could not answer because of a bug; its log has the details';
+  const message = 'the request failed because of a bug in the node; its log has the details';
   return { status: errorKinds.internal, body: { code: 'internal_error', message, details: {} } };
 }
 

@@ -8,8 +8,8 @@ export { ApiError, ConnectionError, errorKinds, kindOfStatus, type ErrorKind } f
 /** Describes an error in an answer's body. */
 export const errorBody = z
   .object({
-    code: z.string().meta({ description: 'Stable name of the error, for programs' }),
-    message: z.string().meta({ description: 'What is wrong, for people' }),
+    code: z.string().meta({ description: 'Stable, machine-readable error code' }),
+    message: z.string().meta({ description: 'Human-readable description of the error' }),
     details: z.record(z.string(), z.unknown()),
     hint: z.string().optional().meta({ description: 'What to do next' }),
   })
@@ -26,7 +26,7 @@ export function errorOfAnswer(url: string, status: number, json: unknown): ApiEr
     return new ConnectionError(
       'bad_answer',
       url,
-      `the answer from ${url} is not that of a Runnel node: HTTP status ${status}`,
+      `the response from ${url} is not from a Runnel node: HTTP status ${status}`,
     );
   }
   const { code, message, details, hint } = body.data;
@@ -66,14 +66,16 @@ const known: readonly {
   {
     code: /^leadership_lost$/,
     kind: 'unavailable',
-    hint: 'ask the leader what became of it, or repeat the call there with the same invoice or idempotency key',
+    hint: 'check the outcome on the leader, or repeat the call there with the same invoice or idempotency key',
   },
   { code: /^postgres_/, kind: 'unavailable' },
   { code: /^storage_/, kind: 'unavailable' },
   {
     code: /^(chain_unavailable|chain_answer)$/,
     kind: 'unavailable',
-    hint: 'check that bitcoind runs, and that chain.rpc_url and its login are right; a light node needs Bitcoin peers, which `runnel getinfo` shows',
+    hint:
+      'check that bitcoind is running, and that chain.rpc_url and the RPC credentials are correct; a light node ' +
+      'needs Bitcoin peers, which `runnel getinfo` shows',
   },
   { code: /^(network_stopped|stream_failed)$/, kind: 'unavailable' },
   { code: /^chain_moving$/, kind: 'unavailable' },
@@ -89,30 +91,30 @@ const known: readonly {
   {
     code: /^tower_unreachable$/,
     kind: 'unavailable',
-    hint: 'check that the tower runs, that its port is open, and that the address is the one that it printed',
+    hint: 'check that the tower is running, that its port is open, and that the tower URI is correct',
   },
   { code: /^token_unknown$/, kind: 'notFound', hint: '`runnel token list` shows all tokens' },
   { code: /^token_name_taken$/, kind: 'conflict', hint: 'choose another name, or revoke the old token first' },
   {
     code: /^invoice_of_another$/,
     kind: 'forbidden',
-    hint: 'settle it with the token that made it, or with the full one',
+    hint: 'settle the invoice with the token that created it, or with the full-access token',
   },
   {
     code: /^budget_exceeded$/,
     message: /of the payer's .* a day/,
     kind: 'forbidden',
-    hint: 'raise the limit of a day (`budget.perDaySat` or `perHostDaySat`), or wait until earlier payments are 24 hours old',
+    hint: 'raise the daily limit (`budget.perDaySat` or `perHostDaySat`), or wait until earlier payments are 24 hours old',
   },
   {
     code: /^budget_exceeded$/,
     kind: 'forbidden',
-    hint: 'a lower --max-fee needs less; the owner of the node can make a token with a larger budget',
+    hint: 'a lower --max-fee reserves less of the budget; the owner of the node can create a token with a larger budget',
   },
   {
     code: /^(peer_unreachable|peer_refused|peer_identity_mismatch)$/,
     kind: 'unavailable',
-    hint: 'check that the other node runs, and that its id and address are right',
+    hint: 'check that the other node is running, and that its id and address are correct',
   },
   {
     code: /^peer_unknown_address$/,
@@ -128,25 +130,32 @@ const known: readonly {
     code: /^(insufficient_funds|fee_reserve|open_failed)$/,
     message: /are the change of a dual funding/,
     kind: 'refused',
-    hint: 'wait for that block, or deposit more; `runnel pending` shows the funding, and `runnel bumpfee` speeds it up',
+    hint:
+      'wait for the funding transaction to confirm, or deposit more; `runnel pending` shows it, and `runnel bumpfee` ' +
+      'speeds it up',
   },
   {
     code: /^insufficient_funds$/,
     kind: 'refused',
-    hint: '`runnel balance` shows what the wallet has; deposit more at an address of `runnel newaddress`',
+    hint: '`runnel balance` shows the wallet balance; deposit more to an address from `runnel newaddress`',
   },
-  { code: /^transaction_too_large$/, hint: 'send less, or merge coins with `runnel consolidate` and wait for a block' },
+  {
+    code: /^transaction_too_large$/,
+    hint: 'send less, or merge UTXOs with `runnel consolidate` and wait for a confirmation',
+  },
   {
     code: /^splice_refused$/,
     message: /is pending, and|another splice .* being negotiated/,
     kind: 'conflict',
-    hint: 'wait until `runnel pending` no longer lists it; `runnel bumpfee <txid>` raises the fee of a splice of yours',
+    hint:
+      'wait until `runnel pending` no longer lists the splice; `runnel bumpfee <txid>` raises the fee of a splice ' +
+      'that you initiated',
   },
   {
     code: /^splice_refused$/,
     message: /is (offline|reestablishing|paused)/,
     kind: 'unavailable',
-    hint: 'try again once `runnel channels` shows the link as online; `runnel connect` dials the peer',
+    hint: 'try again once `runnel channels` shows the channel as online; `runnel connect` connects to the peer',
   },
   {
     code: /^splice_refused$/,
@@ -161,19 +170,19 @@ const known: readonly {
   {
     code: /^splice_refused$/,
     message: /to keep at least/,
-    hint: "our balance in the channel must pay the fee and keep the channel's reserve: name a lower feerate",
+    hint: 'our balance in the channel must pay the fee and stay above the channel reserve: set a lower feerate',
   },
   { code: /^splice_refused$/, hint: 'no money has moved; `runnel channel <channel>` shows the state of the channel' },
   {
     code: /^splice_failed$/,
     hint: 'this attempt has moved no money, and you can try again; `runnel journal <channel>` shows its messages',
   },
-  { code: /^nothing_to_merge$/, hint: '`runnel utxos` shows the coins' },
+  { code: /^nothing_to_merge$/, hint: '`runnel utxos` lists the UTXOs' },
   {
     code: /^invoice_bad_field$/,
     message: /^description: expected at most/,
     kind: 'invalid',
-    hint: 'shorten the description: a character beyond ASCII takes 2 to 4 bytes',
+    hint: 'shorten the description: a non-ASCII character takes 2 to 4 bytes',
   },
   { code: /^invoice_unknown_feature$/, hint: 'ask the payee for an ordinary invoice, without this feature' },
   {
@@ -191,11 +200,11 @@ const known: readonly {
     code: /^(amount_invalid|amount_not_asked|circle_invalid|preimage_wrong|records_invalid|split_invalid)$/,
     kind: 'invalid',
   },
-  { code: /^payment_in_flight$/, hint: 'do not pay again yet; `runnel payment <payment hash>` shows how it ends' },
+  { code: /^payment_in_flight$/, hint: 'do not pay again yet; `runnel payment <payment hash>` shows the outcome' },
   {
     code: /^payment_archived$/,
     kind: 'conflict',
-    hint: 'it is never paid twice; `zgrep <payment hash> archive/*.gz` in the data folder shows the preimage',
+    hint: 'an invoice is never paid twice; `zgrep <payment hash> archive/*.gz` in the data folder shows the preimage',
   },
   { code: /^payee_is_self$/, kind: 'invalid', hint: '`runnel rebalance` moves money between your own channels' },
   { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
@@ -210,26 +219,28 @@ const known: readonly {
   {
     code: /^invoice_settling$/,
     kind: 'unavailable',
-    hint: 'try again once the peer is connected; `runnel peers` shows it',
+    hint: 'try again once the peer is connected; `runnel peers` lists the connected peers',
   },
   {
     code: /^return_invoice_own$/,
     kind: 'invalid',
-    hint: 'ask the payer for an invoice; the payment hash alone names the one that is given back',
+    hint: 'ask the payer for a new invoice; the payment hash is enough to identify the invoice that you refund',
   },
   {
     code: /^rate_no_source$/,
-    hint: 'name sources with --rates-sources <list>, such as kraken,coinbase,bitstamp, or fixed:100000usd for trying',
+    hint: 'set sources with --rates-sources <list>, such as kraken,coinbase,bitstamp, or fixed:100000usd for testing',
   },
   {
     code: /^rate_unavailable$/,
     kind: 'unavailable',
-    hint: 'name the amount in sat, or add a source to the setting rates.sources; if a source is down, try again in a minute',
+    hint:
+      'give the amount in sat, or add a source to the setting rates.sources; if a source is down, try again in a ' +
+      'minute',
   },
   {
     code: /^rate_disputed$/,
     kind: 'unavailable',
-    hint: 'try again in a minute, or take the wrong source out of the setting rates.sources',
+    hint: 'try again in a minute, or remove the faulty source from the setting rates.sources',
   },
   {
     code: /^rate_jumped$/,
@@ -237,13 +248,13 @@ const known: readonly {
     hint: 'if the new rate is right, accept it with `runnel acceptrate <currency>`',
   },
   { code: /^rate_out_of_bounds$/, kind: 'unavailable', hint: 'if the rate is right, change the setting rates.bounds' },
-  { code: /^rate_exceeded$/, hint: 'nothing was paid; to pay that much anyway, name it with --amount <sat>' },
+  { code: /^rate_exceeded$/, hint: 'nothing was paid; to pay that much anyway, set --amount <sat>' },
   { code: /^offer_unknown$/, kind: 'notFound', hint: '`runnel offers` shows the offers of this node' },
   { code: /^payout_unknown$/, kind: 'notFound', hint: '`runnel payouts` shows the payouts of this node' },
   { code: /^offer_invalid$/, kind: 'invalid', hint: 'for example: `runnel offer 1000 coffee`' },
   { code: /^payout_paid$/, kind: 'conflict' },
   { code: /^code_own$/, kind: 'invalid', hint: 'use the code on another node' },
-  { code: /^cannot_hide$/, hint: 'open a channel to such a peer, or let the code name this node with --public' },
+  { code: /^cannot_hide$/, hint: "open a channel to such a peer, or reveal this node's id in the code with --public" },
   {
     code: /^request_(unreachable|unanswered)$/,
     kind: 'unavailable',
@@ -251,12 +262,12 @@ const known: readonly {
   },
   {
     code: /^(request_refused|request_invalid_answer|payment_hash_used)$/,
-    hint: 'ask whoever gave you the code about it, or for a new one',
+    hint: 'contact the issuer of the code, or ask for a new code',
   },
   {
     code: /^idempotency_key_taken$/,
     kind: 'conflict',
-    hint: 'repeat the first call as it was, or choose another key for another payment',
+    hint: 'repeat the first call with the same parameters, or use a new key for a different payment',
   },
   { code: /^(refund_exceeds|return_invoice_used)$/, kind: 'conflict' },
   {
@@ -267,12 +278,12 @@ const known: readonly {
   {
     code: /^preimage_missing$/,
     kind: 'invalid',
-    hint: 'name it: `runnel settleinvoice <payment hash> <preimage>`',
+    hint: 'give the preimage: `runnel settleinvoice <payment hash> <preimage>`',
   },
   {
     code: /^amount_missing$/,
     kind: 'invalid',
-    hint: 'name the amount: `pay` takes --amount <sat>, `probe` takes it after the target',
+    hint: 'give the amount: with --amount <sat> for `pay`, or after the target for `probe`',
   },
   {
     code: /^listen_failed$/,
@@ -287,9 +298,9 @@ const known: readonly {
   },
   { code: /^address_unreachable$/, kind: 'unavailable', hint: 'nothing was paid; try again later' },
   { code: /^address_unknown$/, kind: 'notFound', hint: 'check how the address is spelt' },
-  { code: /^address_forbidden$/, hint: 'if the server is your own, name it in the setting addresses.private_hosts' },
+  { code: /^address_forbidden$/, hint: 'if the server is your own, add it to the setting addresses.private_hosts' },
   { code: /^address_(unproven|bad_answer)$/, hint: 'nothing was paid; ask the payee for an offer or an invoice' },
-  { code: /^fee_estimate_unavailable$/, kind: 'unavailable', hint: 'name a feerate with --feerate <feerate>' },
+  { code: /^fee_estimate_unavailable$/, kind: 'unavailable', hint: 'set a feerate with --feerate <feerate>' },
   {
     code: /^backup_not_restored$/,
     hint:
@@ -301,28 +312,39 @@ const known: readonly {
     kind: 'unavailable',
     hint: 'try again after the next block, or in a moment if the peer has just connected; `runnel streams` shows the channel',
   },
-  { code: /^stream_busy$/, kind: 'unavailable', hint: 'wait for the answers, and pay then' },
-  { code: /^(stream_closing|stream_exhausted)$/, hint: 'open another one: `runnel stream open <node id> <sat>`' },
+  {
+    code: /^stream_busy$/,
+    kind: 'unavailable',
+    hint: 'wait until the payee has acknowledged the earlier payments, and then pay again',
+  },
+  {
+    code: /^(stream_closing|stream_exhausted)$/,
+    hint: 'open another stream channel: `runnel stream open <node id> <sat>`',
+  },
   {
     code: /^stream_refused$/,
-    hint: 'whatever the peer does, it can take only what was paid: the rest comes back after the expiry at the latest',
+    hint: 'the peer can claim only the amount already paid: the rest is refunded after the expiry at the latest',
   },
   {
     code: /^stream_no_answer$/,
     kind: 'unavailable',
-    hint: 'only nodes of Runnel take stream channels: ask the owner of the other node',
+    hint: 'only Runnel nodes accept stream channels: ask the operator of the other node',
   },
   { code: /^stream_unanswered$/, kind: 'unavailable', hint: 'do not pay again: `runnel streams` shows the total' },
   {
     code: /^message_no_way$/,
     kind: 'unavailable',
-    hint: 'connect to a node that passes onion messages on: `runnel connect <node id>@<host>:<port>`',
+    hint: 'connect to a node that forwards onion messages: `runnel connect <node id>@<host>:<port>`',
   },
   { code: /^message_not_hidden$/, hint: 'open a channel to another public node, or send without `--way hidden`' },
   { code: /^message_peer_busy$/, kind: 'unavailable', hint: 'try again in a moment' },
   { code: /^(message_too_large|message_bad_path)$/, kind: 'invalid' },
   { code: /^backup_of_another_network$/, hint: 'choose the network of the backup with --network' },
-  { code: /^invalid_policy$/, kind: 'invalid', hint: 'name both --min-ppm and --max-ppm, and the lower fee first' },
+  {
+    code: /^invalid_policy$/,
+    kind: 'invalid',
+    hint: 'set both --min-ppm and --max-ppm, with --min-ppm as the lower fee',
+  },
   { code: /^invalid_/, kind: 'invalid' },
 ];
 

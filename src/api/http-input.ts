@@ -17,7 +17,7 @@ export function gatherInput(spec: MethodSpec, request: HttpInput): Pick<MethodCa
   const query = request.query as Record<string, unknown>;
   const rest = spec.http.method === 'POST' ? (request.body ?? {}) : Object.fromEntries(fromText(query));
   if (typeof rest !== 'object' || Array.isArray(rest)) {
-    const got = typeof rest === 'string' ? 'a text, which may hold JSON a second time' : 'other JSON';
+    const got = typeof rest === 'string' ? 'a string, which may be double-encoded JSON' : 'other JSON';
     throw invalidRequest([{ field: '', message: `expected a JSON object as the body, got ${got}` }]);
   }
   const problems: InputProblem[] = [];

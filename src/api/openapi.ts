@@ -40,11 +40,11 @@ export function describeApi(contract: Readonly<Record<string, MethodSpec>>, vers
       version,
       license: { name: 'MIT', identifier: 'MIT' },
       description:
-        'The API of a Runnel node. It listens on 127.0.0.1, and for other machines over TLS if the node is set up so. ' +
-        'Each request needs a token: that from the file `api-token` in the data folder may do all, and ' +
-        '`runnel token create` makes others with limits. Amounts are decimal strings; the end of the field name gives ' +
-        'the unit: `Sat` or `Msat`. Each time is there twice: as a number, such as `createdAt`, and in ISO 8601, as ' +
-        '`createdAtIso`.',
+        'The API of a Runnel node. It listens on 127.0.0.1, and also over TLS if remote access is configured. Each ' +
+        'request needs a token. The file `api-token` in the data folder contains the full-access token, and `runnel ' +
+        'token create` creates restricted tokens. Amounts are decimal strings, and the suffix of the field name ' +
+        'gives the unit: `Sat` or `Msat`. Each timestamp appears twice: as a number, such as `createdAt`, and in ISO ' +
+        '8601, such as `createdAtIso`.',
     },
     servers: [{ url: 'http://127.0.0.1:9737' }],
     security: [{ token: [] }],
@@ -68,7 +68,7 @@ function describeMethod(name: string, spec: MethodSpec, schemaOf: (schema: z.cor
       .join('\n\n'),
     responses: {
       200: {
-        description: 'The answer',
+        description: 'The response',
         content: { 'application/json': { schema: schemaOf(spec.output), example: spec.example.output } },
       },
       default: {
@@ -109,8 +109,8 @@ const metricsOperation: Json = {
   operationId: 'metrics',
   summary: 'Read metrics of the node and its process, for Prometheus',
   description:
-    "The answer is in Prometheus' text format. Needs a token that may read: set " +
-    '`authorization: { credentials_file: <file with the token> }` in the scrape_config.',
+    "The response is in Prometheus' text format. Needs a token with the read permission: set `authorization: { " +
+    'credentials_file: <file with the token> }` in the scrape_config.',
   responses: { 200: { description: 'The metrics', content: { 'text/plain': { schema: { type: 'string' } } } } },
 };
 
@@ -119,11 +119,12 @@ function describeCalls(schemaOf: (schema: z.core.$ZodType) => Json): Json {
     operationId: 'calls',
     summary: 'Call many methods over a WebSocket',
     description:
-      'Upgrades the connection to a WebSocket. Each text frame of the client is a JSON list of calls: ' +
-      '`{ id, method, input }`. `id` is a whole number of your choice, `method` an `operationId`, and `input` has the ' +
-      "method's parameters and body. Each frame of the node is a list of answers, in any order: `{ id, output }` or " +
-      '`{ id, status, error }`.\n\n' +
-      `A frame may have ${MAX_FRAME_BYTES} bytes, and ${MAX_CALLS_UNDERWAY} calls may be under way.`,
+      'Upgrades the connection to a WebSocket. Each text frame from the client is a JSON list of calls: `{ id, ' +
+      'method, input }`. `id` is a whole number of your choice, `method` an `operationId`, and `input` has the ' +
+      "method's parameters and body. Each frame from the node is a list of responses, in any order: `{ id, output }` " +
+      'or `{ id, status, error }`.\n\n' +
+      `A frame may have up to ${MAX_FRAME_BYTES} bytes, and up to ${MAX_CALLS_UNDERWAY} calls may be in progress at ` +
+      'once.',
     responses: {
       101: { description: 'The stream of calls' },
       default: {
@@ -137,12 +138,12 @@ function describeCalls(schemaOf: (schema: z.core.$ZodType) => Json): Json {
 function describeEvents(schemaOf: (schema: z.core.$ZodType) => Json): Json {
   return {
     operationId: 'events',
-    summary: 'Follow events over a WebSocket',
+    summary: 'Subscribe to events over a WebSocket',
     description:
       'Upgrades the connection to a WebSocket. Each text message is one event, as JSON. A browser cannot set ' +
-      'headers: it sends the token as the subprotocol `token.<token>`, beside `runnel`.\n\n' +
-      'The node disconnects a client that reads too slowly, with code 1013. Events are not repeated: after a ' +
-      'reconnect, read the present state through the other methods.',
+      'headers, so it sends the token as the subprotocol `token.<token>`, together with the subprotocol `runnel`.\n\n' +
+      'The node disconnects a client that reads too slowly, with code 1013. Events are not replayed: after a ' +
+      'reconnect, read the current state through the other methods.',
     parameters: [
       {
         name: 'types',

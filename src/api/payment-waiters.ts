@@ -103,7 +103,7 @@ export class PaymentWaiters {
 }
 
 const lostWhileInFlight = (paymentHash: string): ApiError =>
-  new ApiError('unavailable', 'leadership_lost', 'this daemon stopped leading while the payment was in flight', {
+  new ApiError('unavailable', 'leadership_lost', 'this daemon lost leadership while the payment was in flight', {
     details: { paymentHash },
-    hint: `the next leader goes on with it; \`runnel payment ${paymentHash}\` there shows how it ends`,
+    hint: `the next leader continues the payment; run \`runnel payment ${paymentHash}\` there to see the outcome`,
   });

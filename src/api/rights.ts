@@ -10,7 +10,7 @@ export type Needs = 'all' | readonly Right[];
 
 /** Says in words which token has what is needed. */
 export const needsText = (needs: Needs): string =>
-  needs === 'all' ? 'the token that may do all' : `a token that may ${needs.join(' or ')}`;
+  needs === 'all' ? 'the full-access token' : `a token with the ${needs.join(' or ')} permission`;
 
 /** Tells whether a caller has one of the rights. The token that may do all is no `Token`. */
 export const isAllowed = (caller: Token | undefined, needs: Needs): boolean =>
@@ -27,7 +27,7 @@ export function requireRight(caller: Token | undefined, needs: Needs, what: stri
   throw new ApiError(
     'forbidden',
     'right_missing',
-    `${what} needs ${needsText(needs)}; the token ${name} may only ${can.join(' and ')}`,
-    { details: { needs, can }, hint: '`runnel token create --help` shows what a token can be allowed to do' },
+    `${what} needs ${needsText(needs)}; the token ${name} has only ${can.join(' and ')}`,
+    { details: { needs, can }, hint: '`runnel token create --help` lists the permissions' },
   );
 }

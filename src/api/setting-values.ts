@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { fromHostPort, toHostPort } from '../../protocols/gossip/node-address.ts';
 import { MAX_SATOSHIS } from '../../protocols/units.ts';
+import { formatSat } from '../common/amounts.ts';
 import { InputError } from '../common/input/errors.ts';
 import { readSetting } from '../common/input/field-values.ts';
 import { isMultiaddr } from '../common/input/peer-address.ts';
@@ -67,7 +68,7 @@ export const ORIGIN_EXAMPLE = 'https://shop.example';
 export const origin = z.string().transform((text, context) => {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url !== undefined && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url.origin;
-  const message = `expected the beginning of a page's address, without its path, such as ${ORIGIN_EXAMPLE}`;
+  const message = `expected an origin (a URL without a path), such as ${ORIGIN_EXAMPLE}`;
   context.issues.push({ code: 'custom', input: text, message });
   return z.NEVER;
 });
@@ -104,7 +105,7 @@ const contribution = z.string({ error: CONTRIBUTION }).transform((text, context)
   if (peerId === undefined || rest === undefined || more !== undefined) return refuse(CONTRIBUTION);
   try {
     const amountSat = BigInt(String(readSetting('amountSat', undefined, rest)));
-    return amountSat > MAX_SATOSHIS ? refuse(`expected at most ${MAX_SATOSHIS} sat`) : `${peerId}=${amountSat}`;
+    return amountSat > MAX_SATOSHIS ? refuse(`expected at most ${formatSat(MAX_SATOSHIS)}`) : `${peerId}=${amountSat}`;
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
     return refuse(error.message);

@@ -75,7 +75,8 @@ function parseOwnKey(pem: string, path: string): KeyObject {
   } catch {
     // The error below says what to do.
   }
-  const advice = 'delete it to get a new one; a key of your own belongs into remote.key_file, with its certificate';
+  const advice =
+    'delete it to generate a new key; to use your own key, set remote.key_file and remote.certificate_file';
   throw new RunnelError('certificate_unusable', `${path} is not the key that the node made: ${advice}`);
 }
 

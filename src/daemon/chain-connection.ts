@@ -64,13 +64,13 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
       clock,
       onChange: (problem) =>
         problem === undefined
-          ? log.info('bitcoind reports new blocks by itself')
-          : log.info(`asking for new blocks every ${config.chain.pollIntervalMs} ms: ${problem}`),
+          ? log.info('bitcoind sends notifications of new blocks')
+          : log.info(`polling for new blocks every ${config.chain.pollIntervalMs} ms: ${problem}`),
     }),
     onRefresh: () => tipAge.refresh(),
     onAvailability: (problem) => {
-      if (problem === undefined) log.info('the chain answers again');
-      else log.warn(`the chain does not answer: ${problem.message}`);
+      if (problem === undefined) log.info('the chain backend is responding again');
+      else log.warn(`the chain backend is not responding: ${problem.message}`);
       alarms()?.away(problem?.message);
     },
   });

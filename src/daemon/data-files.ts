@@ -24,6 +24,6 @@ export const CLUSTER_FILE = 'cluster.json';
 /** Says how to start a node of a cluster, since `runneld` would lack its ports and its chain. Undefined for any other. */
 export function clusterRestartOf(dataDir: string): string | undefined {
   if (!existsSync(join(dirname(dataDir), CLUSTER_FILE))) return undefined;
-  const again = `if the cluster has ended, start that again with --keep ${shellWord(dirname(dataDir))}`;
+  const again = `if the cluster has stopped, restart the cluster with --keep ${shellWord(dirname(dataDir))}`;
   return `start it with \`runnel cluster restart ${shellWord(basename(dataDir))}\`; ${again}`;
 }

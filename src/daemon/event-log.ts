@@ -27,7 +27,7 @@ export function eventLog(logger: Logger): (event: NodeEvent) => void {
     const second = Math.floor(timeMs / 1_000);
     if (second !== routine.second) routine = { second, count: 0 };
     if (routine.count++ === ROUTINE_EVENTS_A_SECOND)
-      logger.info('the other payments and invoices that go well in this second are logged at level debug');
+      logger.info('further successful payments and invoices in this second are logged at level debug');
     return routine.count > ROUTINE_EVENTS_A_SECOND;
   };
   const peerEvents = new RateLimiter(systemClock, PEER_EVENTS, 1);

@@ -12,7 +12,7 @@ export const failoverMetrics: readonly Metric<FailoverInfo>[] = [
   },
   {
     name: 'runnel_failover_epoch',
-    help: 'Number of times that a machine has begun to lead',
+    help: 'Number of times that a machine has become the leader',
     type: 'gauge',
     read: ({ epoch }) => epoch,
   },
@@ -24,13 +24,13 @@ export const failoverMetrics: readonly Metric<FailoverInfo>[] = [
   },
   {
     name: 'runnel_failover_lag_seconds',
-    help: 'Time since this machine was last level with the log',
+    help: 'Time since this machine was last caught up with the replication log',
     type: 'gauge',
     read: ({ lagMs }) => lagMs / 1_000,
   },
   {
     name: 'runnel_failover_standbys',
-    help: 'Standbys that have reported within the last seconds; 0 on a daemon that does not lead',
+    help: 'Standbys that have reported in the last few seconds; 0 on a daemon that is not the leader',
     type: 'gauge',
     read: ({ role, standbys }) => (role === 'leader' ? standbys.length : 0),
   },

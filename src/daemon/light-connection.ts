@@ -39,10 +39,11 @@ function networkOf({ network: name, chain }: Config): BitcoinNetwork {
   const network = signetOf(chain.signetChallenge, chain.signetBlockSeconds);
   if (network.signetChallenge !== undefined && !isCheckable(network.signetChallenge))
     throw new ConfigError([
-      'chain.signet_challenge: a light node checks only a bare multisig, so use a bitcoind for this signet',
+      'chain.signet_challenge: a light node can verify only a bare multisig challenge, so use a bitcoind for this ' +
+        'signet',
     ]);
   if (network.seeds.length + chain.peers.length === 0)
-    throw new ConfigError(['chain.peers: a custom signet has no DNS seeds, so name one of its nodes as host:port']);
+    throw new ConfigError(['chain.peers: a custom signet has no DNS seeds, so specify one of its nodes as host:port']);
   return network;
 }
 

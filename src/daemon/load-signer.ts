@@ -31,8 +31,8 @@ export async function loadSigner(
     // A new seed could not open the backup. And once it is there, the right seed could not take its place.
     throw new KeysError(
       'seed_missing',
-      `${backup} needs the seed that it was made with: name a file with its 24 words by --restore-seed, ` +
-        `or put the old file \`seed\` into ${dataDir}`,
+      `${backup} needs the seed that it was made with: pass a file with the 24 words to --restore-seed, or put the ` +
+        `old file \`seed\` into ${dataDir}`,
       { dataDir },
     );
   }
@@ -40,17 +40,15 @@ export async function loadSigner(
     await beforeSeed();
     const random = (size: number): Uint8Array => new Uint8Array(randomBytes(size));
     writeSeedFile(dataDir, words ?? generateMnemonic(random), { passphrase, randomBytes: random });
-    const what = words === undefined ? 'made a new seed' : 'took the seed from its words';
+    const what = words === undefined ? 'made a new seed' : 'restored the seed from its words';
     const how = passphrase === undefined ? 'kept in plain text (`runnel passphrase` encrypts it)' : 'encrypted';
     logger.info({ dataDir }, `${what}, ${how}`);
   }
   const mnemonic = openSeed(config, logger);
   if (words !== undefined && words !== mnemonic) {
-    throw new KeysError(
-      'seed_exists',
-      `${dataDir} has another seed than that of the words: restore into an empty data folder`,
-      { dataDir },
-    );
+    throw new KeysError('seed_exists', `${dataDir} already has a different seed: restore into an empty data folder`, {
+      dataDir,
+    });
   }
   const origin = words !== undefined ? 'restored' : isAbsent ? 'new' : 'found';
   return { signer: createSigner(seedFromMnemonic(mnemonic), network), origin, birthHeight: written?.birthHeight };

@@ -131,7 +131,7 @@ export class NodeLife {
     Promise.reject(new ApiError('unavailable', 'node_stopping', 'the node is stopping'));
 
   readonly #refuseStarting = async (): Promise<never> => {
-    const hint = '`runnel doctor` says what to do about it, if anything';
+    const hint = '`runnel doctor` shows whether you need to act';
     const message = `the node is not up yet: it ${await this.#doing()}`;
     throw new ApiError('unavailable', 'node_starting', message, { hint });
   };

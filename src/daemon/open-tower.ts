@@ -24,7 +24,7 @@ import { towerOnion } from './tor.ts';
 import { towerApi } from './tower-api.ts';
 
 const DAMAGE_ADVICE =
-  'check the disk; this tower may miss a breach, and may not start again, so let its nodes add another tower first';
+  'check the disk; this tower may miss a breach and may fail to restart, so have its clients add another tower first';
 
 export interface TowerSurroundings {
   readonly chain: Chain;
@@ -80,7 +80,10 @@ export function openTower(config: Config, surroundings: TowerSurroundings): Daem
       async start() {
         await tower.start().catch(withAdvice);
         onion?.offer(tower.address);
-        log.info({ port: tower.address.port }, 'the tower watches the chain; `runnel tower invite` makes an address');
+        log.info(
+          { port: tower.address.port },
+          'the tower watches the chain; `runnel tower invite` creates a tower URI',
+        );
       },
       close() {
         stopCheck();

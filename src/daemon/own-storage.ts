@@ -34,8 +34,8 @@ export function openOwnStorage(
   // Another machine may have gone on with the channels, and an old commitment would lose them.
   if (WorkingCopy.of(database) !== undefined)
     throw new ConfigError([
-      `postgres.url is not set, but ${dataDir} holds only a working copy of a log in PostgreSQL: set it, or run ` +
-        '`runnel move-to-sqlite` with it',
+      `postgres.url is not set, but ${dataDir} holds only a working copy of a log in PostgreSQL: set postgres.url; ` +
+        'to leave PostgreSQL, then run `runnel move-to-sqlite`',
     ]);
   return (nodeId) => {
     const counted = (database = takeDatabase(database, nodeId, onFailure));

@@ -110,7 +110,7 @@ export async function runDaemon({
   } catch (error) {
     // The first error matters to the user.
     if (failure === undefined) failure = { error };
-    else logger.error({ err: error }, 'the node did not stop in order');
+    else logger.error({ err: error }, 'the node did not shut down cleanly');
   }
   await told;
   if (failure !== undefined) throw failure.error;
@@ -216,7 +216,9 @@ async function stopInOrder(
     timer = setTimeout(
       () =>
         reject(
-          new Error(`the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so it ends now; data on disk is safe`),
+          new Error(
+            `the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so it exits now; data on disk is safe`,
+          ),
         ),
       STOP_DEADLINE_MS,
     );

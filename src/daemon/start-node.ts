@@ -78,7 +78,8 @@ async function startWith(
   const rateSources = [...sourcesOf(config.rates.sources, dialer), ...appRates];
   if (config.network === 'main' && rateSources.some(({ name }) => name === FIXED))
     logger.warn(
-      'rates.sources has a fixed rate, which does not follow the market: name exchanges to sell for real money',
+      'rates.sources has a fixed rate, which does not follow the market: set exchanges as sources before you sell ' +
+        'for real money',
     );
   // A configuration without a login ends the start here, before anything is written.
   const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => node?.chainAlarms);
@@ -226,7 +227,7 @@ async function startWith(
     });
     life.up.catch(fail);
     if (!(await life.canBeAsked(signal))) {
-      logger.info('the node waits for its chain, and its API answers already: see `runnel overview`');
+      logger.info('the node waits for its chain backend, but its API is already available: see `runnel overview`');
     }
     return {
       api: life.guard({ ...nodeApi(started), ...(beside?.api ?? noTowerApi) }),
@@ -252,7 +253,9 @@ async function startWith(
 function mindTower({ dataDir }: Config, logger: Logger): void {
   const flag = towerFlagOf(dataDir);
   if (flag === '--tower')
-    logger.warn('this folder holds a tower, which watches for nobody now: start with --tower to run it');
+    logger.warn(
+      'this folder holds a tower that is not running, so its clients are unprotected: start with --tower to run it',
+    );
   if (flag === '--tower-only')
     throw new ConfigError([
       `${dataDir} holds a tower and no node: start it with --tower-only, or with --tower to add a node`,

@@ -25,7 +25,7 @@ import { dialerOf, watchTor } from './tor.ts';
 const refuse = (): Promise<never> =>
   Promise.reject(
     new ApiError('refused', 'tower_only', 'this daemon is only a tower: it has no channels and no wallet', {
-      hint: '`runnel tower guests` shows it; --datadir chooses another daemon',
+      hint: "`runnel tower guests` shows the tower's status; --datadir chooses another daemon",
     }),
   );
 
@@ -99,13 +99,13 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
 const towerMetrics: readonly Metric<{ readonly tower: Tower; readonly alarms: Pick<Alarms, 'list'> }>[] = [
   {
     name: 'runnel_tower_block_height',
-    help: 'Height of the last block that the tower has looked at',
+    help: 'Height of the last block that the tower has scanned',
     type: 'gauge',
     read: ({ tower }) => tower.tip?.height ?? 0,
   },
   {
     name: 'runnel_alarms',
-    help: 'Present alarms: problems that the tower cannot solve by itself',
+    help: 'Active alarms: problems that the tower cannot solve by itself',
     type: 'gauge',
     label: 'code',
     read: ({ alarms }) =>

@@ -86,7 +86,7 @@ export function towerOnion(config: Config, tor: TorWatch): TowerOnion | undefine
   if (!existsSync(path)) writeFileDurably(path, `${randomBytes(32).toString('hex')}\n`);
   const digits = readTextFile(path, 1_024).trim();
   if (!/^[0-9a-f]{64}$/i.test(digits)) {
-    const advice = 'restore it from a copy, or delete it for a new onion address, which all clients must then add';
+    const advice = 'restore it from a backup, or delete it to get a new onion address, which all clients must then add';
     throw new ConfigError([`${path} is damaged, since it does not hold 64 hex digits: ${advice}`]);
   }
   const key = onionKeyOf(Buffer.from(digits, 'hex'));

@@ -23,7 +23,7 @@ export interface TowerApiParts {
 
 const refuse = (): Promise<never> =>
   Promise.reject(
-    new ApiError('refused', 'not_a_tower', 'this daemon is no tower', {
+    new ApiError('refused', 'not_a_tower', 'this daemon does not run a watchtower', {
       hint: 'start it with --tower; `runnel towers` shows the towers that this node uses',
     }),
   );
@@ -49,9 +49,9 @@ export function towerApi(parts: TowerApiParts): TowerApi {
         throw new ApiError(
           'invalid',
           'invalid_request',
-          'an invitation for your own nodes has no quota, end or price',
+          'a tower URI for your own nodes has no quota, expiry or price',
           {
-            hint: 'leave out --own for a guest, or else --updates, --days and --price',
+            hint: 'omit --own to invite a third-party client, or omit --updates, --days and --price',
           },
         );
       }

@@ -71,7 +71,7 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await choose('Choose files', alice);
     await visitor.seesHeading(CORRECT);
-    await visitor.sees(`The peer ended the channel with an error, saying: “${ERROR}”`);
+    await visitor.sees(`The peer failed the channel with an error, saying: “${ERROR}”`);
     const summary = visitor.find('region', 'What happened');
     expect(await summary.textContent()).toMatch(
       /paid the peer 250\s001\.501 sat in 2 payments.*In the end, this node got/,

@@ -67,16 +67,16 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
       const chain = await Bitcoind.start({ zmq: true });
       try {
         const daemon = daemons.start('bob', chain, '--chain-poll-interval-ms', '600000');
-        await daemon.says('bitcoind reports new blocks by itself');
+        await daemon.says('bitcoind sends notifications of new blocks');
         await chain.mine(2);
         await daemon.reaches(2);
         await chain.restart();
-        await daemon.says('bitcoind reports new blocks by itself', 2);
+        await daemon.says('bitcoind sends notifications of new blocks', 2);
         await chain.mine();
         await daemon.reaches(3);
         await daemon.process.stop();
         const polling = daemons.start('mallory', shared);
-        await polling.says('asking for new blocks every 50 ms: bitcoind publishes no hashblock');
+        await polling.says('polling for new blocks every 50 ms: bitcoind publishes no hashblock');
         await polling.process.stop();
       } finally {
         await chain.stop();

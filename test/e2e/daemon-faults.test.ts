@@ -169,7 +169,7 @@ async function expectEnd(daemon: Program, status: number, why: RegExp): Promise<
   expect([await daemon.end(), daemon.stderr]).toEqual([status, expect.stringMatching(why)]);
   expect(daemon.stderr).toMatch(/^runneld: /);
   expect(daemon.stderr.match(/^runneld: /gm)).toHaveLength(1);
-  expect(daemon.stdout + daemon.stderr).not.toMatch(/mistake in the program|Warning|UnhandledPromise/);
+  expect(daemon.stdout + daemon.stderr).not.toMatch(/mistake in the program|because of a bug|Warning|UnhandledPromise/);
   expect(existsSync(join(dataDir, 'api'))).toBe(false);
 }
 
@@ -429,7 +429,7 @@ describe('a running daemon', () => {
     const { blockHeight } = await client.getinfo();
     const port = chainPort;
     await chain.stop();
-    await daemon.until(() => daemon.stdout.includes('the chain does not answer'));
+    await daemon.until(() => daemon.stdout.includes('the chain backend is not responding'));
     expect(await client.getinfo()).toMatchObject({
       blockHeight,
       syncedToChain: false,
@@ -438,7 +438,7 @@ describe('a running daemon', () => {
     expect((await client.newaddress()).address).toMatch(/^bcrt1/);
     await startChain(port);
     await mine(3);
-    await daemon.until(() => daemon.stdout.includes('the chain answers again'));
+    await daemon.until(() => daemon.stdout.includes('the chain backend is responding again'));
     const deadline = Date.now() + 40_000;
     while ((await client.getinfo()).blockHeight !== blockHeight + 3) {
       if (Date.now() > deadline) throw new Error('the blocks did not come');

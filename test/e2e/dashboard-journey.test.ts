@@ -256,7 +256,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       .getByRole('button', { name: 'Force close' })
       .click();
     await visitor.seesHeading('Why it closed');
-    await visitor.sees('told to close');
+    await visitor.sees('asked to force close');
     const { place } = visitor;
 
     await broadcast();
@@ -264,7 +264,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.goTo(place);
     await visitor.seesHeading('On chain');
     await visitor.sees(/^1 of 100 confirmations/);
-    await visitor.sees(/blocks until its delay ends/);
+    await visitor.sees(/blocks until its CSV delay ends/);
 
     await mine(150);
     await broadcast();

@@ -27,7 +27,7 @@ describeInBrowser('splicing from the dashboard', () => {
     const visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/channel/${channelId}`);
 
     await submits(visitor, 'Splice out …', { 'Amount in sat': '2000000' });
-    await visitor.sees(/at most \d+ sat can be taken out/);
+    await visitor.sees(/at most [\d\s]+ sat can be spliced out/);
     await visitor.fills('Amount in sat', '100000');
     await visitor.fills('Feerate in sat/vB', '2');
     await visitor.press('Enter');
@@ -50,7 +50,7 @@ describeInBrowser('splicing from the dashboard', () => {
     await visitor.seesHeading('Former fundings');
     await submits(visitor, 'Splice in …', { 'Amount in sat': '50000' });
     await visitor.clicks('button', /^Splice in for 5/);
-    await visitor.sees('our splice to 949093 sat waits for a block');
+    await visitor.sees('our splice to 949\u202f093 sat is unconfirmed');
     await visitor.leave();
     expect(visitor.offences).toEqual([]);
   });

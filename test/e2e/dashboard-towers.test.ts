@@ -93,7 +93,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
       await visitor.page.screenshot({ path: join(pictures, 'cheat.png') });
     }
     await visitor.clicks('link', 'See the channel at bob');
-    await visitor.sees("a tower's penalty transaction, to the wallet");
+    await visitor.sees("a watchtower's penalty transaction, to the wallet");
     expect(cluster.failed).toEqual([]);
   });
 

@@ -209,7 +209,7 @@ describeInBrowser("a node's dashboard", () => {
       expiresAtMs: undefined,
     });
     await open({}, `https://${server.remote?.addresses[0]}/#token=${secret}`);
-    await visitor.sees('overview needs a token that may read; the token shop may only invoice');
+    await visitor.sees('overview needs a token with the read permission; the token shop has only invoice');
     await visitor.sees('live');
     await visitor.goTo('#/invoices');
     await visitor.sees('coffee');

@@ -57,7 +57,9 @@ it(
     expect(await runnel(shop, 'channel', firstId)).toMatch(new RegExp(`former fundings.*\n.*\n +${firstId} +1000000`));
 
     await shows(shop, 'channels', /normal +online +1500000 +1400000 /);
-    expect(await runnel(shop, 'splice', 'out', firstId, '1400000')).toMatch(/at most 138\d{4} sat can be taken out/);
+    expect(await runnel(shop, 'splice', 'out', firstId, '1400000')).toMatch(
+      /at most 1\u202f38\d\u202f\d{3} sat can be spliced out/,
+    );
     const waiting = runnel(shop, 'splice', 'out', firstId, '1000000', ADDRESS, '--wait');
     await shows(customer, 'channels', /normal \(splice -1000\d{3}, 0\/3\)/);
     await pay('1000');

@@ -75,7 +75,7 @@ it(
     expect(account?.allowances[1]).toMatchObject({ updates: 5_000, days: 30, priceMsat: 200_000n, status: 'open' });
     expect(await runnel(bob, 'tower', 'renew', 'carol', '--updates', '1')).toContain('carol has room for 5001 states');
     await expect(bob.client.towerrenew({ name: 'own' })).rejects.toThrow('is for your own nodes');
-    await expect(bob.client.towerinvite({ own: true, days: 1 })).rejects.toThrow('has no quota, end or price');
+    await expect(bob.client.towerinvite({ own: true, days: 1 })).rejects.toThrow('has no quota, expiry or price');
     await bob.client.toweruninvite({ name: 'carol' });
     expect((await bob.client.invoices({ status: 'open' })).invoices).toEqual([]);
   },

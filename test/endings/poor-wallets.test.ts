@@ -155,7 +155,8 @@ describe('a forwarder', () => {
     await holder.answer(mesh, hash);
     await mineUntil(mesh, 'the deadline nears', () => mesh.chain.height >= upstreamExpiry - 25);
     const withdrawal = { address: addressOf(other), amountSat: 500_000n, feeratePerKw: 300 };
-    const risk = /this spends the fee reserve: the wallet has 0 of the 215060 sat.*can take HTLCs of 400000 sat$/;
+    const risk =
+      /this spends the fee reserve: the wallet has 0 of the 215060 sat.*could steal HTLCs of 400\u202f000 sat$/;
     expect((await mesh.outcome(api.estimatefee({ action: 'withdraw', ...withdrawal }))).reserveWarning).toMatch(risk);
     const { txid, reserveWarning } = await mesh.outcome(api.withdraw(withdrawal));
     expect(reserveWarning).toMatch(risk);
@@ -241,11 +242,11 @@ describe('a payee without coins', () => {
     const expiry = expiryOf(payer, payee);
     mesh.cut(payer, payee);
     await mesh.outcome(payee.node.payments.settleInvoice(paymentHash));
-    const risk = `so the peer can take 200000 sat from block ${expiry} on`;
+    const risk = `so the peer can take 200\u202f000 sat from block ${expiry} on`;
     expect((await mesh.outcome(api.estimatefee({ action: 'close', ...close }))).reserveWarning).toContain(risk);
     expect((await mesh.outcome(api.close(close))).reserveWarning).toContain(risk);
     await mineUntil(mesh, 'it has expired', () => mesh.chain.height >= expiry + 10);
     const lost = payee.node.alarms.list().find(({ code }) => code === 'money_lost');
-    expect(lost?.message).toMatch(/a claim on chain needs coins, and the wallet has 0 of/);
+    expect(lost?.message).toMatch(/an on-chain claim needs UTXOs for its fee, and the wallet has 0 of/);
   });
 });

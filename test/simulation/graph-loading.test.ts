@@ -36,12 +36,12 @@ it('a payment without a route waits for a running sync, and no longer than its t
   expect(patient().status).toBe('inFlight');
   const api = nodeApi(laptop.node);
   const shown = async () => [(await mesh.outcome(api.getinfo({}))).graphSync, (await api.overview({})).graphSync];
-  const listing = { text: 'asks its peers which channels there are' };
+  const listing = { text: 'asks its peers for the list of channels' };
   expect(await shown()).toEqual([listing, listing]);
   const { peers } = await api.peers({});
   expect(checkPeers(peers, undefined, await mesh.outcome(api.getinfo({})))).toMatchObject({
     status: 'warning',
-    message: 'the node has 1 Lightning peer, and asks its peers which channels there are',
+    message: 'the node has 1 Lightning peer, and asks its peers for the list of channels',
   });
   answer();
   await mesh.runFor(5_000);

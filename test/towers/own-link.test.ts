@@ -38,7 +38,7 @@ describe('the link to an own tower', () => {
     expect((await ask(guarded, 'overview', {})).cover).toMatchObject({
       covered: false,
       uncovered: { numChannels: 1, balanceSat: 300_000n },
-      text: expect.stringContaining('No tower watches'),
+      text: expect.stringContaining('No watchtower protects'),
     });
     await guarded.attic.watchFor(guarded.bob);
     await guarded.mesh.runFor(100);

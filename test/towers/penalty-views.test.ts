@@ -74,10 +74,10 @@ describe('the views of a channel', () => {
     const { detail, history, stolen, nodes, penalty } = await look();
     const amountSat = stolenSat(kept) - feeSat;
     expect(detail.cover).toBeUndefined();
-    expect(stolen?.text).toBe("ours: a tower's penalty took it; final");
+    expect(stolen?.text).toBe("ours: a watchtower's penalty claimed it; final");
     expect(penalty).toMatchObject({ byTower: true, isOurs: false, txid, feeSat, amountSat });
     expect(renderClosingTree(detail.closingTree!)).toContain(
-      `a tower's penalty transaction, to the wallet: ${txid.slice(0, 16)}, ${amountSat} sat, fee ${feeSat} sat`,
+      `a watchtower's penalty transaction, to the wallet: ${txid.slice(0, 16)}, ${amountSat} sat, fee ${feeSat} sat`,
     );
     expect(nodes.filter(({ byTower }) => byTower)).toHaveLength(1);
     expect(history.transactions.filter(({ byTower }) => byTower)).toMatchObject([
@@ -123,7 +123,10 @@ describe('the views of a channel', () => {
     await mesh.everybodySees();
     const { detail, stolen, penalty } = await look();
     expect(stolen).toMatchObject({ account: 'lost', text: expect.stringContaining('did not pay this wallet') });
-    expect(penalty).toMatchObject({ what: 'a transaction with the revocation key, not to this wallet', isOurs: false });
+    expect(penalty).toMatchObject({
+      what: 'a spend with the revocation key that does not pay this wallet',
+      isOurs: false,
+    });
     expect(detail.pending?.totals.lostSat).toBe(stolenSat(kept));
   });
 });

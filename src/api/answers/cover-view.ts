@@ -1,5 +1,6 @@
 import { sumOf, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { ago } from '../../common/ago.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { listed } from '../../common/listed.ts';
 import { localTime } from '../../common/local-time.ts';
 import { counted } from '../../common/text.ts';
@@ -64,7 +65,8 @@ function streamEarnings({ streams }: ApiNode): Cover['streams'] {
 }
 
 const beBack = ({ numChannels, earnedSat, onlineFromHeight }: NonNullable<Cover['streams']>): string =>
-  `Be online from block ${onlineFromHeight} on: no tower can take the ${earnedSat} sat earned in ${counted(numChannels, 'stream channel')}`;
+  `Be online from block ${onlineFromHeight} on: a watchtower cannot claim the ${formatSat(earnedSat)} earned in ` +
+  `${counted(numChannels, 'stream channel')}`;
 
 function watchedBy(working: readonly TowerStanding[], exposed: readonly LiveChannel[], nowMs: number): string {
   // Only a tower of the owner can take the HTLCs of a revoked commitment.
@@ -87,8 +89,8 @@ const dayOf = (atMs: number, nowMs: number): string =>
 function exposedText(towers: readonly TowerStanding[], unwatched: readonly LiveChannel[]): string {
   const { numChannels, balanceSat } = totalOf(unwatched);
   if (towers.length === 0)
-    return 'No tower watches while you are away: keep this node online, or see `runnel tower --help`';
-  const balance = unwatched.some(hasLostState) ? 'an unknown balance' : `${balanceSat} sat`;
+    return 'No watchtower protects this node: keep this node online, or see `runnel tower --help`';
+  const balance = unwatched.some(hasLostState) ? 'an unknown balance' : `${formatSat(balanceSat)}`;
   const channels = numChannels === 0 ? 'for this node' : `${counted(numChannels, 'channel')} with ${balance} of ours`;
   const times = towers.flatMap(({ awaySinceMs }) => awaySinceMs ?? []);
   const since = times.length === towers.length ? `Since ${localTime(Math.max(...times))} no` : 'No';

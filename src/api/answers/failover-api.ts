@@ -9,7 +9,7 @@ export function failoverApi(node: ApiNode): Pick<NodeApi, 'handover' | 'confirms
   return {
     // The daemon of a node with a log answers this itself.
     handover: async () => {
-      const hint = '`runnel move-to-postgres` moves it to PostgreSQL, where a standby can follow it';
+      const hint = '`runnel move-to-postgres` moves the node to PostgreSQL, which lets you run a standby';
       throw new ApiError('refused', 'no_standby', 'this node runs on SQLite alone, so it has no standby', { hint });
     },
     async confirmstate({ channel }) {

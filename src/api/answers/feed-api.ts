@@ -37,16 +37,16 @@ export function checkCursor(feed: MoneyFeed, filter: FeedFilter, after = 0): voi
   if (feed.isCursor(after, filter)) return;
   if (after < feed.lastArchived(filter)) {
     throw new ApiError('conflict', 'feed_cursor_unknown', `the events after the id ${after} begin ${IN_ARCHIVE}`, {
-      hint: 'read those there, and then begin again after 0',
+      hint: 'read the archived events, and then start again with `after` set to 0',
     });
   }
   const problem =
     after > feed.lastId
       ? `the id ${after} is later than every event of this node`
       : `this node has no event with the id ${after}`;
-  const message = `${problem}: the id is mistyped, is of another node, or was lost when this node was restored`;
+  const message = `${problem}: the id is mistyped, belongs to another node, or was lost when this node was restored`;
   throw new ApiError('conflict', 'feed_cursor_unknown', message, {
-    hint: 'begin again after 0, and pass over the payment hashes and txids that you have handled',
+    hint: 'start again with `after` set to 0, and skip the payment hashes and txids that you have already handled',
   });
 }
 

@@ -15,7 +15,7 @@ type Notes = Pick<Output<'invoice'>, 'unpayable' | 'inboundWarning'>;
 const WITHOUT_AMOUNTS = {
   possible: 'since the node has little inbound liquidity to spare',
   passing: 'now, since the node cannot receive it for the moment',
-  lasting: 'yet, since the node cannot receive it. Its owner finds the cause and the cure with `runnel doctor`',
+  lasting: 'yet, since the node cannot receive it. `runnel doctor` shows the operator the cause and the fix',
 } as const;
 
 export function obstacleNotes(obstacle: Obstacle | undefined, caller: Token | undefined, what = 'invoice'): Notes {

@@ -69,7 +69,7 @@ export function graphSyncOf({ gossip }: GraphSyncParts): { graphSync?: GraphSync
   if (progress === undefined) return {};
   const { numFetched, numWanted } = progress;
   if (numFetched === undefined || numWanted === undefined)
-    return { graphSync: { text: 'asks its peers which channels there are' } };
+    return { graphSync: { text: 'asks its peers for the list of channels' } };
   const percent = Math.min(99, Math.floor((100 * numFetched) / numWanted));
   return { graphSync: { text: `loads the graph: ${numFetched} of ${numWanted} channels (${percent}%)`, percent } };
 }

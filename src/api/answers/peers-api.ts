@@ -52,11 +52,11 @@ export function peersApi(node: ApiNode): PeerMethods {
           'conflict',
           'peer_has_channels',
           channels === 1 ? `there is a channel with ${nodeId}` : `there are ${channels} channels with ${nodeId}`,
-          { hint: 'disconnect it all the same with --force, or for longer than a moment with --stay' },
+          { hint: 'use --force to disconnect anyway, or --stay to also prevent reconnection' },
         );
       }
       node.peers.unname(nodeId);
-      await node.peers.disconnect(nodeId, 'asked to by the user');
+      await node.peers.disconnect(nodeId, 'requested by the user');
       return {};
     },
     peers: async () => {

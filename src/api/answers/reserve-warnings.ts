@@ -3,6 +3,7 @@ import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts
 import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins } from '../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
@@ -19,9 +20,12 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
   const shortage = feeReserveWarning(after);
   if (before.neededSat === 0n || after.availableSat >= before.availableSat || shortage === undefined) return {};
   const inFlightSat = reserve.inFlightSat();
-  const risk = inFlightSat === 0n ? '' : `, and a peer that forces a close can take HTLCs of ${inFlightSat} sat`;
+  const risk =
+    inFlightSat === 0n ? '' : `, and a peer that force closes could steal HTLCs of ${formatSat(inFlightSat)}`;
   return {
-    reserveWarning: `this spends the fee reserve: ${shortage}. Until more funds are confirmed, the node takes at most ${reserve.maxUnbackedSat} sat at a time${risk}`,
+    reserveWarning:
+      `this spends the fee reserve: ${shortage}. Until more funds are confirmed, the node accepts at most ` +
+      `${formatSat(reserve.maxUnbackedSat)} at a time${risk}`,
   };
 }
 
@@ -34,7 +38,10 @@ export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveCha
   const amountSat = toSatFloor(sumOf(htlcs.map(({ amountMsat }) => amountMsat)));
   const height = Math.min(...htlcs.map(({ cltvExpiry }) => cltvExpiry));
   return {
-    reserveWarning: `the wallet has ${availableSat} of the ${feeSat} sat that it may need to claim the HTLCs of this channel, so the peer can take ${amountSat} sat from block ${height} on. Send coins to an address of \`runnel newaddress\` well before that block`,
+    reserveWarning:
+      `the wallet has ${formatSat(availableSat)} of the ${formatSat(feeSat)} that it may need to claim the HTLCs of ` +
+      `this channel, so the peer can take ${formatSat(amountSat)} from block ${height} on. Send funds to an address ` +
+      'from `runnel newaddress` well before that block',
   };
 }
 
@@ -42,7 +49,10 @@ export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveCha
 function zeroFeeWarning(feeSat: Sat, availableSat: Sat): Warned {
   if (availableSat >= feeSat) return {};
   return {
-    reserveWarning: `the commitment has no fee of its own, and the wallet has ${availableSat} of the ${feeSat} sat that it may need. Send coins to an address of \`runnel newaddress\`, or wait for the peer's commitment`,
+    reserveWarning:
+      `the commitment has no fee of its own, and the wallet has ${formatSat(availableSat)} of the ` +
+      `${formatSat(feeSat)} that it may need for CPFP. Send funds to an address from \`runnel newaddress\`, or wait ` +
+      "for the peer's commitment",
   };
 }
 
@@ -66,7 +76,10 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
       const isJudged = made.status !== 'open' || made.unpayable === true;
       const result = isJudged ? made : { ...inboundNotes(node, made, caller), ...made };
       if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
-      const reserveWarning = `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce it, the node takes at most ${node.reserve.maxUnbackedSat} sat at a time. Send funds to an address of \`runnel newaddress\`, or raise channel.max_unbacked_sat`;
+      const reserveWarning =
+        `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce ` +
+        `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to an address ` +
+        'from `runnel newaddress`, or raise channel.max_unbacked_sat';
       return { ...result, reserveWarning };
     };
   return {

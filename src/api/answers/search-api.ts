@@ -95,7 +95,7 @@ function transactionsOf(node: ApiNode, query: Query, channels: readonly ShownCha
     .listTransactions(ALL_TRANSACTIONS)
     .filter(({ txid }) => isId(query, txid) && !ofChannels.some(({ id }) => id === txid))
     .map(({ txid, blockHeight }): Match => {
-      const place = blockHeight === undefined ? 'not in a block yet' : `in block ${blockHeight}`;
+      const place = blockHeight === undefined ? 'unconfirmed' : `in block ${blockHeight}`;
       return { kind: 'transaction', id: txid, text: `of the wallet, ${place}` };
     });
   return [...ofChannels, ...ofWallet];

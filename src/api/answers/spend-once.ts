@@ -32,7 +32,7 @@ export function spendingOnce<Input extends { readonly idempotencyKey?: string | 
     const earlier = keys.get(key);
     if (earlier !== undefined) {
       if (earlier.terms !== terms) {
-        const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with other fields`;
+        const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with different parameters`;
         throw new ApiError('conflict', 'idempotency_key_taken', message);
       }
       return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));
@@ -76,10 +76,12 @@ function answerOf({ answer, failure }: KeyedCall): unknown {
   if (answer !== null) return JSON.parse(answer);
   if (failure !== null) {
     throw new ApiError('conflict', 'first_call_failed', `the first call with this key failed: ${failure}`, {
-      hint: 'another try needs a new idempotency key',
+      hint: 'use a new idempotency key to try again',
     });
   }
   throw new ApiError('conflict', 'first_call_interrupted', 'the first call with this key was interrupted', {
-    hint: '`runnel transactions`, or `runnel channel <channel>` for a splice and `runnel liquidity list` for an order, shows whether it spent anything; another try needs a new idempotency key',
+    hint:
+      'check whether it spent anything with `runnel transactions` (for a splice: `runnel channel <channel>`; for an ' +
+      'order: `runnel liquidity list`); use a new idempotency key to try again',
   });
 }

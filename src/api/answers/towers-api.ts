@@ -12,7 +12,7 @@ import { coverOf, exposedChannels, totalOf } from './cover-view.ts';
 
 type TowerView = Output<'towers'>['towers'][number];
 
-const SAME_MACHINE = 'the tower is on this machine, so whatever takes the machine away takes the tower too';
+const SAME_MACHINE = 'the tower is on this machine, so an outage of the machine stops both the node and the tower';
 
 export const towersApi = (node: ApiNode): Pick<NodeApi, 'towers' | 'addtower' | 'checktowers' | 'removetower'> => ({
   towers: async () => ({ towers: node.towers.list().map((tower) => towerView(node, tower)), cover: coverOf(node) }),

@@ -1,5 +1,6 @@
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction } from '../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
@@ -59,7 +60,7 @@ export function walletApi(
       const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
       if (maxTotalSat !== undefined && sentSat + feeSat > maxTotalSat) {
         node.wallet.release(reference);
-        const message = `amount and fee would be ${sentSat + feeSat} sat, more than the ${maxTotalSat} sat allowed`;
+        const message = `amount and fee would be ${formatSat(sentSat + feeSat)}, more than the ${formatSat(maxTotalSat)} allowed`;
         throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was sent; estimate the fee again' });
       }
       const more = await send(built, amountSat === undefined, label);

@@ -7,7 +7,7 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 export function txidsOf(data: ChannelData): Map<DisplayTxid, string> {
   const { funding, fundingSpend, outputs = [], formerFundings = [], splices = [], openingAttempts = [] } = data;
   const roles = new Map<DisplayTxid, string>();
-  for (const { spend } of outputs) if (spend !== undefined) roles.set(displayTxid(spend.txid), 'takes an output of');
+  for (const { spend } of outputs) if (spend !== undefined) roles.set(displayTxid(spend.txid), 'spends an output of');
   if (fundingSpend !== undefined) roles.set(Transaction.fromBuffer(fundingSpend.transaction).getId(), 'closes');
   for (const [place, former] of formerFundings.entries())
     roles.set(displayTxid(former.funding.txid), place === 0 ? 'opened' : 'resized');

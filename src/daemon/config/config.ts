@@ -82,7 +82,7 @@ export function loadConfig(sources: {
     // Node.js has put U+FFFD in the place of bytes that are not UTF-8.
     if ([entry.value].flat().some((item) => typeof item === 'string' && item.includes('\ufffd'))) {
       problems.push(
-        `${key.name} (from ${entry.source}): expected UTF-8, got letters in another encoding, which are lost`,
+        `${key.name} (from ${entry.source}): expected UTF-8, got characters in another encoding, which cannot be read`,
       );
     }
   }
@@ -258,15 +258,16 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
   }
   if (chain.backend === 'p2p' && config.network === 'regtest' && chain.peers.length === 0) {
     problems.push(
-      'chain.peers: regtest has no DNS seeds, so name a Bitcoin node, such as --chain-peers 127.0.0.1:18444',
+      'chain.peers: regtest has no DNS seeds, so specify a Bitcoin node, such as --chain-peers 127.0.0.1:18444',
     );
   }
   if (chain.signetChallenge !== undefined && config.network !== 'signet') {
-    problems.push('chain.signet_challenge: only a signet has one, so remove it or set network to signet');
+    problems.push('chain.signet_challenge: this setting applies only to signet, so remove it or set network to signet');
   }
   if (chain.signetBlockSeconds !== undefined && chain.signetChallenge === undefined) {
     problems.push(
-      'chain.signet_block_seconds: only a custom signet has it, so remove it or set chain.signet_challenge',
+      'chain.signet_block_seconds: this setting applies only to a custom signet, so remove it or set ' +
+        'chain.signet_challenge',
     );
   }
   if (chain.peers.length > 0 && backendOf(config) === 'bitcoind') {
@@ -277,7 +278,8 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
   }
   if (config.postgres.url !== undefined && (config.tower.enabled || config.tower.only)) {
     problems.push(
-      "postgres.url and tower: a tower's data is not in the log, so run the tower as a daemon of its own, with --tower-only",
+      "postgres.url and tower: a tower's data is not replicated to PostgreSQL, so run the tower as a separate " +
+        'daemon, with --tower-only',
     );
   }
   if (lightning.unlisted && lightning.announce.length > 0) {

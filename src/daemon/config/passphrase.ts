@@ -43,7 +43,9 @@ export function readPassphrase(
     problems.push(`passphrase_file: expected a passphrase in the first line of ${path}, got an empty line`);
   } else if (read.passphrase !== undefined && /^[\s\p{Cf}\p{Cc}]|[\s\p{Cf}\p{Cc}]$/u.test(read.passphrase)) {
     const source = path === undefined ? 'RUNNEL_PASSPHRASE' : `passphrase_file: ${path}`;
-    warnings.push(`${source} begins or ends with a space or an invisible character, which belongs to the passphrase`);
+    warnings.push(
+      `${source} begins or ends with a space or an invisible character, which counts as part of the passphrase`,
+    );
   }
   return read;
 }

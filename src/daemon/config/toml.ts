@@ -67,7 +67,7 @@ const SLIPS: readonly (readonly [line: RegExp, cause: string])[] = [
   [/^[^=]*=\s*#[0-9a-f]{6}\b/i, 'expected a colour in quotes, since # begins a comment'],
   [/^[^="']*=\s*\[?\s*[“”„‘’]/, 'expected straight quotes (")'],
   [/^[^"'#]*\u00a0/, 'expected a plain space, got a no-break space'],
-  [/^[^="'#]*=\s*\[?\s*(?!true\b|false\b)[\p{L}/~]/u, 'invalid value: if it is a text, put it in quotes'],
+  [/^[^="'#]*=\s*\[?\s*(?!true\b|false\b)[\p{L}/~]/u, 'invalid value: if it is a string, put it in quotes'],
 ];
 
 /**
@@ -84,6 +84,6 @@ export function tomlFault({ line, column, message }: TomlError, text: string): s
 function repetitionIn(line: string): string | undefined {
   const [, table, key] = /^\s*(?:(\[[\w.-]+\])|([\w.-]+)\s*=)/.exec(line) ?? [];
   if (table !== undefined)
-    return `${table} is there twice: move these lines into the first ${table}, and remove this one`;
+    return `${table} appears twice: move these lines into the first ${table}, and remove this one`;
   return key && `${key} is given twice: remove one`;
 }

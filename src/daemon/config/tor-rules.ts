@@ -57,7 +57,13 @@ export function torContradictions(config: Settings, isSet: IsSet): string[] {
   for (const [name, values] of Object.entries(local)) {
     if (isStrict) expect(name, values, isLoopback, 'the host 127.0.0.1 or ::1, since tor.mode is strict');
     // The operating system would ask the DNS for it.
-    else expect(name, values, (text) => !isOnion(text), 'no onion address, since this does not go through Tor');
+    else
+      expect(
+        name,
+        values,
+        (text) => !isOnion(text),
+        'an address that is not an onion address, since this connection does not use Tor',
+      );
   }
   if (!isStrict) return problems;
   const announced = {

@@ -160,7 +160,7 @@ export class NodeThread {
 const errorOf = ({ kind, code, message, ...more }: Failure): ApiError => new ApiError(kind, code, message, more);
 
 const crash = (reason: string, cause: unknown): ApiError =>
-  new ApiError('internal', 'internal_error', `the node ended by a mistake in the program: ${reason}`, { cause });
+  new ApiError('internal', 'internal_error', `the node crashed because of a bug: ${reason}`, { cause });
 
 /** Finds the compiled thread, also if this file runs uncompiled. A bundler would take `new URL(…)` for an asset. */
 function threadFile(): string {

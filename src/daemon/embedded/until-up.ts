@@ -51,8 +51,10 @@ export async function untilUp(
     const isWaiting = startup.startsWith('waits for');
     if (stalledMs < timeoutMs + (isWaiting ? 0 : STALLING_PEERS_MS)) continue;
     const alarm = isWaiting ? undefined : alarms.find(({ code }) => code === 'chain_away');
-    const message = `the node has got no further for ${stalledMs / 1_000} s: it ${startup}${alarm ? `; ${alarm.message}` : ''}`;
-    const hint = `${CAUSES[chainBackend]}; \`chainTimeoutSeconds\` waits longer, and \`waitForChain: false\` not at all`;
+    const message = `the node has made no progress for ${stalledMs / 1_000} s: it ${startup}${alarm ? `; ${alarm.message}` : ''}`;
+    const hint =
+      `${CAUSES[chainBackend]}; raise \`chainTimeoutSeconds\` to wait longer, or set \`waitForChain: false\` not to ` +
+      'wait';
     throw new ApiError('unavailable', 'node_starting', message, { hint });
   }
   await up;

@@ -77,7 +77,7 @@ export class Front {
     this.#setAlarm('log_unusable', isStandby ? undefined : problem, 'the log can be used again');
     this.#setAlarm('chain_away', isStandby ? problem : undefined, 'this machine no longer waits for its chain');
     this.#setAlarm('storage_repaired', failover.repaired);
-    this.#setAlarm('storage_damaged', host.folder.damage, 'the database was made again from the log');
+    this.#setAlarm('storage_damaged', host.folder.damage, 'the database was rebuilt from the log');
     if (this.#wasLeader === (role === 'leader')) return;
     this.#wasLeader = role === 'leader';
     for (const end of this.#calls) end(new GateClosedError());
@@ -108,7 +108,7 @@ export class Front {
 
   #doing(): string {
     const { role, leader, problem } = this.#options.failover.status;
-    if (role === 'leader') return 'starts or stops the node';
+    if (role === 'leader') return 'is starting or stopping the node';
     if (role === 'standby')
       return leader === undefined ? 'is a standby, and sees no leader' : `is a standby of ${leader}`;
     return `${role === 'paused' ? 'is paused' : 'refuses to lead'}: ${problem}`;
@@ -118,7 +118,7 @@ export class Front {
     const { leader, role } = this.#options.failover.status;
     return new ApiError('unavailable', 'not_leader', `nothing was done, since this daemon ${this.#doing()}`, {
       details: { role, ...(role === 'standby' && { leader }) },
-      hint: role === 'standby' ? 'ask the leader' : '`runnel doctor` says what to do about it, if anything',
+      hint: role === 'standby' ? 'send the request to the leader' : '`runnel doctor` shows whether you need to act',
     });
   }
 

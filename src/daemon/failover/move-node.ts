@@ -30,7 +30,8 @@ export function moveToPostgres(
       if (database === undefined)
         throw new LogError(
           'log_conflict',
-          `${config.dataDir} has no database: a standby only needs to be started, and a restore from the seed runs without postgres.url first`,
+          `${config.dataDir} has no database: to run a standby, just start it; to restore from the seed, first start ` +
+            'without postgres.url',
         );
       return { place: host.store.place, bytes: await moveToLog(host, database, options) };
     },

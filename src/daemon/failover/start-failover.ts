@@ -40,8 +40,9 @@ export async function startFailover(
 ): Promise<RunningNode> {
   if ((files.backup ?? files.rescanFrom ?? files.rescanGap) !== undefined) {
     throw new ConfigError([
-      'a backup cannot be restored, nor the chain searched, while postgres.url is set: a standby needs neither; ' +
-        'otherwise stop all daemons of this node, do that on SQLite alone, and run `runnel move-to-postgres` afterwards',
+      'a backup cannot be restored, nor the chain rescanned, while postgres.url is set. A standby needs neither. ' +
+        'Otherwise, stop all daemons of this node, restore or rescan on SQLite alone, and then run `runnel ' +
+        'move-to-postgres`',
     ]);
   }
   const { weakness } = tlsSettingsOf(config.postgres.url ?? '');
@@ -132,7 +133,7 @@ export async function startFailover(
 async function stopInTime(node: RunningNode): Promise<void> {
   const stopped = node.stop().then(() => true);
   if ((await answerWithin(systemClock, STOP_DEADLINE_MS, stopped)) === undefined)
-    throw new Error(`the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so the daemon ends; the log is safe`);
+    throw new Error(`the node did not stop within ${STOP_DEADLINE_MS / 1_000} s, so the daemon exits; the log is safe`);
 }
 
 /** A standby whose seed was forgotten must not become a node of its own. */
@@ -171,7 +172,7 @@ async function beginIfNew(host: OpenHost, { signer, origin }: Lent['loaded']): P
   if (lease === 'held' || lease === 'free') throw new ConfigError([TWO_STATES]);
   throw new ConfigError([
     `postgres.url is set, but this node runs on SQLite alone, and PostgreSQL at ${host.store.place} holds no current ` +
-      'log of it: if this is the folder that has run the node last, run `runnel move-to-postgres`, or remove the setting',
+      'log of it: if the node last ran from this folder, run `runnel move-to-postgres`, or remove the setting',
   ]);
 }
 
@@ -223,7 +224,9 @@ async function askChain(config: Config): Promise<string | undefined> {
   const rpc = new HttpChainRpc({ ...rpcOptions(config), timeoutMs: ANSWER_MS });
   const lack = await checkBackend(rpc, wantedChain(config)).then(
     ({ initialblockdownload }) =>
-      initialblockdownload && config.network !== 'regtest' ? 'bitcoind still downloads the chain' : undefined,
+      initialblockdownload && config.network !== 'regtest'
+        ? 'bitcoind is still in its initial block download'
+        : undefined,
     messageOf,
   );
   rpc.close();

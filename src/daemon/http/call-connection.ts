@@ -86,7 +86,7 @@ export class CallConnection {
     if (this.#isStopping) throw new ApiError('unavailable', 'node_stopping', STOPPING);
     if (this.#underway <= MAX_CALLS_UNDERWAY) return;
     const message = `this stream has ${MAX_CALLS_UNDERWAY} calls under way, which is the maximum`;
-    throw new ApiError('unavailable', 'too_many_calls', message, { hint: 'wait for an answer, and call again' });
+    throw new ApiError('unavailable', 'too_many_calls', message, { hint: 'wait for a response, and call again' });
   }
 
   #ping(): void {

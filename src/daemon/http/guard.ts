@@ -6,8 +6,8 @@ import { ApiError } from '../../api/errors.ts';
 import type { Token } from '../../api/tokens/token.ts';
 
 const TOKEN_HINT =
-  'send `Authorization: Bearer <token>` with a token from `runnel token create`, or with that in the file api-token ' +
-  'of the data folder';
+  'send `Authorization: Bearer <token>` with a token from `runnel token create`, or with the token in the file ' +
+  'api-token of the data folder';
 
 /** The tokens with limits. */
 export interface LimitedTokens {
@@ -66,7 +66,7 @@ export class Guard {
         'forbidden',
         'forbidden_host',
         `expected a request to ${expected.join(' or ')}, got one to ${JSON.stringify(host)}`,
-        isSecure ? { hint: 'the setting remote.names adds names' } : {},
+        isSecure ? { hint: 'add the host name to the setting remote.names' } : {},
       );
     }
     const origin = foreignOrigin(request);
@@ -97,8 +97,10 @@ export class Guard {
     if (sameToken(this.#token, given)) {
       const origin = foreignOrigin(request);
       if (origin === undefined) return undefined;
-      const message = `pages of ${origin} may use the API with a token with limits only, and this one may do all`;
-      throw new ApiError('forbidden', 'token_without_limits', message, { hint: '`runnel token create` makes one' });
+      const message = `pages from ${origin} may use the API only with a restricted token, but this is the full-access token`;
+      throw new ApiError('forbidden', 'token_without_limits', message, {
+        hint: '`runnel token create` creates a restricted token',
+      });
     }
     const limited = this.#limited.find(given);
     if (limited !== undefined) return limited;

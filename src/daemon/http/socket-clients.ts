@@ -66,7 +66,7 @@ export class SocketClients<Interest> {
       webSocket.on('pong', () => {
         client.alive = true;
       });
-      webSocket.on('message', () => webSocket.close(1008, 'this stream takes no messages'));
+      webSocket.on('message', () => webSocket.close(1008, 'this stream accepts no messages'));
       webSocket.on('close', () => this.#clients.delete(webSocket));
       webSocket.on('error', (error) => this.#logger.debug({ err: error }, 'event stream: client failed'));
       if (greeting !== undefined) webSocket.send(greeting());

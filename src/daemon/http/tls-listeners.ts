@@ -117,10 +117,10 @@ export class TlsListeners {
         if (credentials.cert !== this.#cert) {
           for (const { server } of this.#servers) server.setSecureContext(credentials);
           this.#cert = credentials.cert;
-          this.#logger.info('the API has a new certificate: copy it to clients that know it by a file of their own');
+          this.#logger.info('the API has a new certificate: copy it to the clients that pin the certificate file');
         }
       } catch (error) {
-        this.#logger.warn({ err: error }, 'the certificate of the API stays as it is, since the new one is unusable');
+        this.#logger.warn({ err: error }, 'the API keeps its current certificate, since the new one is unusable');
       }
       this.#renewLater(clock);
     });

@@ -16,7 +16,7 @@ import { startupByApi } from '../readiness.ts';
 import { startPublicServer, type PublicServer } from './public-server.ts';
 
 function routersOf(node: Methods, { url, names }: Config['public'], logger: Logger): Router[] {
-  const onProblem = ({ message }: Error): void => logger.warn(`a payer was turned away: ${message}`);
+  const onProblem = ({ message }: Error): void => logger.warn(`a payer's request was rejected: ${message}`);
   const name = url === undefined ? undefined : new URL(url).hostname;
   const orders = orderRouter({ path: CHECKOUT_PATH, name, show: (orderId) => node.showorder({ orderId }), onProblem });
   return url === undefined ? [orders] : [orders, addressRouter(node, { url, names }, onProblem)];

@@ -58,7 +58,7 @@ function introduction(): string[] {
     ...table(
       ['waits for', 'meaning'],
       [
-        ['*N* blocks until its delay ends', 'It is ours. The node fetches it then.'],
+        ['*N* blocks until its CSV delay ends', 'It is ours. The node fetches it then.'],
         [
           'HTLC expires at height *H*',
           'We offered it. The peer can take it with the preimage until then; afterwards it is ours.',
@@ -68,7 +68,7 @@ function introduction(): string[] {
           "It was offered to us. It is ours if the node learns the preimage, else the peer's from height *H* on.",
         ],
         [
-          'our transaction *txid* waits for a block',
+          'our transaction *txid* is unconfirmed',
           'The node has broadcast it, and raises its fee as a deadline comes closer.',
         ],
         ['fees to fall', 'It is ours to take, but [too small](../operating/closing.md#fees) for the fees of the day.'],

@@ -66,20 +66,21 @@ describe('the commitments of a channel', () => {
     const words = (side: 'local' | 'remote') =>
       Object.fromEntries(commitments?.[side].outputs.map(({ kind, words: text }) => [kind, text]) ?? []);
     expect(words('local')).toEqual({
-      to_local: 'ours: we can spend it after 144 blocks; with the revocation secret the peer can at once',
+      to_local: 'ours: we can spend it after 144 blocks; with the revocation secret the peer can spend it at once',
       to_remote: "the peer's: the peer can spend it after 1 block",
-      local_anchor: 'ours, to raise the fee with: we can spend it at once, anybody after 16 blocks',
-      remote_anchor: "the peer's, to raise the fee with: the peer can spend it at once, anybody after 16 blocks",
+      local_anchor: 'ours, for fee bumping by CPFP: we can spend it at once, anybody after 16 blocks',
+      remote_anchor: "the peer's, for fee bumping by CPFP: the peer can spend it at once, anybody after 16 blocks",
       received_htlc:
-        'we can take it with the preimage, by our HTLC-success transaction, whose output is locked for 144 blocks; from height 500 on the peer can; ' +
-        'with the revocation secret the peer can at once',
+        'we can claim it with the preimage and our HTLC-success transaction, whose output is locked for 144 blocks; from height 500 the peer can reclaim it; ' +
+        'with the revocation secret the peer can spend it at once',
     });
     expect(words('remote')).toMatchObject({
-      to_local: "the peer's: the peer can spend it after 144 blocks; with the revocation secret we can at once",
+      to_local:
+        "the peer's: the peer can spend it after 144 blocks; with the revocation secret we can spend it at once",
       to_remote: 'ours: we can spend it after 1 block',
       offered_htlc:
-        'we can take it with the preimage; from height 500 on the peer can, by its HTLC-timeout transaction, whose output is locked for 144 blocks; ' +
-        'with the revocation secret we can at once',
+        'we can claim it with the preimage; from height 500 the peer can claim it with its HTLC-timeout transaction, whose output is locked for 144 blocks; ' +
+        'with the revocation secret we can spend it at once',
     });
     expect(commitments?.local.outputs.find(({ kind }) => kind === 'received_htlc')).toMatchObject({
       htlcId: 0n,
@@ -112,10 +113,10 @@ describe('why a channel ended', () => {
     const { closingTxid } = await here.close({ force: true });
     here.bench.block({ transactions: [here.bench.broadcasts[0]!] });
     const detail = await detailOf(here);
-    expect(detail.why?.text).toBe('This node was told to close the channel without its peer.');
+    expect(detail.why?.text).toBe('This node was asked to force close the channel.');
     expect(trace(detail)).toEqual([
-      'this node was told to close the channel without its peer',
-      'block 103 holds the transaction that spends the funding',
+      'this node was asked to force close the channel',
+      'block 103 confirmed the transaction that spends the funding output',
     ]);
     expect(detail.why?.evidence[1]?.txid).toBe(closingTxid);
     await expectEvidence(here, detail);
@@ -127,15 +128,15 @@ describe('why a channel ended', () => {
     await here.close();
     const waiting = await detailOf(here);
     expect(waiting.why?.text).toBe(
-      'This node was told to close the channel cooperatively, and it closes as soon as its HTLCs are settled and both have signed.',
+      'This node was asked to close the channel cooperatively, and it closes as soon as its HTLCs are resolved and both sides have signed.',
     );
     here.alice.settle(at);
     const detail = await detailOf(here);
     expect(detail).toMatchObject({ state: 'closing', closing: { kind: 'mutual' } });
     expect(detail.why?.text).toBe(
-      'This node was told to close the channel cooperatively, and both signed a transaction that closes it.',
+      'This node was asked to close the channel cooperatively, and both sides signed a closing transaction.',
     );
-    expect(trace(detail)[0]).toBe('this node was told to close the channel cooperatively');
+    expect(trace(detail)[0]).toBe('this node was asked to close the channel cooperatively');
     await expectEvidence(here, detail);
   });
 
@@ -144,7 +145,7 @@ describe('why a channel ended', () => {
     here.alice.send({ type: 'close', scriptpubkey: undefined, feeratePerKw: 1_000 });
     here.alice.settle();
     const detail = await detailOf(here);
-    expect(detail.why?.text).toBe('The peer asked to close the channel, and both signed a transaction that closes it.');
+    expect(detail.why?.text).toBe('The peer asked to close the channel, and both sides signed a closing transaction.');
     expect(trace(detail)[0]).toBe('the peer sent shutdown');
   });
 
@@ -157,7 +158,7 @@ describe('why a channel ended', () => {
       data: new TextEncoder().encode('<b>out of\u001b money</b>'),
     });
     const detail = await detailOf(here);
-    expect(detail.why?.text).toBe('The peer ended the channel with an error, saying: “<b>out of? money</b>”.');
+    expect(detail.why?.text).toBe('The peer failed the channel with an error, saying: “<b>out of? money</b>”.');
     expect(trace(detail)).toEqual(['the peer sent an error: “<b>out of? money</b>”']);
     await expectEvidence(here, detail);
   });
@@ -176,7 +177,7 @@ describe('why a channel ended', () => {
     });
     const detail = await detailOf(here);
     const reason = 'expected next_commitment_number 1, got 9';
-    expect(detail.why?.text).toBe(`The peer broke a rule of the protocol (reestablish_commitment_number): ${reason}.`);
+    expect(detail.why?.text).toBe(`The peer violated the protocol (reestablish_commitment_number): ${reason}.`);
     expect(trace(detail)).toEqual([`the peer's channel_reestablish: ${reason}`]);
     await expectEvidence(here, detail);
   });
@@ -199,7 +200,7 @@ describe('why a channel ended', () => {
     );
     const detail = await detailOf(here);
     const reason = 'the peer has not removed HTLC 0, which we fulfilled and which expires at height 500; it is 482 now';
-    expect(detail.why?.text).toBe(`An HTLC had to be brought to the chain in time: ${reason}.`);
+    expect(detail.why?.text).toBe(`An HTLC reached its deadline and had to be resolved on chain: ${reason}.`);
     expect(trace(detail)).toEqual([`at height 482: ${reason}`]);
     await expectEvidence(here, detail);
   });
@@ -212,11 +213,11 @@ describe('why a channel ended', () => {
     here.bench.block({ transactions: [old] });
     const detail = await detailOf(here);
     expect(detail.why?.text).toBe(
-      'The peer cheated: it broadcast its commitment 0, which it had revoked. This node takes all of the money.',
+      'The peer cheated: it broadcast its commitment 0, which it had revoked. This node claims all funds in the channel.',
     );
     expect(trace(detail)).toEqual([
-      "the peer's revoke_and_ack gave the secret of its commitment 0",
-      'block 103 holds the transaction that spends the funding',
+      "the peer's revoke_and_ack revealed the secret of its commitment 0",
+      'block 103 confirmed the transaction that spends the funding output',
     ]);
     expect(detail.why?.evidence[1]?.txid).toBe(old.getId());
     await expectEvidence(here, detail);
@@ -226,7 +227,7 @@ describe('why a channel ended', () => {
     const here = world();
     here.bench.block({ transactions: [commitmentOf(here.alice)] });
     expect((await detailOf(here)).why?.text).toBe(
-      "The channel was ended on chain without an agreement, by the peer's commitment transaction.",
+      "The channel was closed unilaterally, by the peer's commitment transaction.",
     );
   });
 
@@ -253,13 +254,13 @@ describe('the tree of closing transactions', () => {
       amountSat: 1_000_000n,
       confirmations: 2,
       isOurs: false,
-      text: 'paid for by the peer',
+      text: 'funded by the peer',
       children: [
         {
           what: 'our commitment transaction',
           txid: closingTxid,
           confirmations: 0,
-          text: 'waits for a block',
+          text: 'unconfirmed',
           isOurs: true,
         },
       ],
@@ -334,7 +335,7 @@ describe('the tree of closing transactions', () => {
     expect(closing).toMatchObject({
       txid: old.getId(),
       isOurs: false,
-      what: 'a commitment transaction that the peer had revoked: all of it is ours',
+      what: 'a commitment transaction that the peer had revoked: we can claim all of its funds',
     });
     expect(closing?.children.find(({ what }) => what === "the cheater's balance")).toMatchObject({
       isOurs: true,
@@ -350,10 +351,10 @@ describe('the tree of closing transactions', () => {
     await here.close();
     here.alice.settle(at);
     const [closing] = (await detailOf(here)).closingTree?.children ?? [];
-    expect(closing).toMatchObject({ what: 'the transaction that both signed', isOurs: true, confirmations: 0 });
+    expect(closing).toMatchObject({ what: 'the cooperative closing transaction', isOurs: true, confirmations: 0 });
     expect(closing?.children.map(({ what, isOurs, text }) => [what, isOurs, text]).sort()).toEqual([
       ['our balance', true, 'goes to the wallet'],
-      ["the peer's balance", false, 'not ours: this node does not follow it'],
+      ["the peer's balance", false, 'not ours: this node does not track it'],
     ]);
   });
 });

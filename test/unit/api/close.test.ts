@@ -31,7 +31,7 @@ describe('a fee that this node cannot raise', () => {
     await expect(raiseFee(here.node, funding, 2_000)).rejects.toEqual(refusal('the peer opened', 'ask the peer'));
     const { closingTxid } = await here.close({ force: true });
     await expect(raiseFee(here.node, closingTxid!, 2_000)).rejects.toEqual(
-      refusal('waits for a block itself', `runnel bumpfee ${funding}`),
+      refusal('is itself unconfirmed', `runnel bumpfee ${funding}`),
     );
     await expect(raiseFee(here.node, '00'.repeat(32), 2_000)).rejects.toMatchObject({ code: 'unknown_transaction' });
   });
@@ -135,10 +135,7 @@ describe('a close by force', () => {
   it('is refused twice, with what closes the channel and how far it is', async () => {
     const here = world();
     const { closingTxid } = await here.close({ force: true });
-    const again = code(
-      'channel_closing',
-      new RegExp(`our commitment transaction waits for a block \\(${closingTxid}\\)`),
-    );
+    const again = code('channel_closing', new RegExp(`our commitment transaction is unconfirmed \\(${closingTxid}\\)`));
     await expect(here.close({ force: true })).rejects.toEqual(again);
     await expect(here.close()).rejects.toEqual(again);
     here.bench.block({ transactions: [here.bench.broadcasts[0] as Transaction] });
@@ -165,7 +162,7 @@ describe('a close by force', () => {
     });
     await expect(here.close({ force: true })).rejects.toMatchObject({
       code: 'channel_fallen_behind',
-      hint: expect.stringContaining('by an old commitment'),
+      hint: expect.stringContaining('a revoked commitment'),
     });
     expect(here.bench.broadcasts).toEqual([]);
     expect((await shown(here)).pending.channels).toMatchObject([

@@ -83,14 +83,14 @@ describe('a dual funding', { timeout: 120_000 }, () => {
     const api = apiOfNode(opener.node);
     loseFrom(accepter, opener.nodeId, 'tx_signatures');
     const { warning, channelId: channel, dualFunding } = await openDual(pair);
-    expect(warning).toContain("the peer's signatures have not come");
+    expect(warning).toContain("the peer's signatures have not arrived");
     expect((await api.pending({})).channels[0]?.text).toContain("waits for the peer's signatures");
     expect((await shownSat(opener)) + dualFunding!.ownFeeSat).toBe(WALLET_SAT);
     const closed = await mesh.outcome(api.close({ channel, force: true }));
     expect(render('close', closed)).toContain('takes back any coins');
     await quiet(mesh);
     const { channels, transactions } = await api.pending({});
-    expect(channels[0]?.text).toContain('our coins go back to the wallet');
+    expect(channels[0]?.text).toContain('our inputs are spent back to the wallet');
     expect((await shownSat(opener)) + transactions[0]!.feeSat!).toBe(WALLET_SAT);
   });
 });

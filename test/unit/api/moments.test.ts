@@ -131,7 +131,7 @@ describe('a moment of a channel', () => {
 
     const waiting = await momentOf(here, failed);
     expect(waiting.why?.evidence.map(({ sequence }) => sequence)).toEqual([failed]);
-    expect(waiting.pending?.text).toBe('our commitment transaction waits for a block');
+    expect(waiting.pending?.text).toBe('our commitment transaction is unconfirmed');
     expect(waiting.closingTree?.children[0]).toMatchObject({ confirmations: 0, txid: now.closingTxid });
 
     const first = await momentOf(here, confirmed);
@@ -144,7 +144,7 @@ describe('a moment of a channel', () => {
     expect(first.pending?.closing).toMatchObject({ confirmations: 1 });
     expect(first.closingTree?.children[0]).toMatchObject({ confirmations: 1 });
     const shown = renderMoment(first);
-    expect(shown).toContain('This node was told to close the channel without its peer.');
+    expect(shown).toContain('This node was asked to force close the channel.');
     expect(shown).toContain('1 of 100 confirmations');
   });
 

@@ -97,7 +97,7 @@ describe('a channel that opens', () => {
     expect(look(pair.alice, 102).view).toMatchObject({ text: 'opening: 2 of 3 confirmations', totals: noTotals });
     pair.disconnect();
     pair.alice.send(fundingDepth(pair, 3));
-    const text = 'opening: deep enough, waiting for the peer to say so too; the peer is offline';
+    const text = "opening: confirmed, waiting for the peer's channel_ready; the peer is offline";
     expect(look(pair.alice, 103).view.text).toBe(text);
   });
 });
@@ -121,7 +121,7 @@ describe('a channel that closes together', () => {
     const { feeSatoshis } = pair.alice.data.agreedClosing ?? { feeSatoshis: 0n };
     expect(agreed).toMatchObject({
       state: 'closing',
-      text: 'closing by the transaction that both signed: waits for a block',
+      text: 'closing by the cooperative closing transaction: unconfirmed',
       closing: { kind: 'mutual', confirmations: 0, blocksLeft: 100, feeSat: feeSatoshis, sinceMs: 1_234 },
       totals: { ...noTotals, limboSat: 590_000n - feeSatoshis },
     });
@@ -142,7 +142,7 @@ describe('a channel that closes together', () => {
     for (const party of [pair.alice, pair.bob]) spent(party, transaction, 111);
     const alice = look(pair.alice, 120);
     expect(alice.view).toMatchObject({
-      text: 'closing by the transaction that both signed: 10 of 100 confirmations',
+      text: 'closing by the cooperative closing transaction: 10 of 100 confirmations',
       closing: { txid: transaction.getId(), confirmations: 10, blocksLeft: 90 },
       totals: { limboSat: 0n, recoveredSat: 590_000n - feeSatoshis, lostSat: 0n, feesSat: feeSatoshis },
     });
@@ -150,7 +150,7 @@ describe('a channel that closes together', () => {
     blocks(pair.alice, 112, 210);
     expect(look(pair.alice, 210).view).toMatchObject({
       state: 'closed',
-      text: 'closed by the transaction that both signed',
+      text: 'closed by the cooperative closing transaction',
       closing: { kind: 'mutual', blocksLeft: 0 },
     });
   });
@@ -176,7 +176,7 @@ describe('a channel that closes by our commitment', () => {
     });
     expect(view).toMatchObject({
       state: 'failed',
-      text: 'our commitment transaction waits for a block',
+      text: 'our commitment transaction is unconfirmed',
       closing: {
         kind: 'local',
         txid: displayTxid(own.txid),
@@ -189,12 +189,12 @@ describe('a channel that closes by our commitment', () => {
       reason: {
         by: 'local',
         code: 'force_close',
-        text: 'ended by us: this node was told to close the channel without its peer',
+        text: 'closed by us: this node was told to close the channel without its peer',
       },
     });
     pair.settle();
     const said =
-      'ended by the peer, which says: “this node was told to close the channel without its peer” (by “this node” the peer means itself)';
+      'closed by the peer, which says: “this node was told to close the channel without its peer” (by “this node” the peer means itself)';
     expect(look(pair.bob, 120).view.reason).toEqual({ by: 'remote', code: 'peer_error', text: said });
     expect(view.outputs.map(({ kind, state, account }) => [kind, state, account]).sort()).toEqual([
       ['anchor', 'unconfirmed', 'none'],
@@ -227,7 +227,7 @@ describe('a channel that closes by our commitment', () => {
     };
     const waiting = look(alice, 121).view;
     expect(waiting).toMatchObject({
-      text: 'closing by our commitment transaction: 1 of 100 confirmations, 2 outputs of ours open',
+      text: 'closing by our commitment transaction: 1 of 100 confirmations, 2 outputs of ours unresolved',
       closing: { blocksLeft: 99 },
     });
     // Bob's HTLC is not ours, and 400,000 sat were given to Bob.
@@ -244,7 +244,7 @@ describe('a channel that closes by our commitment', () => {
     expect(paid.outputs.find(({ kind, holder }) => kind === 'htlc' && holder === 'peer')).toMatchObject({
       account: 'none',
       spendingTxid: claim.getId(),
-      text: 'the peer took it with the preimage; 99 confirmations left until it is final',
+      text: 'the peer claimed it with the preimage; 99 confirmations left until it is final',
     });
     expect(total(122)).toBe(590_000n);
     expect([waiting.contestedSat, paid.contestedSat]).toEqual([10_000n, undefined]);
@@ -305,7 +305,9 @@ describe("a channel that closes by the peer's commitment", () => {
     crossSign(pair);
     spent(pair.alice, old.transaction, 130);
     const { view } = look(pair.alice, 130);
-    expect(view.text).toContain('a commitment transaction that the peer had revoked: all of it is ours: 1 of 100');
+    expect(view.text).toContain(
+      'a commitment transaction that the peer had revoked: we can claim all of its funds: 1 of 100',
+    );
     expect(view.outputs.find(({ kind }) => kind === 'revoked_to_local')).toMatchObject({
       amountSat: 400_000n,
       account: 'limbo',

@@ -116,53 +116,53 @@ describe('every kind of output in every state of its chart', () => {
 describe('the text of a pending output', () => {
   const txid = sweep.txid;
   it.each<[string, OutputRow, Partial<Outlook>, string]>([
-    ['a delay', row('to_local', 'waiting'), {}, '124 blocks until its delay ends, at height 244'],
+    ['a delay', row('to_local', 'waiting'), {}, '124 blocks until its CSV delay ends, at height 244'],
     [
       'the last block of a delay',
       row('to_local', 'waiting'),
       { height: 243 },
-      '1 block until its delay ends, at height 244',
+      '1 block until its CSV delay ends, at height 244',
     ],
-    ['no transaction yet', row('to_local', 'claimable'), {}, 'our transaction is being made'],
+    ['no transaction yet', row('to_local', 'claimable'), {}, 'our transaction is being built'],
     [
       'not worth it yet',
       row('to_local', 'claimable'),
       { isPostponed: () => true },
-      'not taken until fees fall: the fee would eat too much of it',
+      'not swept until feerates fall, since the fee would consume too much of it',
     ],
     [
       'a transaction',
       row('to_local', 'claimable'),
       { sweepOf: () => sweep },
-      `our transaction ${txid} at 4.0 sat/vB waits for a block`,
+      `our transaction ${txid} at 4.0 sat/vB is unconfirmed`,
     ],
     ['confirmations', row('to_remote', 'claimed'), {}, 'ours; 90 confirmations left until it is final'],
     ['the last of them', row('to_remote', 'claimed'), { height: 209 }, 'ours; 1 confirmation left until it is final'],
-    ['a reorg', row('to_remote', 'unconfirmed'), {}, 'waits until a block holds the transaction that makes it'],
+    ['a reorg', row('to_remote', 'unconfirmed'), {}, 'waits for the transaction that creates it to confirm'],
     ['an expiry', row('htlc', 'waiting'), {}, 'HTLC expires at height 140, in 20 blocks'],
     [
       'an expiry of what is paid',
       row('htlc', 'waiting', { paymentPreimage: PREIMAGE }),
       {},
-      'HTLC expires at height 140, in 20 blocks; the peer has the preimage and can take it',
+      'HTLC expires at height 140, in 20 blocks; the peer has the preimage and can claim it',
     ],
     [
       'a preimage',
       row('htlc', 'waiting', { htlc: received }),
       {},
-      'preimage unknown: the peer can take it from height 140, in 20 blocks',
+      'preimage unknown: the peer can claim it from height 140, in 20 blocks',
     ],
     [
       'a preimage too late',
       row('htlc', 'waiting', { htlc: received }),
       { height: 150 },
-      'preimage unknown: the peer can take it since height 140',
+      'preimage unknown: the peer can claim it since height 140',
     ],
     [
       'a race',
       row('htlc', 'claimable', { htlc: received, paymentPreimage: PREIMAGE }),
       { sweepOf: () => sweep },
-      `our transaction ${txid} at 4.0 sat/vB waits for a block; the peer can take it from height 140, in 20 blocks`,
+      `our transaction ${txid} at 4.0 sat/vB is unconfirmed; the peer can claim it from height 140, in 20 blocks`,
     ],
     [
       'what is left to the peer',
@@ -174,43 +174,43 @@ describe('the text of a pending output', () => {
       'a payment',
       row('htlc', 'taken', { paymentPreimage: PREIMAGE }),
       {},
-      'the peer took it with the preimage; 90 confirmations left until it is final',
+      'the peer claimed it with the preimage; 90 confirmations left until it is final',
     ],
     [
       'a return',
       row('htlc', 'takeBuried', { htlc: received }),
       {},
-      'the peer took it back after its expiry; 90 confirmations left until it is final',
+      'the peer reclaimed it after its expiry; 90 confirmations left until it is final',
     ],
     [
       'dust',
       row('no_output', 'waiting', { amountSat: 100n }),
       { height: 103 },
-      'too small for an output: left to the miners; 3 blocks until the HTLC counts as ended, at height 106',
+      'trimmed as dust: paid to the miners; 3 blocks until the HTLC counts as resolved, at height 106',
     ],
     [
       'an HTLC elsewhere',
       row('no_output', 'buried', { amountSat: 0n }),
       {},
-      'not in the commitment: part of a balance there; 80 confirmations left until it is final',
+      'not in the commitment, where its amount is part of a balance; 80 confirmations left until it is final',
     ],
     [
       'an anchor',
       row('anchor', 'waiting'),
       {},
-      'not worth its fee: left for anyone to take; 80 confirmations left until it is final',
+      'not worth the fee to sweep: anyone may spend it; 80 confirmations left until it is final',
     ],
     [
       'a penalty',
       row('revoked_to_local', 'waiting'),
       {},
-      'revoked, so we take it as a penalty; our transaction is being made; the peer can take it from height 245, in 125 blocks',
+      'revoked, so we claim it as a penalty; our transaction is being built; the peer can claim it from height 245, in 125 blocks',
     ],
     [
       'a penalty with a deadline',
       row('revoked_htlc', 'claimable'),
       {},
-      'our transaction is being made; the peer can take it from height 245, in 125 blocks',
+      'our transaction is being built; the peer can claim it from height 245, in 125 blocks',
     ],
   ])('describes %s', (_, one, changes, text) => {
     expect(view(one, changes).text).toBe(text);
@@ -219,13 +219,17 @@ describe('the text of a pending output', () => {
   it('of a second stage, whose parent is told apart from it', () => {
     const parent = row('htlc', 'claimed');
     const child = stageOf(parent, 'second_stage');
-    expect(view(parent, {}, [child]).text).toBe('our HTLC transaction has it; 90 confirmations left until it is final');
+    expect(view(parent, {}, [child]).text).toBe(
+      'spent by our HTLC transaction; 90 confirmations left until it is final',
+    );
     expect(view(child, {}, [parent])).toMatchObject({
-      what: 'HTLC 3 that we offered, collected from our commitment',
+      what: 'HTLC 3 that we offered, in our second-stage transaction',
       untilHeight: 254,
     });
     const cheated = row('revoked_htlc', 'taken');
-    expect(view(cheated, {}, [stageOf(cheated, 'revoked_second_stage')]).text).toContain('we take its output');
+    expect(view(cheated, {}, [stageOf(cheated, 'revoked_second_stage')]).text).toContain(
+      "we claim that transaction's output",
+    );
   });
 
   it('states a feerate', () => {

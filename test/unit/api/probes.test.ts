@@ -56,7 +56,7 @@ describe('a probe through the API', () => {
     expect(shown).toMatchObject({ status: 'arrived', destination: carol!.nodeId, amountMsat: AMOUNT, feeMsat });
     expect(shown.cltvExpiryDelta).toBe(shown.route!.cltvExpiry - alice!.node.height);
     expect(shown.route!.hops.map(({ nodeId }) => nodeId)).toEqual([bob!.nodeId, carol!.nodeId]);
-    expect(shown.attempts.map(({ text }) => text)).toEqual(['came to carol, the payee, over 2 hops']);
+    expect(shown.attempts.map(({ text }) => text)).toEqual(['reached carol, the payee, over 2 hops']);
     expect(shown.attempts[0]!.learnt).toMatchObject([{ kind: 'carried', amountMsat: AMOUNT }]);
   });
 
@@ -76,7 +76,7 @@ describe('a probe through the API', () => {
     await mesh.runFor(1_000);
     const [attempt] = (await ended(carol!.nodeId)).attempts;
     expect(attempt!.text).toMatch(
-      /^stopped at bob, .* to carol takes nothing now: its peer is away, or it is disabled \(channel_disabled\)$/,
+      /^stopped at bob, .* to carol is disabled, or the next peer is offline \(channel_disabled\)$/,
     );
     carol!.start();
     await mesh.runFor(60_000);
@@ -94,9 +94,9 @@ describe('a probe through the API', () => {
       held: { nodeId: bob!.nodeId, amountMsat: AMOUNT + feeMsat, isWithPeer: true },
     });
     expect(shown.held!.blocksLeft).toBe(shown.held!.cltvExpiry - alice!.node.height);
-    expect(shown.held!.text).toContain('bob, or a node behind it on the route, holds the HTLC');
+    expect(shown.held!.text).toContain('bob or a later node on the route holds it');
     expect(shown.held!.text).toContain(`by height ${shown.held!.cltvExpiry}`);
-    expect(shown.attempts[0]!.text).toBe('has not come back yet');
+    expect(shown.attempts[0]!.text).toBe('is still in flight');
     carol!.start();
     await mesh.settle();
     expect((await now(paymentHash)).status).toBe('arrived');
@@ -108,7 +108,7 @@ describe('a probe through the API', () => {
     await mesh.runFor(1_000);
     const shown = await now(paymentHash);
     expect(shown).toMatchObject({ status: 'inFlight', held: { isWithPeer: false } });
-    expect(shown.held!.text).toMatch(/^the HTLC waits in our own channel \d+x\d+x\d+: bob has not taken it yet\. /);
+    expect(shown.held!.text).toMatch(/^the HTLC waits in our own channel \d+x\d+x\d+: bob has not accepted it yet\. /);
     alice!.loses = () => false;
     alice!.crash();
     alice!.start();

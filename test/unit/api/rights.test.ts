@@ -54,7 +54,7 @@ describe('a token with limits', () => {
       } else {
         expect([name, status, body.code]).toEqual([name, 403, 'right_missing']);
         expect(body.message).toContain(`${name} needs `);
-        expect(body.message).toContain(`the token guest may only ${right}`);
+        expect(body.message).toContain(`the token guest has only ${right}`);
       }
     }
     expect(fake.calls.length).toBeLessThan(methodNames.length);

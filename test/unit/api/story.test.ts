@@ -23,12 +23,12 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     'a mutual close',
     ordinary,
     [
-      "We asked bob for a channel of 1000000 sat; now bob must accept it, within 5 minutes of the opening's start.",
+      'We asked bob for a channel of 1\u202f000\u202f000 sat; now bob must accept it, within 5 minutes of the request to open.',
       'without a confirmation we forget the channel at block 2118.',
-      "We signed bob's commitment 1 with the new HTLC; now bob must revoke its commitment 0 (we hang up after a minute or more without an answer; an unsettled HTLC takes the channel on chain at block 137).",
-      "We fulfilled alice's HTLC 0 of 25000 sat with its preimage; now we must sign alice's commitment 2 (an unsettled HTLC takes the channel on chain at block 117).",
+      "We signed bob's commitment 1 with the new HTLC; now bob must revoke its commitment 0 (we disconnect after a minute or more without a response; we force close at block 137 if an HTLC is still unresolved).",
+      "We fulfilled alice's HTLC 0 of 25\u202f000 sat with its preimage; now we must sign alice's commitment 2 (we force close at block 117 if an HTLC is still unresolved).",
       'alice signed our commitment 2 without the fulfilled HTLC, and we revoked our commitment 1; now either side can offer an HTLC or close the channel.',
-      'we proposed a closing transaction whose fee of 676 sat we pay; now bob must sign our closing transaction',
+      'we proposed a closing transaction and offered to pay its fee of 676 sat; now bob must sign our closing transaction',
     ],
   ],
   [
@@ -37,64 +37,66 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     [
       "We signed bob's commitment 4 without the failed HTLC",
       "We signed bob's commitment 5 with a feerate of 6.0 sat/vB",
-      'This node could not offer an HTLC of 4000 sat (the channel is paused for quiescence',
+      'This node could not offer an HTLC of 4\u202f000 sat (the channel is paused for quiescence',
       'bob agreed to quiescence; now we send no update',
-      'alice said with channel_reestablish where it stands, and we sent revoke_and_ack and commitment_signed',
-      'This node started again and read the channel from its disk; now the channel waits for a new connection to bob.',
-      'bob sent commitment_signed, and we sent a warning and hung up (commitment 8: the signature',
-      'bob named a closing fee of 676 sat, and we broadcast the closing transaction',
+      'alice sent channel_reestablish, and we sent revoke_and_ack and commitment_signed',
+      'This node restarted and loaded the channel from disk; now the channel waits for a new connection to bob.',
+      'bob sent commitment_signed, and we sent a warning and disconnected (commitment 8: the signature',
+      'bob proposed a closing fee of 676 sat, and we broadcast the closing transaction',
     ],
   ],
   [
     'splices',
     spliced,
     [
-      'This node was told to splice the channel, adding 500000 sat at 4.0 sat/vB, and we sent stfu; now the channel must become quiescent',
+      'This node was asked to splice the channel, adding 500\u202f000 sat at 4.0 sat/vB, and we sent stfu; now the channel must become quiescent',
       'alice asked for quiescence, and we sent stfu; now we send no update, and alice may propose a splice',
       'bob proposed a splice, taking out 100',
       'bob accepted the splice, adding nothing, and we added the funding output as an input',
-      'alice added the new funding output of 1500000 sat, and we had nothing more to add',
-      "signed bob's commitment 2 on the new funding; now bob must sign our commitment 2 on the new funding",
-      'alice signed our commitment 2 on the new funding, and we signed the splice; now alice must sign the splice too',
+      'alice added the new funding output of 1\u202f500\u202f000 sat, and we had nothing more to add',
+      "signed bob's commitment 2 on the new funding transaction; now bob must sign our commitment 2 on the new funding transaction",
+      'alice signed our commitment 2 on the new funding transaction, and we signed the splice; now alice must sign the splice too',
       'bob signed the splice, and we signed the splice and broadcast it; now the splice must reach 2 confirmations, and meanwhile either side can offer an HTLC.',
       'bob announced 2 signatures for our next commitment, one for each funding',
       'bob sent signature 1 of 2 for our next commitment; now bob must sign our commitment 3 on each funding',
-      "We signed bob's commitment 3 on each of 2 fundings with the new HTLC",
+      "We signed bob's commitment 3 on each of 2 funding transactions with the new HTLC",
       'The splice has 2 confirmations, and we locked the splice; now bob must lock the splice too',
-      'bob locked the splice, and the splice became the funding, of 1500000 sat',
+      'bob locked the splice, and the splice became the funding transaction, with a capacity of 1\u202f500\u202f000 sat',
       'alice proposed to replace the pending splice',
       'now one of 2 splices must reach 2 confirmations',
       'This node could not splice the channel (expected this node to keep at least',
       'bob sent tx_abort, saying “expected a fee of at least',
-      'alice answered our tx_abort',
-      'The time for quiescence ran out; the attempt to splice ended; we hung up',
-      'the force close began; the splice became the funding, of 133',
+      'alice acknowledged our tx_abort',
+      'Quiescence timed out; the attempt to splice ended; we disconnected',
+      'the force close began; the splice became the funding transaction, with a capacity of 1\u202f33',
     ],
   ],
   [
     'a dual funding',
     dualFunded,
     [
-      'for a dual-funded channel, putting in 1000000 sat',
-      'Our wallet set coins aside to put 400000 sat into the channel, and we accepted the channel, adding 400000 sat',
-      'added the funding output of 1400000 sat',
+      'for a dual-funded channel, contributing 1\u202f000\u202f000 sat',
+      'Our wallet reserved UTXOs to contribute 400\u202f000 sat to the channel, and we accepted the channel, adding 400\u202f000 sat',
+      'added the funding output of 1\u202f400\u202f000 sat',
       'proposed to replace the funding',
-      'the attempt to replace the funding ended',
+      'the attempt to replace the funding transaction ended',
       'one of 2 funding transactions must reach 3 confirmations',
-      'without a confirmation we take our coins back at block',
-      'A block holds the funding transaction',
+      'without a confirmation we reclaim our inputs at block',
+      '… confirmed',
     ],
   ],
   [
     'a lost database',
     restored,
-    ['The channel came back from a backup, and this node has lost state; now we must not broadcast our commitment'],
+    [
+      'The channel was restored from a backup, and this node detected data loss; now we must not broadcast our commitment',
+    ],
   ],
   [
     'an HTLC that expires',
     stuck,
     [
-      'Block 137 came; the channel failed (the peer still holds HTLC 1',
+      'Block 137 arrived; the channel failed (the peer still holds HTLC 1',
       '(by “we” the peer means itself); the channel failed; we broadcast our commitment 3',
     ],
   ],
@@ -102,21 +104,21 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     'a breach',
     () => ending({ closing: 'revoked', by: 'accepter', fate: 'taken by the cheater', ...offered }),
     [
-      "Block 104 holds commitment 1, which the peer had revoked, so the peer cheated; now we can take our HTLC 0 and the cheater's balance (from block 176 the peer can too) and our balance (after block 104).",
-      "our penalty took the cheater's balance and the delayed output of our HTLC 0",
+      "Block 104 confirmed commitment 1, which the peer had revoked, so the peer cheated; now we can claim our HTLC 0 and the cheater's balance (from block 176 the peer can too) and our balance (after block 104).",
+      "our penalty claimed the cheater's balance and the delayed output of our HTLC 0",
     ],
   ],
   [
     'a breach that a tower punishes',
     guarded,
-    ["a tower's penalty took the cheater's balance; now we can take our balance."],
+    ["a watchtower's penalty claimed the cheater's balance; now we can claim our balance."],
   ],
   [
     'a funding that never confirms',
     unfunded,
     [
-      'spent the coins of the funding transaction; the channel is given up; we sent an error; now nothing is left to do.',
-      'the channel is given up (the funding did not confirm within 2016 blocks)',
+      'An input of the funding transaction was double-spent; the channel is abandoned; we sent an error; now nothing is left to do.',
+      'the channel is abandoned (the funding did not confirm within 2016 blocks)',
     ],
   ],
   [
@@ -124,15 +126,15 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     () => ending({ closing: 'latest', by: 'opener', fate: 'timed out', offeredBy: 'opener', reorg: true }),
     [
       // The peer is away, so the error that the channel makes never leaves.
-      'This node was told to close the channel without the peer; the force close began; we broadcast our commitment 1;',
-      'our HTLC 0 (after block 130, unless the peer shows the preimage first)',
-      'A reorg removed block 115, and the spend of our balance lost its block',
+      'This node was asked to force close the channel with the peer; the force close began; we broadcast our commitment 1;',
+      'our HTLC 0 (after block 130, unless the peer reveals the preimage first)',
+      'A reorg removed block 115, and the spend of our balance is no longer confirmed',
     ],
   ],
   [
     'a preimage that comes after the close',
     () => ending({ closing: 'next', by: 'accepter', fate: 'fulfilled after', ...offered }),
-    ["we can take the peer's HTLC 0 (from block 130 the peer can too)", 'the peer took our HTLC 0'],
+    ["we can claim the peer's HTLC 0 (from block 130 the peer can too)", 'the peer claimed our HTLC 0'],
   ],
 ];
 
@@ -178,7 +180,7 @@ describe.each(lives)('the story of %s', (_name, play, told) => {
         expect(numberIn(/final at block (\d+)/, moments[end - 1])).toBe(`${moments[end]!.blockHeight}`);
       const late = moments.findIndex(({ event, state }) => event.name === 'blockConnected' && state === 'failed');
       if (late > 0)
-        expect(numberIn(/on chain at block (\d+)/, moments[late - 1])).toBe(`${moments[late]!.blockHeight}`);
+        expect(numberIn(/force close at block (\d+)/, moments[late - 1])).toBe(`${moments[late]!.blockHeight}`);
     }
   });
 

@@ -40,7 +40,7 @@ describe('opening a light node', () => {
   it('gives up without a network, and says what to check', async () => {
     expect(await errorAfter(61, () => alone)).toMatchObject({
       code: 'node_starting',
-      message: `the node has got no further for 60 s: it ${alone.text}`,
+      message: `the node has made no progress for 60 s: it ${alone.text}`,
       hint: expect.stringContaining("this machine's connection"),
     });
   });

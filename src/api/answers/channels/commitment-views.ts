@@ -76,18 +76,18 @@ const parties: Readonly<Record<Side, Party>> = {
 function wordsOf(output: CommitmentOutput, side: Side, { format, toSelfDelay }: CommitmentParameters): string {
   const owner = parties[side];
   const other = parties[side === 'local' ? 'remote' : 'local'];
-  const byRevocation = `with the revocation secret ${other.name} can at once`;
+  const byRevocation = `with the revocation secret ${other.name} can spend it at once`;
   switch (output.kind) {
     case 'to_local':
       return `${owner.whose}: ${owner.name} can spend it after ${blocks(toSelfDelay)}; ${byRevocation}`;
     case 'to_remote':
       return `${other.whose}: ${other.name} can spend it ${FORMATS[format].outputDelay === 0 ? 'at once' : 'after 1 block'}`;
     case 'local_anchor':
-      return `${owner.whose}, to raise the fee with: ${owner.name} can spend it at once, anybody after 16 blocks`;
+      return `${owner.whose}, for fee bumping by CPFP: ${owner.name} can spend it at once, anybody after 16 blocks`;
     case 'remote_anchor':
-      return `${other.whose}, to raise the fee with: ${other.name} can spend it at once, anybody after 16 blocks`;
+      return `${other.whose}, for fee bumping by CPFP: ${other.name} can spend it at once, anybody after 16 blocks`;
     case 'shared_anchor':
-      return 'shared, to pay the fee with: anybody can spend it at once';
+      return 'shared, for paying the fee by CPFP: anybody can spend it at once';
     case 'htlc':
       return `${htlcWords(output.htlc, owner, other, toSelfDelay)}; ${byRevocation}`;
   }
@@ -100,6 +100,8 @@ function wordsOf(output: CommitmentOutput, side: Side, { format, toSelfDelay }: 
 function htlcWords({ direction, cltvExpiry }: CommitmentHtlc, owner: Party, other: Party, delay: number): string {
   const rests = `whose output is locked for ${blocks(delay)}`;
   return direction === 'offered'
-    ? `${other.name} can take it with the preimage; from height ${cltvExpiry} on ${owner.name} can, by ${owner.its} HTLC-timeout transaction, ${rests}`
-    : `${owner.name} can take it with the preimage, by ${owner.its} HTLC-success transaction, ${rests}; from height ${cltvExpiry} on ${other.name} can`;
+    ? `${other.name} can claim it with the preimage; from height ${cltvExpiry} ${owner.name} can claim it with ` +
+        `${owner.its} HTLC-timeout transaction, ${rests}`
+    : `${owner.name} can claim it with the preimage and ${owner.its} HTLC-success transaction, ${rests}; from height ` +
+        `${cltvExpiry} ${other.name} can reclaim it`;
 }

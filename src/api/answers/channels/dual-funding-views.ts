@@ -50,16 +50,19 @@ export function dualFundingText(channel: Channel, away: string): string | undefi
   const { data, value } = channel;
   if (isGivenUp(channel)) {
     const coins = hasOwnFunds(data)
-      ? 'our coins go back to the wallet, for a fee that replaces our funding fee'
-      : 'it has no coins of ours';
-    return `given up before a block held its funding: ${coins}, and our commitment counts only if the funding still confirms`;
+      ? 'our inputs are spent back to the wallet, and we pay the fee of that transaction instead of our funding fee'
+      : 'we contributed no inputs';
+    return (
+      `abandoned before the funding transaction confirmed: ${coins}; our commitment is used only if the funding ` +
+      'transaction still confirms'
+    );
   }
   if (lifecycleOf(value) !== 'confirming' || !isOpeningTogether(data) || data.confirmation !== undefined)
     return undefined;
   if (attemptsOf(data).every(({ rival }) => rival !== undefined))
-    return 'cannot open, since a block has spent a coin of its funding otherwise';
-  if (lacksSignatures(data)) return `opening: the funding waits for the peer's signatures${away}`;
+    return 'cannot open, since an input of the funding transaction was double-spent';
+  if (lacksSignatures(data)) return `opening: the funding transaction waits for the peer's signatures${away}`;
   return isSigningSplice(channel)
-    ? `opening: the funding waits for a block, and its replacement for the peer's signatures${away}`
+    ? `opening: the funding transaction is unconfirmed, and an RBF attempt waits for the peer's signatures${away}`
     : undefined;
 }

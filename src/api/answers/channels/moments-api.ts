@@ -32,7 +32,10 @@ export function momentsApi(node: ApiNode): Pick<NodeApi, 'moment' | 'journaltran
       if (moment === undefined) {
         const message = `expected an entry from ${first} to ${total - 1}, got ${sequence}`;
         throw new ApiError('notFound', 'moment_not_found', message, {
-          hint: first > 0 ? 'earlier entries were dropped, which journal.keep_entries decides' : 'see `runnel journal`',
+          hint:
+            first > 0
+              ? 'earlier entries were pruned; the setting journal.keep_entries sets how many are kept'
+              : 'see `runnel journal`',
         });
       }
       const keys = options.signer.channel(index);

@@ -17,7 +17,8 @@ import { dualFundingView, lacksSignatures } from './dual-funding-views.ts';
 export const FUNDING_TARGET_BLOCKS = 6;
 
 const UNSIGNED =
-  "the peer's signatures have not come, so this node has not broadcast the funding. The opening goes on when they do, so do not repeat this: `runnel pending` shows it";
+  "the peer's signatures have not arrived, so this node has not broadcast the funding transaction. The open " +
+  'continues when they arrive, so do not repeat this command: `runnel pending` shows the channel';
 
 /** The API's methods that open channels. */
 export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
@@ -91,7 +92,7 @@ function promisedScript({ options, peers }: ApiNode, address: string, nodeIds: r
     throw new ApiError(
       'invalid',
       'invalid_address',
-      `expected a segwit address to close to, got the older kind ${address}`,
+      `expected a segwit address to close to, got the legacy address ${address}`,
     );
   const isRefusedBy = (nodeId: NodeId): boolean =>
     peers.isUp(nodeId) &&
@@ -99,6 +100,6 @@ function promisedScript({ options, peers }: ApiNode, address: string, nodeIds: r
   const refusing = nodeIds.find(isRefusedBy);
   if (refusing === undefined) return script;
   throw new ApiError('refused', 'open_failed', `${refusing} does not offer option_shutdown_anysegwit`, {
-    hint: 'close to an address of segwit version 0, which has a q after its first 1',
+    hint: 'close to a segwit version 0 address, such as bc1q…',
   });
 }

@@ -6,7 +6,7 @@ import { signingOf } from '../../../../machines/channel/splice/transaction.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
-import { perVbyte } from '../../../common/feerates.ts';
+import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import { leadingSplice, whyNotReplaceable } from '../../../lightning/channels/splicing/splice-progress.ts';
@@ -82,17 +82,19 @@ function replacing(
       details: { txid },
       hint: '`runnel channel <channel>` shows what the channel waits for',
     });
-  if (!isAttempt(channel.data, txid)) throw refusal('a block has taken it already');
+  if (!isAttempt(channel.data, txid)) throw refusal('it is already confirmed');
   const splice = channel.data.openingAttempts?.at(-1) ?? leadingSplice(channel.data);
-  if (splice === undefined) throw refusal('a block has closed the channel');
+  if (splice === undefined) throw refusal('the channel is closed on chain');
   const why = whyNotReplaceable(channel, splice, peers);
   if (why !== undefined) throw refusal(why);
   const bumpedTxid = displayTxid(splice.funding.txid);
   const leastFeeratePerKw = leastFeerateAfter(splice);
   if (feeratePerKw >= leastFeeratePerKw) return { order: { kind: 'replace', feeratePerKw }, bumpedTxid };
-  const message = `${bumpedTxid} pays ${perVbyte(splice.feeratePerKw)} already: expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
+  const message =
+    `${bumpedTxid} already pays ${perVbyte(splice.feeratePerKw)}: expected a feerate of at least ` +
+    `${minPerVbyte(leastFeeratePerKw)}, got ${perVbyte(feeratePerKw)}`;
   throw new ApiError('refused', 'fee_too_low', message, {
     details: { txid: bumpedTxid, leastFeeratePerKw },
-    hint: `name a higher one, such as --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`,
+    hint: `set a higher feerate, such as --feerate ${Math.ceil(leastFeeratePerKw / 250)}sat/vB`,
   });
 }

@@ -20,7 +20,7 @@ export interface ShownChannel {
 export function shownLive(node: Pick<OwnChannels, 'channels'>, live: LiveChannel): ShownChannel {
   const { value, data, htlcs, index } = live;
   const isFrozen = node.channels.isFrozen(index);
-  const error = isFrozen ? 'frozen after a fault in this node: restart it, and report it' : undefined;
+  const error = isFrozen ? 'frozen after a fault in this node: restart the node, and report the bug' : undefined;
   return { snapshot: { value, data }, htlcs, committed: htlcs, live, error };
 }
 

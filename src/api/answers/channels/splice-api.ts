@@ -13,6 +13,7 @@ import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin
 import { dustLimit, feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { WalletError, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { SpliceError } from '../../../lightning/channels/splicing/own-coins.ts';
 import type { SpliceOrder, SpliceOutcome, SplicePlan, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
@@ -37,7 +38,7 @@ export function spliceApi(node: ApiNode): Pick<NodeApi, 'spliceIn' | 'spliceOut'
       const lease = breakLease === true ? undefined : node.slots.soldChannels.leaseWarning(channel);
       if (lease !== undefined) {
         throw new ApiError('refused', 'channel_leased', `${lease}, and a splice out would shrink it`, {
-          hint: 'wait for the end of the lease, or break your promise with `--break-lease`',
+          hint: 'wait for the lease to expire, or break it with `--break-lease`',
         });
       }
       const script = scriptOut(node, address);
@@ -54,7 +55,7 @@ async function begin(
   maxTotalSat: Sat | undefined,
 ): Promise<Output<'spliceIn'>> {
   if (maxTotalSat !== undefined && amountSat + feeSat > maxTotalSat) {
-    const message = `amount and fee would be ${amountSat + feeSat} sat, more than the ${maxTotalSat} sat allowed`;
+    const message = `amount and fee would be ${formatSat(amountSat + feeSat)}, more than the ${formatSat(maxTotalSat)} allowed`;
     throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was spliced; estimate the fee again' });
   }
   const { data } = channel;
@@ -80,16 +81,18 @@ export async function spliced(
   try {
     const { splice, isBroadcast } = await splicer.splice(channel, order);
     if (isBroadcast) return { splice };
-    const warning = `the peer's signatures have not come: the ${name} goes on when it is back, so do not repeat this`;
+    const warning =
+      `the peer's signatures have not arrived: the ${name} continues when the peer reconnects, so do not repeat this ` +
+      'command';
     return { splice, warning };
   } catch (error) {
     if (!(error instanceof RunnelError) || error.code !== 'node_stopping') throw error;
     throw new ApiError(
       'unavailable',
       'node_stopping',
-      `the node is stopping, and the ${name} may go on after its start`,
+      `the node is stopping, and the ${name} may continue after a restart`,
       {
-        hint: 'do not repeat the command before `runnel channel <channel>` shows that it was not done',
+        hint: 'repeat the command only if `runnel channel <channel>` shows that it had no effect',
       },
     );
   }
@@ -123,7 +126,11 @@ export function planIn(
 ): PlannedSplice {
   const leastSat = dustLimit(FUNDING_SCRIPT);
   if (givenSat !== undefined && givenSat < leastSat)
-    throw new ApiError('invalid', 'invalid_amount', `expected at least ${leastSat} sat, got ${givenSat}`);
+    throw new ApiError(
+      'invalid',
+      'invalid_amount',
+      `expected at least ${formatSat(leastSat)}, got ${formatSat(givenSat)}`,
+    );
   const amountSat = givenSat ?? maxOf(mostInSat(node, channel, feeratePerKw), leastSat);
   const order = { kind: 'in', amountSat, feeratePerKw } as const;
   try {
@@ -132,13 +139,13 @@ export function planIn(
     if (length <= MAX_COINS) return { order, amountSat, ...plan };
     throw new WalletError(
       'transaction_too_large',
-      `a splice can spend at most ${MAX_COINS} coins, and needs ${length}`,
+      `a splice can spend at most ${MAX_COINS} UTXOs, but this amount needs ${length}`,
     );
   } catch (error) {
     // The wallet's own figures are those of a new channel, whose transaction is smaller.
     if (!(error instanceof WalletError) || !['insufficient_funds', 'fee_reserve'].includes(error.code)) throw error;
     const sendableSat = mostInSat(node, channel, feeratePerKw);
-    const kept = `the ${node.wallet.feeReserve().neededSat} sat that it keeps for fees when channels close`;
+    const kept = `the fee reserve of ${formatSat(node.wallet.feeReserve().neededSat)}`;
     const message = `the wallet can add ${atMost(sendableSat)} now, after the fee and ${kept}`;
     throw node.wallet.reserve.explained(new WalletError('insufficient_funds', message, { sendableSat }));
   }
@@ -187,15 +194,17 @@ export function planOut(
     const isTooMuch = givenSat === undefined || givenSat > sendableSat;
     if (!(error instanceof SpliceError) || !isTooMuch || !ABOUT_AMOUNT.test(error.message)) throw error;
     const most = atMost(givenSat === undefined ? 0n : sendableSat);
-    const message = `${most} can be taken out now: our balance must also cover the fee, the channel's reserve, and a buffer for the fee of the commitment if this node opened the channel`;
+    const message =
+      `${most} can be spliced out now: our balance must also cover the fee, the channel reserve, and a buffer for ` +
+      'the commitment fee if this node opened the channel';
     throw new ApiError('refused', 'splice_refused', message, {
       details: { sendableSat },
-      hint: 'take out less or `all`, or name a lower feerate; only `runnel close` frees the whole balance',
+      hint: 'splice out less or `all`, or set a lower feerate; only `runnel close` frees the whole balance',
     });
   }
 }
 
-const atMost = (amountSat: Sat): string => (amountSat === 0n ? 'nothing' : `at most ${amountSat} sat`);
+const atMost = (amountSat: Sat): string => (amountSat === 0n ? 'nothing' : `at most ${formatSat(amountSat)}`);
 
 /** The API's method that asks for quiescence. */
 export function quiescenceApi(node: ApiNode): Pick<NodeApi, 'quiesce'> {
@@ -223,7 +232,7 @@ function requireQuiescible({ lifecycle, value, data }: LiveChannel): void {
     throw new ApiError('conflict', 'channel_not_usable', `expected an open channel, but it is ${lifecycle}`, { hint });
   if (value.connection !== 'online')
     throw new ApiError('conflict', 'channel_not_usable', `the channel is ${value.connection}`, {
-      hint: 'connect to the peer with `runnel connect`, and ask again',
+      hint: 'connect to the peer with `runnel connect`, and try again',
     });
   if (!hasNegotiated(data, 'option_quiesce'))
     throw new ApiError('conflict', 'feature_not_negotiated', 'the peer does not offer option_quiesce');
@@ -238,7 +247,7 @@ function outcomeOf({ channels, options }: ApiNode, channelIndex: number): Promis
       if (state === 'requested' || state === 'sent' || state === 'replying') return;
       unsubscribe();
       if (channel !== undefined && state !== undefined) return resolve(channel);
-      const message = 'the connection ended before the channel was quiescent';
+      const message = 'the peer disconnected before the channel was quiescent';
       reject(new ApiError('conflict', 'quiescence_ended', message, { hint: 'the log and `runnel journal` say why' }));
     };
     const unsubscribe = options.events.subscribe(({ type }) => {

@@ -9,6 +9,7 @@ import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
 import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import {
@@ -44,10 +45,13 @@ export function spliceView(
   const whose = splice.isInitiator ? 'our' : "the peer's";
   const isLimited = lifecycleOf(channel.value) === 'normal' && facts.state !== 'signing' && awaitsSplice(channel.data);
   const limit = isLimited
-    ? `; meanwhile the channel receives at most ${node.reserve.maxUnbackedSat} sat at a time`
+    ? `; meanwhile the channel receives at most ${formatSat(node.reserve.maxUnbackedSat)} at a time`
     : '';
   const away = offlineNote(channel.value, node.peers.isUp(hexOf(channel.data.remoteNodeId)));
-  return { ...facts, text: `${whose} splice to ${facts.capacitySat} sat ${waitOf(channel, facts, away)}${limit}` };
+  return {
+    ...facts,
+    text: `${whose} splice to ${formatSat(facts.capacitySat)} ${waitOf(channel, facts, away)}${limit}`,
+  };
 }
 
 export const attemptViews = (data: ChannelData): PendingSplice['attempts'] =>
@@ -68,18 +72,19 @@ function waitOf(
   { state, confirmations, confirmationsNeeded }: Omit<PendingSplice, 'text'>,
   away: string,
 ): string {
-  if (!hasViableSplice(data)) return 'can never confirm, since a block has spent one of its coins otherwise';
+  if (!hasViableSplice(data)) return 'can never confirm, since one of its inputs was double-spent';
   switch (state) {
     case 'signing':
       return `waits for the peer's signatures, and payments are paused${away}`;
     case 'unconfirmed':
       return lifecycleOf(value) === 'failed'
-        ? 'may still confirm in place of our commitment transaction, which is then made anew'
-        : 'waits for a block';
+        ? 'may still confirm instead of our commitment transaction; we would then broadcast a commitment that spends ' +
+            'the splice'
+        : 'is unconfirmed';
     case 'confirming':
       return `has ${confirmations} of ${confirmationsNeeded} confirmations`;
     case 'locking':
-      return `is deep enough, and waits for the peer to lock it too${away}`;
+      return `has enough confirmations, and waits for the peer to lock it too${away}`;
   }
 }
 

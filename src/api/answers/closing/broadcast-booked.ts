@@ -30,8 +30,8 @@ export async function broadcastBooked(
     const txid = transaction.getId();
     options.logger.warn(
       { txid, err: error },
-      'the chain did not answer: the transaction is kept and offered again with each block',
+      'the chain backend did not respond: the transaction is kept and rebroadcast with each block',
     );
-    return { warning: `the chain did not answer: ${txid} is kept and offered to it again with each block` };
+    return { warning: `the chain backend did not respond: ${txid} is kept and rebroadcast with each block` };
   }
 }

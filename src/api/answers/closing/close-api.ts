@@ -15,6 +15,7 @@ import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { alarmAdvice } from '../../../common/alarms/alarm-advice.ts';
+import { perVbyte } from '../../../common/feerates.ts';
 import { coldClosingScript } from '../../../lightning/chain/cold-payouts.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { SIGNING_MINUTES } from '../../../lightning/channels/splicing/splicer.ts';
@@ -36,17 +37,19 @@ export function closeChannel(node: ApiNode, channel: LiveChannel, options: Close
   const fault = node.channels.faultOf(channel.index);
   if (fault !== undefined && (fault.isHalted || options.force !== true)) {
     throw new ApiError('unavailable', 'channel_frozen', 'the channel is frozen after a fault in this node', {
-      hint: 'restart the node, and report it',
+      hint: 'restart the node, and report the bug',
     });
   }
   const lease = options.breakLease === true ? undefined : node.slots.soldChannels.leaseWarning(channel);
   if (lease !== undefined) {
     throw new ApiError('refused', 'channel_leased', lease, {
-      hint: 'wait for the end of the lease, or break your promise with `--break-lease`',
+      hint: 'wait for the lease to expire, or break it with `--break-lease`',
     });
   }
   if (options.force === true && node.doubts.stateOf(channel) === 'suspect') {
-    const message = 'the latest state of this channel may be missing, and an old commitment would lose all of it';
+    const message =
+      'the stored state of this channel may be stale, and broadcasting a revoked commitment would lose all of its ' +
+      'funds';
     throw new ApiError('refused', 'state_unconfirmed', message, { hint: alarmAdvice.state_unconfirmed });
   }
   if (options.force === true) return forceClose(node, channel);
@@ -110,16 +113,18 @@ async function closeTogether(
   if (channel.data.splices !== undefined && !hasViableSplice(channel.data)) {
     const message = 'a cooperative close has to wait for the pending splice, which can never confirm';
     throw new ApiError('conflict', 'splice_cannot_confirm', message, {
-      hint: 'ask the operator of the peer to replace the splice, or close with `--force`',
+      hint: "ask the peer's operator to replace the splice by RBF, or close with `--force`",
     });
   }
   if (isOpeningTogether(channel.data)) {
     throw new ApiError(
       'conflict',
       'channel_not_usable',
-      'a dual-funded channel can be closed together once it is open',
+      'a dual-funded channel cannot be closed cooperatively until it is open',
       {
-        hint: 'wait for its confirmations, or give it up with `--force`, which takes our coins back if no block holds it',
+        hint:
+          'wait for its confirmations, or abandon it with `--force`, which reclaims our inputs if the funding ' +
+          'transaction is unconfirmed',
       },
     );
   }
@@ -140,9 +145,9 @@ async function changeFee(node: ApiNode, channel: LiveChannel, feeratePerKw: numb
     throw new ApiError(
       'conflict',
       'closing_fee_of_peer',
-      'the peer opened the channel: it pays the fee of the cooperative close, and names it',
+      'the peer opened the channel, so the peer proposes and pays the fee of the cooperative close',
       {
-        hint: 'wait, or go on without the peer with `runnel close --force`',
+        hint: 'wait, or force close with `runnel close --force`',
       },
     );
   }
@@ -152,7 +157,8 @@ async function changeFee(node: ApiNode, channel: LiveChannel, feeratePerKw: numb
     throw new ApiError(
       'conflict',
       'closing_fee_offered',
-      `the peer was offered ${offered} sat/kw, and may agree to it at any moment: expected more, got ${feeratePerKw}`,
+      `the peer was offered ${perVbyte(offered)}, and may accept at any moment: expected a higher feerate, got ` +
+        `${perVbyte(feeratePerKw)}`,
     );
   }
   return summaryOf(node, shownLive(node, channel));
@@ -198,8 +204,8 @@ function moreFor(node: ApiNode, channel: LiveChannel, txid: DisplayTxid): string
   if (channel.lifecycle === 'failed' && node.doubts.stateOf(channel) !== 'trusted')
     return alarmAdvice.state_unconfirmed;
   return canReplaceClose(node, channel)
-    ? '`--force` puts our commitment transaction in its place, whose fee can be raised'
-    : `\`runnel bumpfee ${txid}\` pays more for it`;
+    ? '`--force` replaces it with our commitment transaction, which can be fee-bumped'
+    : `\`runnel bumpfee ${txid}\` raises its fee`;
 }
 
 /** Says why a channel in its present state cannot be closed like this, and what to do. */
@@ -213,17 +219,19 @@ function refusal(node: ApiNode, channel: LiveChannel, isForced: boolean): ApiErr
         'channel_opening',
         'the channel is still being opened, so it cannot be closed yet',
         {
-          hint: 'the opening ends by itself if the peer does not go on with it, or with `runnel disconnect`',
+          hint: 'the open times out if the peer does not continue; `runnel disconnect` aborts it now',
         },
       );
     // Only a dual funding is stored before this node has a commitment.
     case 'confirming':
       return new ApiError('conflict', 'channel_opening', 'the peer has not signed yet, so there is nothing to close', {
-        hint: `the opening ends and frees our coins if the peer does not sign within ${SIGNING_MINUTES} minutes`,
+        hint: `the node aborts the open and releases our UTXOs if the peer does not sign within ${SIGNING_MINUTES} minutes`,
       });
     case 'fallenBehind':
       return new ApiError('refused', 'channel_fallen_behind', `this node cannot close the channel: ${text}`, {
-        hint: 'keep the node running, and the peer reachable; by an old commitment the peer could take everything',
+        hint:
+          'keep the node running and connected to the peer; if we broadcast a revoked commitment, the peer could ' +
+          'claim all funds',
       });
     case 'failed':
     case 'closing': {
@@ -242,7 +250,7 @@ function refusal(node: ApiNode, channel: LiveChannel, isForced: boolean): ApiErr
       return new ApiError('conflict', 'channel_closing', `the channel cannot be closed again: ${text}`, {
         hint: isForced
           ? see
-          : `${see}; \`--feerate\` offers another fee where this node pays it, \`--force\` goes on without the peer`,
+          : `${see}; \`--feerate\` proposes a new fee if this node pays it, and \`--force\` force closes the channel`,
       });
     default:
       return new ApiError('conflict', 'channel_not_open', `expected an open channel, this one is ${channel.lifecycle}`);

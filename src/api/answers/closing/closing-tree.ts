@@ -7,6 +7,7 @@ import { isSharedAnchor, type OutputRow } from '../../../../machines/onchain/out
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { Output } from '../../contract.ts';
 import { dualFundingView, isGivenUp } from '../channels/dual-funding-views.ts';
@@ -54,7 +55,7 @@ export function closingTree(
     confirmationsNeeded: depthNeeded(data),
     ...(data.confirmation && { blockHeight: data.confirmation.blockHeight }),
     isOurs,
-    text: depth === 0 ? 'in no block' : `paid for by ${isOurs ? (isShared ? 'both sides' : 'us') : 'the peer'}`,
+    text: depth === 0 ? 'unconfirmed' : `funded by ${isOurs ? (isShared ? 'both sides' : 'us') : 'the peer'}`,
     children: [closingNode(scene)],
   });
 }
@@ -108,7 +109,7 @@ function closingNode(scene: Scene): ClosingNode {
 function payerText({ feeSat, ownFeeSat }: Scene['closing']): string {
   if (ownFeeSat === undefined) return '';
   if (ownFeeSat === 0n) return '; the peer pays its fee';
-  return ownFeeSat === feeSat ? '; we pay its fee' : `; we pay ${ownFeeSat} sat of its fee`;
+  return ownFeeSat === feeSat ? '; we pay its fee' : `; we pay ${formatSat(ownFeeSat)} of its fee`;
 }
 
 /** An output that this node does not watch: it belongs to the peer, or paid the wallet directly. */
@@ -121,7 +122,7 @@ function unwatched(
 ): ClosingNode {
   const { localShutdownScript } = subject.snapshot.data;
   const { kind, confirmations, confirmationsNeeded } = closing;
-  const wallet = closing.toOtherWallet ? 'the other wallet that we named' : 'the wallet';
+  const wallet = closing.toOtherWallet ? 'the external wallet that we specified' : 'the wallet';
   const isOurs = kind === 'mutual' && equals(script, localShutdownScript);
   return {
     kind: 'output',
@@ -131,16 +132,16 @@ function unwatched(
     confirmations,
     confirmationsNeeded,
     isOurs,
-    text: isOurs ? `${confirmations === 0 ? 'goes to' : 'in'} ${wallet}` : 'not ours: this node does not follow it',
+    text: isOurs ? `${confirmations === 0 ? 'goes to' : 'in'} ${wallet}` : 'not ours: this node does not track it',
     children: [],
   };
 }
 
 /** An output of 330 sat is an anchor. No balance can be so small, since that is below every dust limit (BOLT 3). */
 function strangersOutput(kind: Scene['closing']['kind'], amountSat: Sat): string {
-  if (kind === 'ahead' || kind === 'unknown') return 'an output that this node does not know';
+  if (kind === 'ahead' || kind === 'unknown') return 'an unrecognized output';
   if (kind !== 'mutual' && amountSat === ANCHOR_SAT) return "the peer's anchor";
-  return kind === 'revoked' ? 'an output that this node does not know' : "the peer's balance";
+  return kind === 'revoked' ? 'an unrecognized output' : "the peer's balance";
 }
 
 function outputNode(scene: Scene, { row, view }: Scene['watched'][number]): ClosingNode {
@@ -183,9 +184,8 @@ function spender(scene: Scene, row: OutputRow, { transaction, spendingTxid, kind
   if (row.spend === undefined || spendingTxid === undefined) {
     if (transaction === undefined) return [];
     const { txid, feeSat, feeratePerKw } = transaction;
-    const what =
-      kind === 'anchor' ? "our transaction that raises the commitment's fee" : 'our transaction that takes it';
-    const text = `waits for a block, at ${perVbyte(feeratePerKw)}`;
+    const what = kind === 'anchor' ? 'our CPFP transaction for the commitment' : 'our transaction that claims it';
+    const text = `unconfirmed, at ${perVbyte(feeratePerKw)}`;
     return [
       {
         kind: 'transaction',
@@ -227,8 +227,8 @@ function spender(scene: Scene, row: OutputRow, { transaction, spendingTxid, kind
 }
 
 const othersPenalty = {
-  tower: "a tower's penalty transaction, to the wallet",
-  stranger: 'a transaction with the revocation key, not to this wallet',
+  tower: "a watchtower's penalty transaction, to the wallet",
+  stranger: 'a spend with the revocation key that does not pay this wallet',
 } as const;
 
 function whatSpends(by: 'us' | 'peer', row: OutputRow, hasSecondStage: boolean): string {
@@ -238,11 +238,11 @@ function whatSpends(by: 'us' | 'peer', row: OutputRow, hasSecondStage: boolean):
     return kind === 'revoked_htlc' && hasSecondStage ? "the cheater's HTLC transaction" : "the peer's transaction";
   if (hasSecondStage) return 'our HTLC transaction';
   if (kind.startsWith('revoked')) return 'our penalty transaction, to the wallet';
-  return kind === 'anchor' ? "our transaction that raised the commitment's fee" : 'our transaction, to the wallet';
+  return kind === 'anchor' ? 'our CPFP transaction for the commitment' : 'our transaction, to the wallet';
 }
 
 function progress(confirmations: number, needed: number): string {
-  if (confirmations === 0) return 'waits for a block';
+  if (confirmations === 0) return 'unconfirmed';
   return confirmations >= needed ? 'final' : `${confirmations} of ${needed} confirmations`;
 }
 

@@ -58,13 +58,13 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
 
 /** Names each kind of closing transaction. */
 export const closingText: Readonly<Record<ClosingKind, string>> = {
-  mutual: 'the transaction that both signed',
+  mutual: 'the cooperative closing transaction',
   local: 'our commitment transaction',
   remote: "the peer's commitment transaction",
   remoteNext: "the peer's next commitment transaction",
-  revoked: 'a commitment transaction that the peer had revoked: all of it is ours',
-  ahead: "a commitment transaction of the peer's that is ahead of what we know: we lost state",
-  unknown: 'a transaction that this node cannot explain',
+  revoked: 'a commitment transaction that the peer had revoked: we can claim all of its funds',
+  ahead: 'a commitment transaction of the peer that is newer than our stored state (data loss)',
+  unknown: 'an unrecognized transaction',
 };
 
 /**

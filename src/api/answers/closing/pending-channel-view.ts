@@ -94,27 +94,27 @@ function textOf(
   if (ofDualFunding !== undefined) return ofDualFunding;
   switch (lifecycleOf(value)) {
     case 'opening':
-      return 'being opened: the funding transaction is not made yet';
+      return 'opening: the funding transaction is not built yet';
     case 'confirming':
       return depth < depthNeeded(data)
         ? `opening: ${depth} of ${depthNeeded(data)} confirmations`
-        : `opening: deep enough, waiting for the peer to say so too${away}`;
+        : `opening: confirmed, waiting for the peer's channel_ready${away}`;
     case 'shuttingDown':
       if (data.splices !== undefined && !hasViableSplice(data))
-        return 'cannot shut down, since its pending splice can never confirm: only a force close ends it';
+        return 'cannot shut down, since its pending splice can never confirm: only a force close is possible';
       if (data.splices !== undefined) return `shutting down once its pending splice is locked${away}`;
       return `shutting down: ${numHtlcs} ${numHtlcs === 1 ? 'HTLC' : 'HTLCs'} left${away}`;
     case 'negotiatingClose':
-      return `agreeing with the peer on the closing fee${away}`;
+      return `negotiating the closing fee with the peer${away}`;
     case 'signingClose':
       return `waiting for the peer to ${data.simpleClose?.proposal ? 'sign' : 'propose'} the closing transaction${away}`;
     case 'failed':
       if (closing === undefined) return 'failed: the peer never signed a commitment';
       return isInDoubt === true
-        ? 'our commitment transaction is not broadcast, since the state of the channel is in doubt'
-        : 'our commitment transaction waits for a block';
+        ? 'our commitment transaction is not broadcast, since the channel state is unverified'
+        : 'our commitment transaction is unconfirmed';
     case 'fallenBehind':
-      return 'we lost state: our money comes when the peer broadcasts its commitment transaction';
+      return 'data loss: we recover our funds when the peer broadcasts its commitment transaction';
     case 'closing':
       return `closing by ${closing?.text ?? 'an unknown transaction'}: ${progress(closing, outputs)}`;
     case 'closed':
@@ -123,8 +123,8 @@ function textOf(
       return 'open';
     case 'abandoned':
       return data.funding === undefined
-        ? 'given up before a funding transaction was made'
-        : 'given up: its funding never confirmed';
+        ? 'abandoned before a funding transaction was built'
+        : 'abandoned: its funding transaction never confirmed';
   }
 }
 
@@ -132,8 +132,8 @@ function progress(closing: Closing | undefined, outputs: readonly PendingOutput[
   const { confirmations = 0, confirmationsNeeded = 0 } = closing ?? {};
   const open = outputs.filter(({ holder, account }) => holder === 'nobody' && account === 'limbo').length;
   const deep = confirmations < confirmationsNeeded ? `${confirmations} of ${confirmationsNeeded}` : confirmations;
-  const depth = confirmations === 0 ? 'waits for a block' : `${deep} confirmations`;
-  return open === 0 ? depth : `${depth}, ${open} ${open === 1 ? 'output' : 'outputs'} of ours open`;
+  const depth = confirmations === 0 ? 'unconfirmed' : `${deep} confirmations`;
+  return open === 0 ? depth : `${depth}, ${open} ${open === 1 ? 'output' : 'outputs'} of ours unresolved`;
 }
 
 /** The watched outputs. While our commitment waits for a block, these are the outputs that it will have. */
@@ -241,6 +241,6 @@ function reasonText(data: ChannelData, failure: ChannelFailure): string {
   const { by, code, reason } = failure;
   if (hasLostRace(data))
     return `both sides broadcast their commitments, and the peer's confirmed; our reason: ${reason}`;
-  if (code === 'peer_error') return `ended by the peer, which says: ${peersWords(reason)}`;
-  return `ended by ${by === 'local' ? 'us' : 'the peer'}: ${failureWords(failure)}`;
+  if (code === 'peer_error') return `closed by the peer, which says: ${peersWords(reason)}`;
+  return `closed by ${by === 'local' ? 'us' : 'the peer'}: ${failureWords(failure)}`;
 }

@@ -90,7 +90,7 @@ export function outputView(row: OutputRow, rows: readonly OutputRow[], outlook: 
 }
 
 const raceText = (deadline: number, height: number): string =>
-  `the peer can take it from height ${deadline}, in ${blocks(blocksUntil(deadline, height))}`;
+  `the peer can claim it from height ${deadline}, in ${blocks(blocksUntil(deadline, height))}`;
 
 /** The name of the statechart for each kind of output, the same as in `outputCharts`. */
 export const chartOf: Readonly<Record<OutputKind, PendingOutput['chart']>> = {
@@ -114,7 +114,7 @@ export function whatOf(row: OutputRow): string {
     case 'to_remote':
       return 'our balance';
     case 'second_stage':
-      return `${name}, collected from our commitment`;
+      return `${name}, in our second-stage transaction`;
     case 'anchor':
       return isSharedAnchor(row) ? 'the shared anchor' : 'our anchor';
     case 'htlc':
@@ -150,7 +150,7 @@ function waitOf(scene: Scene): Wait {
   const { row } = scene;
   switch (row.state) {
     case 'unconfirmed':
-      return { waitsFor: 'transaction', text: 'waits until a block holds the transaction that makes it' };
+      return { waitsFor: 'transaction', text: 'waits for the transaction that creates it to confirm' };
     case 'waiting':
       return waiting(scene);
     case 'claimable':
@@ -176,13 +176,13 @@ function waiting(scene: Scene): Wait {
     case 'second_stage':
     case 'to_remote': {
       const untilHeight = heightOfDepth(row.blockHeight, row.csvDelay);
-      return { waitsFor: 'delay', untilHeight, text: until(untilHeight, height, 'until its delay ends') };
+      return { waitsFor: 'delay', untilHeight, text: until(untilHeight, height, 'until its CSV delay ends') };
     }
     case 'htlc':
       return waitingHtlc(scene);
     case 'no_output': {
       const untilHeight = heightOfDepth(row.blockHeight, depths.reasonableDepth);
-      const left = until(untilHeight, height, 'until the HTLC counts as ended');
+      const left = until(untilHeight, height, 'until the HTLC counts as resolved');
       return { waitsFor: 'depth', untilHeight, text: `${outcome(scene)}; ${left}` };
     }
     case 'anchor':
@@ -190,7 +190,7 @@ function waiting(scene: Scene): Wait {
     case 'revoked_to_local':
     case 'revoked_htlc':
     case 'revoked_second_stage':
-      return { waitsFor: 'block', text: `revoked, so we take it as a penalty; ${notMade(scene)}` };
+      return { waitsFor: 'block', text: `revoked, so we claim it as a penalty; ${notMade(scene)}` };
   }
 }
 
@@ -202,14 +202,14 @@ function waitingHtlc(scene: Scene): Wait {
   const left = blocks(blocksUntil(untilHeight, height));
   if (htlc.direction === 'offered') {
     const expiry = `HTLC expires at height ${untilHeight}, in ${left}`;
-    const text = row.paymentPreimage === undefined ? expiry : `${expiry}; the peer has the preimage and can take it`;
+    const text = row.paymentPreimage === undefined ? expiry : `${expiry}; the peer has the preimage and can claim it`;
     return { waitsFor: 'expiry', untilHeight, text };
   }
   if (row.paymentPreimage !== undefined) {
     return { waitsFor: 'block', text: `the preimage is known: ${notMade(scene)}` };
   }
   const since = untilHeight <= height ? `since height ${untilHeight}` : `from height ${untilHeight}, in ${left}`;
-  return { waitsFor: 'preimage', untilHeight, text: `preimage unknown: the peer can take it ${since}` };
+  return { waitsFor: 'preimage', untilHeight, text: `preimage unknown: the peer can claim it ${since}` };
 }
 
 function expired(scene: Scene): Wait {
@@ -225,14 +225,14 @@ function claimable(scene: Scene): Wait {
   const ours =
     sweep === undefined
       ? isPostponed
-        ? 'not taken until fees fall: the fee would eat too much of it'
+        ? 'not swept until feerates fall, since the fee would consume too much of it'
         : notMade(scene)
-      : `our transaction ${sweep.txid} at ${perVbyte(sweep.feeratePerKw)} waits for a block`;
+      : `our transaction ${sweep.txid} at ${perVbyte(sweep.feeratePerKw)} is unconfirmed`;
   return { waitsFor: 'block', text: ours };
 }
 
 /** The text for an output that we may take while no transaction of ours is known to take it. */
-const notMade = ({ isPast }: Scene): string => (isPast === true ? 'ours to take' : 'our transaction is being made');
+const notMade = ({ isPast }: Scene): string => (isPast === true ? 'ours to claim' : 'our transaction is being built');
 
 function deepening({ height, depths }: Scene, blockHeight: number, what: string): Wait {
   const untilHeight = heightOfDepth(blockHeight, depths.irrevocableDepth);
@@ -249,25 +249,25 @@ function outcome(scene: Scene): string {
   const { row, child } = scene;
   if (row.kind === 'no_output') {
     return row.amountSat === 0n
-      ? 'not in the commitment: part of a balance there'
-      : 'too small for an output: left to the miners';
+      ? 'not in the commitment, where its amount is part of a balance'
+      : 'trimmed as dust: paid to the miners';
   }
-  if (scene.punisher === 'tower') return "ours: a tower's penalty took it";
-  if (scene.punisher === 'stranger') return 'somebody took it with the revocation key, and did not pay this wallet';
+  if (scene.punisher === 'tower') return "ours: a watchtower's penalty claimed it";
+  if (scene.punisher === 'stranger') return 'somebody spent it with the revocation key, and did not pay this wallet';
   switch (holderOf(scene)) {
     case 'us':
-      return child === undefined ? 'ours' : 'our HTLC transaction has it';
+      return child === undefined ? 'ours' : 'spent by our HTLC transaction';
     case 'nobody':
-      if (row.kind === 'anchor') return 'not worth its fee: left for anyone to take';
+      if (row.kind === 'anchor') return 'not worth the fee to sweep: anyone may spend it';
       return row.kind === 'htlc' ? 'expired without its preimage: left to the peer' : 'unspent';
     case 'peer':
       if (row.kind === 'revoked_htlc' && child !== undefined) {
-        return "the cheater's HTLC transaction spent it, and we take its output";
+        return "the cheater's HTLC transaction spent it, and we claim that transaction's output";
       }
-      if (isSharedAnchor(row)) return 'spent, as anybody may do';
-      if (row.kind !== 'htlc') return 'the peer took it';
-      if (row.htlc?.direction === 'received') return 'the peer took it back after its expiry';
-      return row.paymentPreimage === undefined ? 'the peer took it' : 'the peer took it with the preimage';
+      if (isSharedAnchor(row)) return 'spent (anyone may spend it)';
+      if (row.kind !== 'htlc') return 'the peer claimed it';
+      if (row.htlc?.direction === 'received') return 'the peer reclaimed it after its expiry';
+      return row.paymentPreimage === undefined ? 'the peer claimed it' : 'the peer claimed it with the preimage';
   }
 }
 

@@ -36,7 +36,8 @@ export async function raiseFee(node: ApiNode, txid: DisplayTxid, feeratePerKw?: 
       replaced,
       refusal,
     } = raised;
-    const warning = refusal && `the chain refused ${paying}; the node sends it again with each block: ${refusal}`;
+    const warning =
+      refusal && `the chain backend rejected ${paying}; the node rebroadcasts it with each block: ${refusal}`;
     const kind = replaced === undefined ? 'child' : 'replacement';
     return {
       txid: paying,
@@ -68,8 +69,8 @@ function bumpedByWallet({ wallet, channels }: ApiNode, txid: DisplayTxid, feerat
     // A reorg has removed such a dual funding. Before the channel is open, `replaceSplice` takes it.
     const why = funded.data.dualFunding
       ? 'funds a channel that is open already, so it can no longer be replaced'
-      : 'funds a channel, so it cannot be replaced, and it has no unspent change that could pay a higher fee';
-    throw notBumpable(txid, why, 'wait until feerates fall: it is offered to the chain with each block');
+      : 'funds a channel, so it cannot be replaced, and it has no unspent change output for CPFP';
+    throw notBumpable(txid, why, 'wait until feerates fall: the node rebroadcasts the transaction with each block');
   }
 }
 
@@ -87,7 +88,7 @@ function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
     if (fundingTxid === txid && !hasOwnFunds(data) && !isConfirmed) {
       throw notBumpable(
         txid,
-        'is the funding of a channel that the peer opened and pays for',
+        'is the funding transaction of a channel that only the peer funded',
         'wait, or ask the peer to raise its fee',
       );
     }
@@ -97,15 +98,19 @@ function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
       fundingTransaction &&
       !Transaction.fromBuffer(fundingTransaction).hasWitnesses()
     )
-      throw notBumpable(txid, 'is the funding of a channel that an outside wallet pays for', RAISE_FEE_ADVICE);
+      throw notBumpable(
+        txid,
+        'is the funding transaction of a channel that an external wallet funded',
+        RAISE_FEE_ADVICE,
+      );
     const { closing } = pendingOf(node, shownLive(node, channel), here).view;
     if (closing?.txid !== txid || closing.confirmations > 0) continue;
     if (!isConfirmed) {
       throw notBumpable(
         txid,
-        `spends the funding ${fundingTxid}, which waits for a block itself`,
+        `spends the funding transaction ${fundingTxid}, which is itself unconfirmed`,
         isOpeningTogether(data)
-          ? 'that funding is given up: `runnel pending` lists the transaction that takes our coins back'
+          ? 'that funding transaction was abandoned: `runnel pending` lists the transaction that reclaims our inputs'
           : `raise its fee first: \`runnel bumpfee ${fundingTxid}\``,
       );
     }
@@ -116,19 +121,15 @@ function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
     )
       continue;
     if (channel.bump?.anchor !== undefined) {
-      throw new ApiError(
-        'unavailable',
-        'not_ready',
-        `the chain has not told the node yet which feerate ${txid} needs`,
-        {
-          hint: 'try again in a moment',
-        },
-      );
+      throw new ApiError('unavailable', 'not_ready', `the node has no feerate estimate for ${txid} yet`, {
+        hint: 'try again in a moment',
+      });
     }
     const help = canReplaceClose(node, channel)
-      ? 'spend what it pays you with a higher fee, or end the channel with our commitment, whose fee can be raised: `runnel close <channel> --force`'
+      ? 'fee-bump it by CPFP from the wallet that it pays, or force close, since our commitment can be fee-bumped: ' +
+        '`runnel close <channel> --force`'
       : 'wait: only the peer can raise its fee, since all of its outputs belong to the peer';
-    throw notBumpable(txid, 'pays nothing to this wallet that could pay a higher fee', help);
+    throw notBumpable(txid, 'has no output that this wallet could spend for CPFP', help);
   }
 }
 

@@ -45,9 +45,15 @@ function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalE
   const { failure, ending } = data;
   const kind = closingKindOf(snapshot);
   if (kind === 'revoked' && isOwnRevoked(data))
-    return `A block holds commitment ${ending?.commitmentNumber ?? ''} of this node, which it had revoked. The peer may take all of the money`;
+    return (
+      `This node's revoked commitment ${ending?.commitmentNumber ?? ''} has confirmed. The peer can claim all funds ` +
+      'in the channel'
+    );
   if (kind === 'revoked') {
-    return `The peer cheated: it broadcast its commitment ${ending?.commitmentNumber ?? ''}, which it had revoked. This node takes all of the money`;
+    return (
+      `The peer cheated: it broadcast its commitment ${ending?.commitmentNumber ?? ''}, which it had revoked. This ` +
+      'node claims all funds in the channel'
+    );
   }
   const race = hasLostRace(data) ? ". Both sides broadcast their commitments, and the peer's confirmed" : '';
   if (failure !== undefined) return `${failureSentence(data, failure, kind)}${race}`;
@@ -55,9 +61,9 @@ function sentence(snapshot: PendingSubject['snapshot'], moves: readonly JournalE
   const isAsked = moves[0]?.event.type === 'close';
   const isSigned = [data.agreedClosing, data.simpleClose?.signed, data.fundingSpend].some((each) => each !== undefined);
   const rest = isSigned
-    ? 'both signed a transaction that closes it'
-    : 'it closes as soon as its HTLCs are settled and both have signed';
-  if (isAsked) return `This node was told to close the channel cooperatively, and ${rest}`;
+    ? 'both sides signed a closing transaction'
+    : 'it closes as soon as its HTLCs are resolved and both sides have signed';
+  if (isAsked) return `This node was asked to close the channel cooperatively, and ${rest}`;
   return moves.some(({ event }) => event.type === 'message' && event.name === 'shutdown')
     ? `The peer asked to close the channel, and ${rest}`
     : `Both sides close the channel cooperatively: ${rest}`;
@@ -68,40 +74,40 @@ function failureSentence(
   { code, reason, by }: ChannelFailure,
   kind: ReturnType<typeof closingKindOf>,
 ): string {
-  const rest = kind === undefined ? 'the peer has to close it' : 'its close is on the chain';
+  const rest = kind === undefined ? 'the peer has to force close it' : 'it was closed on chain';
   switch (code) {
     case 'force_close':
-      return 'This node was told to close the channel without its peer';
+      return 'This node was asked to force close the channel';
     case 'peer_error':
-      return `The peer ended the channel with an error, saying: ${reason === '' ? 'nothing' : peersWords(reason)}`;
+      return `The peer failed the channel with an error, saying: ${reason === '' ? 'nothing' : peersWords(reason)}`;
     case 'htlc_timed_out':
     case 'fulfilment_deadline':
-      return `An HTLC had to be brought to the chain in time: ${reason}`;
+      return `An HTLC reached its deadline and had to be resolved on chain: ${reason}`;
     case 'fallen_behind':
-      return `This node has lost state of the channel, and ${rest}`;
+      return `This node has lost the latest state of the channel, and ${rest}`;
     case 'data_lost':
       // Both kinds need a signature that a restored channel never gives.
       return kind === 'mutual' || kind === 'local'
-        ? 'The channel came back from a backup, and had been closed before the restore'
-        : `The channel came back from a backup, without its state, and ${rest}`;
+        ? 'The channel was restored from a backup, and had been closed before the restore'
+        : `The channel was restored from a backup, without its state, and ${rest}`;
     case 'funding_spent':
-      return `The channel was ended on chain without an agreement, by ${closingText[kind ?? 'unknown']}`;
+      return `The channel was closed unilaterally, by ${closingText[kind ?? 'unknown']}`;
     case 'wrong_funding':
-      return `The funding is not what was agreed on: ${reason}`;
+      return `The funding output does not match the agreed terms: ${reason}`;
     case 'funding_replaced':
-      return `The channel cannot go on: ${reason}`;
+      return `The channel cannot continue: ${reason}`;
     case 'opening_aborted':
     case 'opening_timed_out':
     case 'funding_timed_out':
     case 'funding_double_spent':
     case 'funding_unavailable':
     case 'connection_lost':
-      return `The channel was given up while it opened: ${reason}`;
+      return `The channel was abandoned before it opened: ${reason}`;
     default:
-      if (by === 'remote') return `The peer ended the channel: ${reason}`;
+      if (by === 'remote') return `The peer failed the channel: ${reason}`;
       return localSignatures === undefined
-        ? `The channel was given up while it opened: ${reason}`
-        : `The peer broke a rule of the protocol (${code}): ${reason}`;
+        ? `The channel was abandoned before it opened: ${reason}`
+        : `The peer violated the protocol (${code}): ${reason}`;
   }
 }
 
@@ -115,35 +121,38 @@ function evidenceOf(
     case 'message':
       return { text: messageText(event.name, wire, state, data), sequence };
     case 'close':
-      return { text: 'this node was told to close the channel cooperatively', sequence };
+      return { text: 'this node was asked to close the channel cooperatively', sequence };
     case 'forceClose':
-      return { text: 'this node was told to close the channel without its peer', sequence };
+      return { text: 'this node was asked to force close the channel', sequence };
     case 'fundingSpent': {
       const txid = Transaction.fromBuffer(event.transaction).getId();
       const what =
         event.depth === 0
           ? 'a reorg took this transaction out of its block'
-          : `block ${event.blockHeight} holds the transaction that spends the funding`;
+          : `block ${event.blockHeight} confirmed the transaction that spends the funding output`;
       return { text: what, sequence, txid };
     }
     case 'blockConnected':
       return {
         text:
           state === 'closed'
-            ? `at height ${event.height} all of it is final`
+            ? `the close became final at height ${event.height}`
             : `at height ${event.height}: ${data.failure?.reason ?? 'a deadline passed'}`,
         sequence,
       };
     case 'answerOverdue':
       return { text: 'the peer proposed no closing transaction, so this node did', sequence };
     case 'outdated':
-      return { text: 'a tower of this node or the peer knew a later state of the channel than the disk', sequence };
+      return { text: 'a watchtower or the peer knew a later channel state than this node had stored', sequence };
     case 'fundingFound':
-      return { text: `block ${event.blockHeight} holds a funding that this node has no commitment on`, sequence };
+      return {
+        text: `block ${event.blockHeight} confirmed a funding transaction for which this node has no commitment`,
+        sequence,
+      };
     case 'spliceFound':
-      return { text: `block ${event.blockHeight} holds a splice that this node does not remember`, sequence };
+      return { text: `block ${event.blockHeight} confirmed a splice that is unknown to this node`, sequence };
     case 'recover':
-      return { text: 'the channel came back from a backup', sequence };
+      return { text: 'the channel was restored from a backup', sequence };
     default:
       return { text: `${event.type}: the channel is ${state}`, sequence };
   }
@@ -155,9 +164,10 @@ function messageText(name: string, wire: Uint8Array | undefined, state: string, 
   if (name === 'shutdown') return 'the peer sent shutdown';
   if (name === 'closing_complete') return 'the peer proposed a closing transaction whose fee it pays, and we signed it';
   if (name === 'closing_sig') return 'the peer signed a closing transaction whose fee we pay';
-  if (name === 'channel_reestablish' && data.failure === undefined) return 'the peer came back, and the close went on';
+  if (name === 'channel_reestablish' && data.failure === undefined)
+    return 'the peer reconnected, and the close continued';
   if (state === 'negotiatingClose' || state === 'signingClose')
-    return `the last HTLC was settled, with the peer's ${name}`;
+    return `the last HTLC was resolved, with the peer's ${name}`;
   if (name === 'closing_signed') return 'the peer signed the closing transaction, as we did';
   if (state === 'fallenBehind') return "the peer's message shows that this node has lost state";
   return `the peer's ${name}: ${data.failure?.reason ?? `the channel is ${state}`}`;
@@ -170,6 +180,9 @@ function revocationIn(data: ChannelData, revocations: EndingEntries['revocations
   const sequence = secret === undefined ? undefined : revocations.get(hexOf(secret));
   if (sequence === undefined) return [];
   return [
-    { text: `the peer's revoke_and_ack gave the secret of its commitment ${ending?.commitmentNumber ?? ''}`, sequence },
+    {
+      text: `the peer's revoke_and_ack revealed the secret of its commitment ${ending?.commitmentNumber ?? ''}`,
+      sequence,
+    },
   ];
 }

@@ -22,14 +22,14 @@ import { requestFactsOf } from '../payments/request-facts.ts';
 /** The text of the alarm about money that is lost or at risk. */
 export function lossMessage({ paymentHash, amountMsat, reason, isCertain }: LossNotice, reserve?: FeeReserve): string {
   const shortage = reserve && feeReserveWarning(reserve);
-  const cause = shortage === undefined ? '' : `; a claim on chain needs coins, and ${shortage}`;
+  const cause = shortage === undefined ? '' : `; an on-chain claim needs UTXOs for its fee, and ${shortage}`;
   return `${isCertain ? 'lost' : 'at risk'}: ${formatMsat(amountMsat)} of payment ${hexOf(paymentHash)}: ${reason}${cause}`;
 }
 
 /** The text of the alarm about a peer whose forwards take its share of a channel. */
 export const jamMessage = ({ count, amountMsat, limit }: JamNotice, peerName: string): string =>
-  `forwards from ${peerName} stay in the channel and take that peer's share of its ${limit} ` +
-  `(${count} with ${formatMsat(amountMsat)}), so the node refuses further ones`;
+  `stalled forwards from ${peerName} use up that peer's share of the channel's ${limit} (${count} with ` +
+  `${formatMsat(amountMsat)}), so the node rejects further forwards from that peer`;
 
 /** The event for the API's listeners. Forwards, jams and losses have none. */
 export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: NodeName): NodeEvent | undefined {

@@ -11,12 +11,12 @@ const OF_CHANNEL: Readonly<Record<string, ChannelText>> = {
   temporary_channel_failure: (from, to) =>
     `their channel has too little balance on ${from}'s side or too many payments in flight, or ${to} is offline`,
   permanent_channel_failure: () => 'their channel is closed',
-  required_channel_feature_missing: () => 'their channel demands a feature that this payment lacks',
+  required_channel_feature_missing: () => 'their channel requires a feature that this payment lacks',
   unknown_next_peer: (_, to) => `${to} is offline, or their channel is closed`,
-  amount_below_minimum: () => 'their channel takes only larger amounts',
+  amount_below_minimum: () => 'the amount is below the HTLC minimum of their channel',
   fee_insufficient: (from) =>
     `${from} wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)`,
-  incorrect_cltv_expiry: (from) => `${from} asks for a longer time lock than it announced`,
+  incorrect_cltv_expiry: (from) => `${from} requires a larger CLTV delta than it announced`,
   expiry_too_soon: () => 'the payment would expire too soon',
   channel_disabled: (_, to) => `${to} is offline`,
 };
@@ -25,29 +25,29 @@ const OF_CHANNEL: Readonly<Record<string, ChannelText>> = {
 const OF_NODE: Readonly<Record<string, string>> = {
   temporary_node_failure: 'cannot forward payments now',
   permanent_node_failure: 'does not forward payments any more',
-  required_node_feature_missing: 'demands a feature that this payment lacks',
-  expiry_too_far: 'refuses a time lock of this length',
-  invalid_onion_version: 'could not read its part of the payment',
-  invalid_onion_hmac: 'could not read its part of the payment',
-  invalid_onion_key: 'could not read its part of the payment',
-  invalid_onion_payload: 'could not read its part of the payment',
+  required_node_feature_missing: 'requires a feature that this payment lacks',
+  expiry_too_far: 'rejected the CLTV expiry as too far in the future',
+  invalid_onion_version: 'could not decode the onion',
+  invalid_onion_hmac: 'could not decode the onion',
+  invalid_onion_key: 'could not decode the onion',
+  invalid_onion_payload: 'could not decode the onion',
 };
 
 /** The texts for failures at the payee. Each follows the payee's name. */
 const OF_PAYEE: Readonly<Record<string, string>> = {
   ...OF_NODE,
-  temporary_node_failure: 'cannot take payments now',
-  permanent_node_failure: 'does not take payments any more',
+  temporary_node_failure: 'cannot accept payments now',
+  permanent_node_failure: 'does not accept payments any more',
   incorrect_or_unknown_payment_details:
-    'refused the payment: it does not know it, or the invoice was paid, has expired or was canceled',
-  final_incorrect_cltv_expiry: 'refused the payment: a node of the route changed its time lock',
-  final_incorrect_htlc_amount: 'refused the payment: a node of the route changed its amount',
-  mpp_timeout: 'did not get all parts of the payment in time',
+    'refused the payment: the payment hash is unknown, or the invoice was paid, has expired or was canceled',
+  final_incorrect_cltv_expiry: 'refused the payment: a node on the route changed its CLTV expiry',
+  final_incorrect_htlc_amount: 'refused the payment: a node on the route changed its amount',
+  mpp_timeout: 'did not receive all parts of the payment in time',
 };
 
 /** Every failure inside a blinded path has this code, so that it does not show where the path leads. */
 const BLINDED = 'invalid_onion_blinding';
-const IN_PATH = 'a hidden node is offline or cannot carry the amount, or the payee no longer takes this invoice';
+const IN_PATH = 'a hidden node is offline or cannot carry the amount, or the payee no longer accepts this invoice';
 
 /** Returns why an attempt failed. */
 export function attemptFailureText(route: Route, failure: PaymentFailure, nameOf: NodeName): string {
@@ -58,12 +58,12 @@ export function attemptFailureText(route: Route, failure: PaymentFailure, nameOf
   const next = route.hops[index + 1];
   const { blindedPath } = route;
   if (next === undefined && blindedPath !== undefined && (blindedPath.hiddenHops > 0 || code === BLINDED))
-    return `blinded path ${blindedPath.index + 1}, which begins at ${here}, gave it back: ${IN_PATH}`;
+    return `blinded path ${blindedPath.index + 1}, which begins at ${here}, failed the payment: ${IN_PATH}`;
   if (next === undefined) return `${here} ${OF_PAYEE[code] ?? `refused the payment (${code})`}`;
   const there = nameOf(next.nodeId);
   const why = OF_CHANNEL[code]?.(here, there);
-  if (why !== undefined) return `${here} could not pass it on to ${there}: ${why}`;
-  return `${here} ${OF_NODE[code] ?? `could not pass it on to ${there} (${code})`}`;
+  if (why !== undefined) return `${here} could not forward the payment to ${there}: ${why}`;
+  return `${here} ${OF_NODE[code] ?? `could not forward the payment to ${there} (${code})`}`;
 }
 
 /**
@@ -83,9 +83,9 @@ export function failureText({ attempts, failure }: PaymentRecord | ProbeRecord, 
     case 'no_route':
       return `${cause}. No other route is left`;
     case 'timeout':
-      return `${cause}. The time for more attempts is up`;
+      return `${cause}. The payment timed out`;
     case 'attempts_exhausted':
-      return `${cause}. No more attempts were allowed than ${attempts.length}`;
+      return `${cause}. The limit on attempts (${attempts.length}) was reached`;
     default:
       return cause;
   }

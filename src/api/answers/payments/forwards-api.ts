@@ -40,7 +40,7 @@ export function forwardsApi(node: ApiNode): Pick<NodeApi, 'forwards' | 'keephtlc
     keephtlcs: async ({ share = 1, ...terms }) => {
       const { chainName } = node.options;
       if (chainName === 'regtest') return node.payments.keepHtlcs({ share, ...terms });
-      const message = `a node keeps HTLCs on regtest only, and this one is on ${chainName}`;
+      const message = `a node stalls HTLCs on regtest only, and this node is on ${chainName}`;
       throw new ApiError('refused', 'regtest_only', message, { hint: 'start a test mesh with `runnel cluster`' });
     },
   };

@@ -38,14 +38,14 @@ function textOf(learnt: Finding, nameOf: NodeName): string {
       const what = amountMsat <= 1n ? 'cannot be used' : `cannot carry ${formatMsat(amountMsat)}`;
       const how =
         isPermanent === true
-          ? ', and its node says that this will not change'
+          ? ', and its node reports that the failure is permanent'
           : isSuspicion === true
             ? ', or a neighbouring channel cannot'
             : ' for now';
       return `${where} ${what}${how}`;
     }
     case 'nodeFailed':
-      return `${where} does not forward${isPermanent === true ? ', and says that this will not change' : ' for now'}`;
+      return `${where} does not forward${isPermanent === true ? ', and reports that the failure is permanent' : ' for now'}`;
     case 'held': {
       const delay = `held the HTLC for ${(heldMs / 1_000).toFixed(1)} s`;
       return isSuspicion === true
@@ -53,7 +53,7 @@ function textOf(learnt: Finding, nameOf: NodeName): string {
         : `${nameOf(fromNodeId)} ${delay}, so later payments trust ${where} less`;
     }
     case 'policy':
-      return `${where} asks for more than it announced: this payment uses its newer policy`;
+      return `${where} has changed its forwarding policy: this payment uses the new policy`;
     case 'excluded':
       return `this payment avoids ${where} from now on`;
   }

@@ -17,7 +17,7 @@ export function pageOf(
   { since, until, paidSince, paidUntil, channel, limit, offset, cursor }: Asked,
   caller: Token | undefined,
 ): Page {
-  if (channel !== undefined) requireRight(caller, ['read'], 'a choice by channel');
+  if (channel !== undefined) requireRight(caller, ['read'], 'filtering by channel');
   const channelIndex = channel === undefined ? undefined : findChannel(node, channel).snapshot.data.channelIndex;
   return defined({
     sinceMs: since,

@@ -33,7 +33,7 @@ export function ordersApi(node: ApiNode): Pick<NodeApi, 'order' | 'showorder'> {
     const { label, expirySeconds = ORDER_SECONDS } = terms;
     const before = label === undefined ? undefined : payments.invoiceLabelled(label);
     if (before !== undefined) {
-      if (before.isTemporary !== true) throw taken(before, 'an invoice that is no order');
+      if (before.isTemporary !== true) throw taken(before, 'an invoice that is not an order');
       if (before.status !== 'expired' && before.status !== 'canceled') {
         if (asksTheSame(before, terms)) return before;
         throw taken(before, 'an order with another price or description');

@@ -98,7 +98,7 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' |
       const key = (['node', { role: 'payer', metadata: invoice.invreqMetadata }] as const).find((each) =>
         equals(signer.publicKey(each), invoice.invreqPayerId),
       );
-      if (key === undefined) throw noProof('another node asked for its invoice', PREIMAGE_HINT);
+      if (key === undefined) throw noProof('another node requested its invoice', PREIMAGE_HINT);
 
       const words = show.split(',');
       const names = PROOF_PARTS.filter((part) => words.includes(part)).flatMap((part) => FIELDS_OF[part]);
@@ -136,15 +136,20 @@ export async function invoiceToPay(node: ApiNode, code: string, terms: FetchTerm
   if (kind === 'offer') return invoiceOfOffer(node, readOffer(code), terms);
   if (kind === 'address' || kind === 'lnurl') return invoiceOfAddress(node, code, terms);
   if (terms.quantity === undefined && terms.payerNote === undefined) return { invoice: code };
-  throw new ApiError('invalid', 'invalid_request', 'only an offer takes a quantity or a note, and this is an invoice');
+  throw new ApiError(
+    'invalid',
+    'invalid_request',
+    'a quantity or a note applies only to an offer, and this is an invoice',
+  );
 }
 
 async function invoiceOfAddress(node: ApiNode, code: string, terms: FetchTerms) {
   const { addresses = noAddresses, clock } = node.options;
-  if ((terms.quantity ?? 1) !== 1) throw new ApiError('invalid', 'invalid_request', 'an address takes no quantity');
+  if ((terms.quantity ?? 1) !== 1)
+    throw new ApiError('invalid', 'invalid_request', 'a quantity does not apply to a Lightning address');
   const secondsLeft = countdown(clock, terms);
   const found = await addresses.resolve(code, terms);
-  if (terms.hangup?.hasHappened === true) throw new OffersError('request_abandoned', 'the caller has hung up');
+  if (terms.hangup?.hasHappened === true) throw new OffersError('request_abandoned', 'the caller has disconnected');
   if ('invoice' in found) {
     const { invoice, successAction } = found;
     if (successAction !== undefined) node.payments.successActions.add(paymentHashOf(invoice), successAction);
@@ -177,8 +182,8 @@ async function conversionCheck(rates: ApiNode['rates'], offer: Offer, { quantity
   const price = fiatPriceOf(offer, BigInt(quantity));
   if (price === undefined || rates.settings.sources.length === 0) {
     const hint =
-      '`runnel fetchinvoice <offer>` shows what the issuer asks now; pay that invoice, or name --amount <sat>';
-    throw new ApiError('invalid', 'amount_missing', "the offer's price is in another currency than bitcoin", { hint });
+      "`runnel fetchinvoice <offer>` shows the issuer's current price; pay that invoice, or set --amount <sat>";
+    throw new ApiError('invalid', 'amount_missing', 'the offer is priced in a currency other than bitcoin', { hint });
   }
   const worthMsat = invoicedMsat(price, (await rates.get(price.currency)).rate);
   const percent = rates.settings.maxSpreadPercent;

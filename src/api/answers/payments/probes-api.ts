@@ -98,9 +98,12 @@ function heldOf(
   const isWithPeer = stageOf(state, 'local') !== 'before';
   const blocksLeft = Math.max(0, cltvExpiry - height);
   const where = isWithPeer
-    ? `${nameOf(nodeId)}, or a node behind it on the route, holds the HTLC, which left through our channel ${shortChannelId}. This node cannot know which of them`
-    : `the HTLC waits in our own channel ${shortChannelId}: ${nameOf(nodeId)} has not taken it yet`;
-  const until = `It comes back by height ${cltvExpiry} (in ${blocksLeft} blocks), or the node recovers it on chain; until then ${formatMsat(amountMsat)} are locked`;
+    ? `the HTLC left through our channel ${shortChannelId}, and ${nameOf(nodeId)} or a later node on the route holds ` +
+      'it. This node cannot tell which'
+    : `the HTLC waits in our own channel ${shortChannelId}: ${nameOf(nodeId)} has not accepted it yet`;
+  const until =
+    `The HTLC fails back by height ${cltvExpiry} (in ${blocksLeft} blocks), or the node recovers it on chain; until ` +
+    `then ${formatMsat(amountMsat)} are locked`;
   return { shortChannelId, nodeId, amountMsat, cltvExpiry, blocksLeft, isWithPeer, text: `${where}. ${until}` };
 }
 
@@ -108,24 +111,24 @@ function heldOf(
 const OF_CHANNEL: Readonly<Record<string, string>> = {
   temporary_channel_failure: 'cannot carry it now',
   permanent_channel_failure: 'cannot be used any more',
-  required_channel_feature_missing: 'demands a feature that the probe lacks',
-  unknown_next_peer: 'is not known there, or its peer is away',
-  amount_below_minimum: 'takes only larger amounts',
+  required_channel_feature_missing: 'requires a feature that the probe lacks',
+  unknown_next_peer: 'is unknown to that node, or the next peer is offline',
+  amount_below_minimum: 'has a higher HTLC minimum',
   fee_insufficient: 'asks for a higher fee',
-  incorrect_cltv_expiry: 'asks for a longer time lock',
-  expiry_too_soon: 'finds the expiry too close',
-  channel_disabled: 'takes nothing now: its peer is away, or it is disabled',
+  incorrect_cltv_expiry: 'requires a larger CLTV delta',
+  expiry_too_soon: 'requires a later CLTV expiry',
+  channel_disabled: 'is disabled, or the next peer is offline',
 };
 
 /** The texts for failures of the node itself or of the HTLC. */
 const OF_NODE: Readonly<Record<string, string>> = {
-  temporary_node_failure: 'it does not take it now',
-  permanent_node_failure: 'it does not work any more',
-  required_node_feature_missing: 'it demands a feature that the probe lacks',
-  expiry_too_far: 'it finds the time lock too long',
-  invalid_onion_version: 'it could not read the onion',
-  invalid_onion_hmac: 'it could not read the onion',
-  invalid_onion_key: 'it could not read the onion',
+  temporary_node_failure: 'it has a temporary failure',
+  permanent_node_failure: 'it has a permanent failure',
+  required_node_feature_missing: 'it requires a feature that the probe lacks',
+  expiry_too_far: 'it rejected the CLTV expiry as too far in the future',
+  invalid_onion_version: 'it could not decode the onion',
+  invalid_onion_hmac: 'it could not decode the onion',
+  invalid_onion_key: 'it could not decode the onion',
 };
 
 /** Says how far one attempt of a probe came. */
@@ -134,11 +137,11 @@ function attemptText({ status, route, htlc, failure }: ProbeAttemptRecord, nameO
   const payee = nameOf(route.hops.at(-1)?.nodeId ?? '');
   switch (status) {
     case 'inFlight':
-      return htlc === undefined ? 'our own channel has not answered yet' : 'has not come back yet';
+      return htlc === undefined ? 'is waiting to be added to our own channel' : 'is still in flight';
     case 'arrived':
-      return `came to ${payee}, the payee, over ${length} ${length === 1 ? 'hop' : 'hops'}`;
+      return `reached ${payee}, the payee, over ${length} ${length === 1 ? 'hop' : 'hops'}`;
     case 'notSent':
-      return `did not leave this node, which says nothing of the route: ${failure?.message ?? 'no reason is known'}`;
+      return `did not leave this node, so the route was not tested: ${failure?.message ?? 'no reason is known'}`;
     case 'stopped':
       return stoppedText(route, failure, nameOf);
   }
@@ -148,7 +151,7 @@ function stoppedText(route: Route, failure: PaymentFailure | undefined, nameOf: 
   const { hops } = route;
   const hop = failedHopOf(route, failure);
   if (failure === undefined || hop === undefined)
-    return `stopped, nobody knows where: ${failure?.message ?? 'no reason is known'}`;
+    return `stopped at an unknown hop: ${failure?.message ?? 'no reason is known'}`;
   const { code, shortChannelId } = failure;
   const next = hops[hop + 1];
   const isPayee = next === undefined;
@@ -157,5 +160,5 @@ function stoppedText(route: Route, failure: PaymentFailure | undefined, nameOf: 
   if (ofChannel !== undefined && next !== undefined && shortChannelId !== undefined) {
     return `${place}: its channel ${formatScid(shortChannelId)} to ${nameOf(next.nodeId)} ${ofChannel} (${code})`;
   }
-  return `${place}: ${OF_NODE[code] ?? 'it says'} (${code})`;
+  return `${place}: ${OF_NODE[code] ?? 'it returned a failure'} (${code})`;
 }

@@ -104,7 +104,7 @@ export const receivableApi = (node: ApiNode): Pick<NodeApi, 'receivable' | 'rene
   renewinvoice: async ({ paymentHash }, caller) => {
     const invoice = node.payments.getInvoice(findHash(node.payments, 'invoice', paymentHash));
     if (invoice.invoice === undefined || isBolt12(invoice.invoice))
-      throw invalidRequest([{ field: 'paymentHash', message: 'expected the payment hash of an invoice of BOLT 11' }]);
+      throw invalidRequest([{ field: 'paymentHash', message: 'expected the payment hash of a BOLT 11 invoice' }]);
     return renewedView(node, invoice, caller);
   },
 });

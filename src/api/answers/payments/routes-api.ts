@@ -49,7 +49,7 @@ export function routesApi(node: ApiNode): Methods {
           throw new ApiError(
             'refused',
             'channel_not_usable',
-            'expected a channel that is open, got one that is not yet',
+            'expected an open channel, but this channel is not open yet',
           );
         return shortChannelId;
       };

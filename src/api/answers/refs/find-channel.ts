@@ -29,7 +29,7 @@ export function findChannel(node: Parts, ref: string): ShownChannel {
     matches.map((shown) => ({ id: channelIdOfShown(shown), label: labelOf(node, shown), value: shown })),
   );
   if (found !== undefined) return found;
-  throw new ApiError('notFound', 'channel_not_found', `no channel is called ${word}`, {
+  throw new ApiError('notFound', 'channel_not_found', `no channel matches ${word}`, {
     hint: 'see `runnel channels`',
   });
 }
@@ -38,7 +38,7 @@ export function findChannel(node: Parts, ref: string): ShownChannel {
 export function findLiveChannel(node: Parts, ref: string): LiveChannel {
   const { live, snapshot } = findChannel(node, ref);
   if (live !== undefined) return live;
-  throw new ApiError('conflict', 'channel_closed', `the channel is ${lifecycleOf(snapshot.value)}: it is over`);
+  throw new ApiError('conflict', 'channel_closed', `the channel is already ${lifecycleOf(snapshot.value)}`);
 }
 
 /** Returns the best matches. The channels that are over are read from disk only if they are needed. */

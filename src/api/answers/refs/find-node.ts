@@ -35,7 +35,7 @@ export function findNode(node: KnownNodes, ref: string): NodeId {
   const found = onlyCandidate('node', word, nodesCalled(node, knownIds(node), word));
   if (found !== undefined) return found;
   const name = FIRST_DIGITS.test(digits) ? `has an id that begins with ${digits}` : `is called ${word}`;
-  throw new ApiError('notFound', 'node_unknown', `no node that this one knows ${name}`, {
+  throw new ApiError('notFound', 'node_unknown', `no known node ${name}`, {
     hint: 'see `runnel peers` and `runnel graph`, or give the full node id',
   });
 }
@@ -71,10 +71,10 @@ function findTrusted(
   const name = ref.trim();
   const found = findNode(node, name);
   if (found === name.toLowerCase() || isTrusted(node, found)) return found;
-  const message = `expected a full node id, got ${name}, which anyone can take as a name`;
+  const message = `expected a full node id, got ${name}, which any node could use as its alias or id prefix`;
   throw new ApiError('refused', 'node_id_needed', message, {
     details: { nodeId: found },
-    hint: `if you mean ${found}, give that id; alias and first digits are enough only for ${trusted}`,
+    hint: `if you mean ${found}, give that id; an alias or id prefix is accepted only for ${trusted}`,
   });
 }
 

@@ -15,14 +15,14 @@ const TXID_DIGITS = 64;
  * if there is none, or more than one. A whole txid is returned as it is.
  */
 export const findWaitingTransaction = (node: EndingParts, ref: string): DisplayTxid =>
-  findAmong(ref, 'waits for a block', () => [...ofChannels(node), ...ofWallet(node)]);
+  findAmong(ref, 'is unconfirmed', () => [...ofChannels(node), ...ofWallet(node)]);
 
 /** Finds a transaction of the on-chain wallet in the same way. */
 export const findWalletTransaction = (wallet: Pick<Wallet, 'listTransactions'>, ref: string): DisplayTxid =>
-  findAmong(ref, 'concerns the wallet', () =>
+  findAmong(ref, 'belongs to the wallet', () =>
     wallet
       .listTransactions(ALL_TRANSACTIONS)
-      .map(({ txid, blockHeight }) => [txid, blockHeight === undefined ? 'not in a block' : `block ${blockHeight}`]),
+      .map(({ txid, blockHeight }) => [txid, blockHeight === undefined ? 'unconfirmed' : `block ${blockHeight}`]),
   );
 
 function findAmong(ref: string, which: string, known: () => [DisplayTxid, string][]): DisplayTxid {
@@ -33,9 +33,14 @@ function findAmong(ref: string, which: string, known: () => [DisplayTxid, string
   );
   const found = onlyCandidate('transaction', digits, candidates);
   if (found !== undefined) return found;
-  throw new ApiError('refused', 'unknown_transaction', `no transaction that ${which} begins with ${digits}`, {
-    hint: 'see `runnel pending` and `runnel transactions`, or give the whole txid',
-  });
+  throw new ApiError(
+    'refused',
+    'unknown_transaction',
+    `no transaction that ${which} has a txid that begins with ${digits}`,
+    {
+      hint: 'see `runnel pending` and `runnel transactions`, or give the whole txid',
+    },
+  );
 }
 
 const ofWallet = ({ wallet }: EndingParts): [DisplayTxid, string][] =>
@@ -49,10 +54,10 @@ function ofChannels(node: EndingParts): [DisplayTxid, string][] {
     const named: readonly (readonly [DisplayTxid | undefined, string])[] = [
       [channel.isConfirmed ? undefined : funding && displayTxid(funding.txid), 'funds a channel'],
       ...openingAttempts.map((attempt) => [displayTxid(attempt.funding.txid), 'funds a channel'] as const),
-      ...splices.map((splice) => [displayTxid(splice.funding.txid), 'resizes a channel'] as const),
+      ...splices.map((splice) => [displayTxid(splice.funding.txid), 'splices a channel'] as const),
       [closing?.confirmations === 0 ? closing.txid : undefined, 'closes a channel'],
       [closing?.bump?.txid, 'raises a fee'],
-      ...outputs.map(({ transaction }) => [transaction?.txid, 'takes what a channel left'] as const),
+      ...outputs.map(({ transaction }) => [transaction?.txid, 'sweeps an output of a closed channel'] as const),
     ];
     return named.flatMap(([txid, label]): [DisplayTxid, string][] => (txid === undefined ? [] : [[txid, label]]));
   });

@@ -37,9 +37,14 @@ export function streamsApi(node: ApiNode): Pick<NodeApi, keyof typeof streamsMet
     streampurse: async ({ channel }) => {
       const stream = findStream(node, 'payer', channel);
       if (!isNodeId(stream.payee)) return { purse: purseOf(node, stream) };
-      throw new ApiError('refused', 'stream_of_node', 'the stream channel pays a node, which takes no purse', {
-        hint: 'pay it by `runnel stream pay`',
-      });
+      throw new ApiError(
+        'refused',
+        'stream_of_node',
+        'the stream channel pays a node, so it has no spending key to export',
+        {
+          hint: 'pay it with `runnel stream pay`',
+        },
+      );
     },
     streamproof: async ({ channel }) => {
       const { terms, voucher } = findStream(node, 'payee', channel);
@@ -67,7 +72,7 @@ export function streamsApi(node: ApiNode): Pick<NodeApi, keyof typeof streamsMet
       if (isNodeId(stream.payee)) return streamView(node, await node.peerPayer.close(stream));
       if (agreedMsat !== undefined) return streamView(node, await node.streamReports.serverCloses(stream, agreedMsat));
       throw new ApiError('refused', 'stream_of_server', `only ${stream.payee} can close the stream channel`, {
-        hint: '`runnel stream close` asks it to',
+        hint: '`runnel stream close` asks the server to close it',
       });
     },
     acceptstream: async ({ channel, payerKey, refundKey, payeeSalt, totalMsat, signature, shop, served, ...terms }) => {
@@ -179,7 +184,7 @@ function payableBy(caller: Token | undefined, stream: PayerStream): PayerStream 
     });
   if (isNodeId(stream.payee)) return stream;
   throw new ApiError('refused', 'stream_of_server', `the stream channel pays a server: ${stream.payee}`, {
-    hint: 'pay there by `runnel fetch`, or by a program with `runnel/pay`',
+    hint: 'pay the server with `runnel fetch`, or from a program with `runnel/pay`',
   });
 }
 
@@ -214,7 +219,7 @@ function findStream<Role extends Stream['role']>(
   throw new ApiError(
     'notFound',
     'stream_not_found',
-    `no stream channel as ${[roles].flat().join(' or ')} begins with ${beginning}`,
+    `no stream channel in which this node is the ${[roles].flat().join(' or ')} begins with ${beginning}`,
     {
       hint: 'see `runnel streams`',
     },

@@ -18,7 +18,7 @@ export function endingOf(error: unknown): Failure {
   if (!(error instanceof RunnelError)) {
     const { syscall, message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
     if (syscall !== undefined) return { kind: 'unavailable', code: 'storage_io', message: `${message}`, details: {} };
-    const text = `the node ended by a mistake in the program: ${stack ?? String(error)}`;
+    const text = `the node crashed because of a bug: ${stack ?? String(error)}`;
     return { kind: 'internal', code: 'internal_error', message: text, details: {} };
   }
   return { ...failureOf(error, () => {}), ...forApps(error) };

@@ -57,7 +57,7 @@ describe('an address', () => {
     const before = balanceOf(shop);
     const hangup = new Hangup();
     hangup.announce();
-    await expect(payAddress(resolve, { amountMsat: 5_000n }, hangup)).rejects.toThrow('hung up');
+    await expect(payAddress(resolve, { amountMsat: 5_000n }, hangup)).rejects.toThrow('has disconnected');
     expect(balanceOf(shop)).toBe(before);
     const input = { amountMsat: 5_000n, payerNote: 'Hi', idempotencyKey: 'order 1' };
     await payAddress(resolve, input);
@@ -116,6 +116,6 @@ describe('a payer proof', () => {
     await expect(proven({}, plain.paymentHash)).rejects.toThrow('it was not made for an offer');
     await expect(proven({}, paymentHash, { id: 7 } as Token)).rejects.toMatchObject({ code: 'payment_unknown' });
     const { payerproof } = payApi(someParts({ payments: ann.node.payments, options: shop.node.options }));
-    await expect(payerproof({ paymentHash }, undefined)).rejects.toThrow('another node asked for its invoice');
+    await expect(payerproof({ paymentHash }, undefined)).rejects.toThrow('another node requested its invoice');
   });
 });

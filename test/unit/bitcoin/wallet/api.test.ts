@@ -111,7 +111,7 @@ describe("the wallet's API", () => {
     const { rig, api, fate } = await setUp();
     fate.broadcast = new ChainUnavailableError('the chain is away');
     const sent = await api.withdraw({ address: payee.address, amountSat: 30_000n });
-    expect(sent.warning).toContain('offered to it again');
+    expect(sent.warning).toContain('rebroadcast');
     expect(render('withdraw', sent)).toContain(sent.warning);
     expect(rig.wallet.unconfirmedTransactions().map((each) => each.getId())).toEqual([sent.txid]);
     expect(rig.wallet.balance().confirmedSat).toBe(0n);

@@ -194,7 +194,7 @@ describe('the configuration', () => {
       'https://me@shop.example',
       'file:///',
     ])
-      expect(problems(flags(wrong))).toEqual([expect.stringContaining('expected the beginning of a page')]);
+      expect(problems(flags(wrong))).toEqual([expect.stringContaining('expected an origin')]);
   });
 
   it('reads lists from the file and, with commas, from text', () => {

@@ -36,7 +36,7 @@ it.each([
   ['[chain]\nliquidity.max_price_sat = 700', /put max_price_sat under \[liquidity\]$/],
   ['[chain]\nalias = "shop"', /put alias above the first table$/],
   ['fee_ppm = 7', /put fee_ppm under \[policy\] or under \[provider\]$/],
-  ['[log]\nlevel = "info"\n[log]\nformat = "json"', /line 3.*\[log\] is there twice: move these lines/],
+  ['[log]\nlevel = "info"\n[log]\nformat = "json"', /line 3.*\[log\] appears twice: move these lines/],
   ['alias = "a"\nalias = "b"', /line 2.*alias is given twice/],
   ['[cold]\ndescriptor = tr([00000000/86h]key/0/*)', /line 2.*put it in quotes$/],
   ['alias =\u00a0"shop"', /line 1.*no-break space/],

@@ -69,8 +69,8 @@ it.each([
   [{ 'tor.mode': 'on' }, 'expected off, onion or strict'],
   [{ 'tor.mode': 'onion', 'tor.socks': 'tor.example:9050' }, 'expected an IP address and a port'],
   [{ 'tor.mode': 'onion', 'tor.control': '192.168.1.2:9051' }, 'expected a port of this machine'],
-  [{ 'chain.rpc_url': `http://${NAME}.onion:8332` }, 'chain.rpc_url: expected no onion address'],
-  [{ 'lightning.listen': `${NAME}.onion:9735` }, 'lightning.listen: expected no onion address'],
+  [{ 'chain.rpc_url': `http://${NAME}.onion:8332` }, 'chain.rpc_url: expected an address that is not an onion address'],
+  [{ 'lightning.listen': `${NAME}.onion:9735` }, 'lightning.listen: expected an address that is not an onion address'],
 ])('refuses %o', (flags, message) => {
   expect(() => load(flags)).toThrow(message);
 });

@@ -60,7 +60,7 @@ describe('errors of the node', () => {
     ['never_heard_of', 422, undefined],
     ['storage_full', 503, 'free some space'],
     ['storage_io', 503, undefined],
-    ['peer_unreachable', 503, 'check that the other node runs'],
+    ['peer_unreachable', 503, 'check that the other node is running'],
     ['insufficient_funds', 422, 'runnel newaddress'],
     ['invalid_address', 400, undefined],
     ['amount_missing', 400, '--amount'],

@@ -26,7 +26,7 @@ it('settle ends the payment and the channel of the smallest HTLC that stays beyo
   const { paymentHash } = await paying;
   for (let round = 0; round < 7; round++) await mesh.mine(10);
   const { channels } = await mesh.alice.pending();
-  expect(channels[0]?.outputs.find(({ kind }) => kind === 'htlc')?.text).toContain('until fees fall');
+  expect(channels[0]?.outputs.find(({ kind }) => kind === 'htlc')?.text).toContain('until feerates fall');
   expect(await mesh.alice.payment({ paymentHash })).toMatchObject({ status: 'inFlight' });
 
   await mesh.settle();

@@ -124,7 +124,7 @@ describe('the story of a forged file', { timeout: 60_000 }, () => {
 
     const lines = channel.linesOf(channel.alice);
     const sound = await viewed(lines.with(lines.length - 1, '{}'), 1);
-    expect(sound.why?.text).toBe('This node was told to close the channel without its peer.');
+    expect(sound.why?.text).toBe('This node was asked to force close the channel.');
   });
 
   it("does not take the maker's commitment for the peer's by forged basepoints", async () => {

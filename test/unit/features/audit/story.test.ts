@@ -166,7 +166,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     const api = nodeApi(bob.node);
     const { channelId } = verifyTexts(channel.linesOf(bob)).channel!;
     const { why } = await api.channel({ channel: channelId });
-    expect.soft(why?.text).toMatch(/^A block holds commitment 0 of this node, which it had revoked/);
+    expect.soft(why?.text).toMatch(/^This node's revoked commitment 0 has confirmed/);
     expect.soft(JSON.stringify(why)).not.toMatch(/cheated|revoke_and_ack/);
     expect(partsOf(story)).toEqual([
       ['balance in the old state', 'penalty'],

@@ -23,7 +23,7 @@ it('a file gives each moment as its node does, forwards and backwards, but for w
     expect(await file.moment(sequence)).toMatchObject(known);
   }
   expect((await file.moment(total - 1)).why?.text).toBe(
-    'The peer ended the channel with an error, saying: “this node has had enough” (by “this node” the peer means itself).',
+    'The peer failed the channel with an error, saying: “this node has had enough” (by “this node” the peer means itself).',
   );
 });
 

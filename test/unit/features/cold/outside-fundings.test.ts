@@ -67,7 +67,7 @@ describe('an opening by PSBT', () => {
     expect([states(), mesh.chain.hasUnconfirmed]).toEqual([['confirming', 'confirming'], false]);
     expect((await mesh.outcome(apiOf(alice).psbtShow({ txid: fundingTxid.slice(0, 6) }))).psbt).toBe(psbt);
     expect(await send(signed(psbt).toHex())).toMatchObject({ state: 'published', fundingTxid });
-    await expect(mesh.outcome(apiOf(alice).bumpfee({ txid: fundingTxid }))).rejects.toThrow(/outside wallet/);
+    await expect(mesh.outcome(apiOf(alice).bumpfee({ txid: fundingTxid }))).rejects.toThrow(/external wallet/);
     await mine(mesh, 6);
     expect([await pays(mesh, alice, bob), await pays(mesh, alice, carol)]).toEqual(['succeeded', 'succeeded']);
     expect([await list(), walletSat(alice)]).toEqual([[], beforeSat]);

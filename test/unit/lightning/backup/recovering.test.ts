@@ -165,7 +165,7 @@ describe.each(names)('a channel of %s that came back from a backup', (name) => {
   it('takes to_remote of the commitment that the peer broadcasts, and nothing else but its anchor', () => {
     const { lost, peer } = scene();
     const built = commitmentOf(peer);
-    expect(whyText(lost)).toMatch(/the peer has to close it/);
+    expect(whyText(lost)).toMatch(/the peer has to force close it/);
     lost.send(spent(built.transaction.toBuffer()));
     expect(closed(lost)).toBe('closing.ahead');
     expect(whyText(lost)).toMatch(/and its close is on the chain/);

@@ -177,7 +177,7 @@ describe('a payment to blinded paths', () => {
     const payment = await pay(payer(), invoice);
     expect(pathsTaken(payment)).toEqual(['0 failed', '1 succeeded']);
     const [failed] = paymentView(payment, payer().node).attempts;
-    expect(failed?.failure?.message).toMatch(`blinded path 1, which begins at ${peer.name}, gave it back: `);
+    expect(failed?.failure?.message).toMatch(`blinded path 1, which begins at ${peer.name}, failed the payment: `);
     expect(failed?.learnt.filter(({ kind }) => kind !== 'carried')).toEqual([
       { kind: 'excluded', blindedPath: 0, text: 'this payment avoids blinded path 1, or sends less over it' },
     ]);

@@ -1,6 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { render } from '../../../../src/cli/topics.ts';
+import { formatSat } from '../../../../src/common/amounts.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 
 const address = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
@@ -40,7 +41,7 @@ describe('a splice in', () => {
     const { splices: [theirs] = [] } = await mesh.bob.pending();
     expect(theirs).toMatchObject({ alias: 'alice', initiator: 'remote', remoteChangeSat: 500_000n, ownFeeSat: 0n });
     expect(theirs).not.toHaveProperty('leastFeeratePerKw');
-    expect(theirs?.text).toContain('receives at most 250000 sat at a time');
+    expect(theirs?.text).toContain('receives at most 250\u202f000 sat at a time');
     expect((await mesh.bob.channel({ channel: before.channelId })).receivableMsat).toBe(250_000_000n);
     expect((await mesh.bob.search({ query: txid })).matches).toMatchObject([{ text: /^would resize the channel/ }]);
 
@@ -73,7 +74,7 @@ describe('a splice in', () => {
     const { amountSat } = await mesh.alice.estimatefee({ action: 'spliceIn', all: true, ...asked });
     await expect(mesh.alice.spliceIn({ amountSat: amountSat + 1_000n, ...asked })).rejects.toMatchObject({
       code: 'insufficient_funds',
-      message: expect.stringContaining(`can add at most ${amountSat} sat`),
+      message: expect.stringContaining(`can add at most ${formatSat(amountSat)}`),
     });
     expect(await mesh.alice.spliceIn({ all: true, ...asked })).toMatchObject({ amountSat });
     await lock();
@@ -95,16 +96,16 @@ describe('a splice out', () => {
     expect((await detail()).capacitySat).toBe(700_000n - begun.feeSat - feeSat);
   });
 
-  it('names the most that can be taken out, and takes that as all', async () => {
+  it('names the most that can be spliced out, and takes that as all', async () => {
     const { amountSat } = await mesh.alice.estimatefee({ action: 'spliceOut', channel, all: true });
     await expect(mesh.alice.spliceOut({ channel, amountSat: amountSat + 1n })).rejects.toMatchObject({
       code: 'splice_refused',
-      message: expect.stringContaining(`at most ${amountSat} sat can be taken out`),
+      message: expect.stringContaining(`at most ${formatSat(amountSat)} can be spliced out`),
       details: { sendableSat: String(amountSat) },
     });
     expect(await mesh.alice.spliceOut({ channel, all: true })).toMatchObject({ amountSat });
     await lock();
-    await expect(mesh.alice.spliceOut({ channel, all: true })).rejects.toThrow('nothing can be taken out');
+    await expect(mesh.alice.spliceOut({ channel, all: true })).rejects.toThrow('nothing can be spliced out');
   });
 });
 
@@ -112,7 +113,12 @@ describe('a splice is refused with the next step', () => {
   it.each([
     ['spliceIn', { amountSat: 0n }, 'expected at least 330 sat', undefined],
     ['spliceOut', { amountSat: 100n }, 'expected at least 354 sat', 'no money has moved'],
-    ['spliceIn', { amountSat: 5_000n, maxTotalSat: 5_000n }, 'more than the 5000 sat allowed', 'estimate the fee'],
+    [
+      'spliceIn',
+      { amountSat: 5_000n, maxTotalSat: 5_000n },
+      'more than the 5\u202f000 sat allowed',
+      'estimate the fee',
+    ],
     ['spliceOut', { amountSat: 5_000n, address: '1BoatSLRHtKNngkdXEeobR76b53LETtpyT' }, 'of this network', undefined],
   ] as const)('%s with %o', async (name, input, message, hint) => {
     await expect(mesh.alice[name]({ channel, ...input })).rejects.toMatchObject({
@@ -165,7 +171,7 @@ describe('bumpfee', () => {
     await expect(mesh.alice.bumpfee({ txid, feeratePerKw: 9_000 })).rejects.toThrow('holds it already');
     await lock();
     expect((await detail()).fundingOutpoint).toContain(third.txid);
-    await expect(mesh.alice.bumpfee({ txid: third.txid })).rejects.toThrow('a block has taken it already');
+    await expect(mesh.alice.bumpfee({ txid: third.txid })).rejects.toThrow('it is already confirmed');
   });
 });
 

@@ -106,7 +106,9 @@ describe('a dual-funded channel', { timeout: 120_000 }, () => {
     const pair = await dualPair('cancelled', 400_000n);
     const { mesh, opener, accepter } = pair;
     const { channelId } = await openDual(pair);
-    await expect(mesh.outcome(apiOfNode(opener.node).close({ channel: channelId }))).rejects.toThrow('once it is open');
+    await expect(mesh.outcome(apiOfNode(opener.node).close({ channel: channelId }))).rejects.toThrow(
+      'until it is open',
+    );
     await mesh.outcome(apiOfNode(opener.node).close({ channel: channelId, force: true }));
     await quiet(mesh);
     await mineUntil(mesh, 'both have forgotten it', () => isClosed(opener, accepter) && isClosed(accepter, opener));

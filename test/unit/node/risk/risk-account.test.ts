@@ -134,7 +134,7 @@ describe('the sum of the money at risk', { timeout: 120_000 }, () => {
     expect(brief.risk).toEqual({ totalSat: 70_200n });
     expect(renderBalance(brief)).toContain('If all peers cheat now, you can lose at most 70200 sat');
     expect(renderBalance(full)).toMatch(/dust in flight +200\n[^]*\nalice +70200 +200 +350000\n/);
-    expect(renderBalance(full)).toMatch(/leaves out stream channels[^]*revoked commitment[^]*468190 sat/);
+    expect(renderBalance(full)).toMatch(/excludes stream channels[^]*revoked commitment[^]*468\u202f190 sat/);
     expect((await apiOf(bob).overview({})).risk).toEqual(full.risk);
   });
 });

@@ -8,7 +8,7 @@ import { shortened } from '../../../../../protocols/harmless-text.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { decodeMessage, type Message } from '../../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../../protocols/wire/text.ts';
-import { formatMsat } from '../../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { peersWords } from '../../../../lightning/channels/entry-words.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
@@ -39,45 +39,45 @@ export function causeOf(scene: Scene): string | undefined {
     case 'created':
       return `this node began the journal of a channel with ${peer}`;
     case 'checkpoint':
-      return 'this node wrote the whole state into the journal, which changed nothing';
+      return 'this node wrote a checkpoint of the channel state to the journal';
     case 'restored':
-      return 'this node started again and read the channel from its disk';
+      return 'this node restarted and loaded the channel from disk';
     case 'recover':
-      return 'the channel came back from a backup';
+      return 'the channel was restored from a backup';
     case 'outdated':
-      return 'a tower or the peer knew a later state of the channel than our disk';
+      return 'a watchtower or the peer knew a later channel state than this node had stored';
     case 'connected':
-      return `the connection to ${peer} came up`;
+      return `${peer} connected`;
     case 'disconnected':
-      return `the connection to ${peer} ended`;
+      return `the connection to ${peer} was closed`;
     case 'answerOverdue':
       return `${peer} did not send ${event.message} in time`;
     case 'open':
-      return unlessSent('this node was told to open the channel');
+      return unlessSent('this node was asked to open the channel');
     case 'openingTimedOut':
-      return 'the time for the opening ran out';
+      return 'the channel open timed out';
     case 'placeNeeded':
       return `${peer} asked for more unfunded channels than this node allows`;
     case 'closeTo':
-      return 'we chose an address of cold storage for the cooperative close';
+      return 'we chose a cold storage address for the cooperative close';
     case 'giveAlias':
-      return 'this node chose an alias for the channel';
+      return 'this node chose an SCID alias for the channel';
     case 'fundingReady':
-      return 'our wallet made the funding transaction';
+      return 'our wallet built the funding transaction';
     case 'fundingUnavailable':
       return before.data.funding === undefined
-        ? 'no funding transaction could be made'
+        ? 'no funding transaction could be built'
         : 'the funding transaction can no longer confirm';
     case 'attemptConfirmed':
-      return `a block holds the funding transaction ${displayTxid(event.txid).slice(0, 16)}…`;
+      return `the funding transaction ${displayTxid(event.txid).slice(0, 16)}… confirmed`;
     case 'fundingTimedOut':
       return 'the funding transaction did not confirm in time';
     case 'fundingMissing':
-      return 'the funding transaction is neither in a block nor in the mempool';
+      return 'the funding transaction is neither confirmed nor in the mempool';
     case 'fundingSeen':
       return 'the funding transaction is in the mempool';
     case 'fundingDoubleSpent':
-      return 'another transaction spent the coins of the funding transaction';
+      return 'an input of the funding transaction was double-spent';
     case 'fundingDepth':
       return event.depth === 0
         ? 'a reorg took the funding transaction out of its block'
@@ -85,17 +85,17 @@ export function causeOf(scene: Scene): string | undefined {
     case 'fundingSpent':
       return spendWords(scene, event);
     case 'fundingFound':
-      return `block ${event.blockHeight} holds a funding of the channel that this node has no commitment on`;
+      return `block ${event.blockHeight} confirmed a funding transaction for which this node has no commitment`;
     case 'spliceFound':
       return event.depth === 0
-        ? `a reorg took a splice that this node did not remember out of block ${event.blockHeight}`
-        : `block ${event.blockHeight} holds what looks like a splice that this node does not remember`;
+        ? `a reorg removed block ${event.blockHeight}, which contained a splice unknown to this node`
+        : `block ${event.blockHeight} confirmed a possible splice that is unknown to this node`;
     case 'outputRuledOut':
-      return `output ${event.outputIndex} of what looked like a splice was spent without our funding key`;
+      return `output ${event.outputIndex} of the possible splice was spent without our funding key`;
     case 'preimageSeen':
-      return 'a transaction in the mempool showed the preimage of an HTLC that this node had offered';
+      return 'a transaction in the mempool revealed the preimage of an HTLC that this node had offered';
     case 'blockConnected':
-      return `block ${event.height} came`;
+      return `block ${event.height} arrived`;
     case 'blockDisconnected':
       return `a reorg removed block ${event.height}`;
     case 'addHtlc': {
@@ -109,39 +109,43 @@ export function causeOf(scene: Scene): string | undefined {
     case 'setFeerate':
       return unlessSent(`this node considered a feerate of ${perVbyte(event.feeratePerKw)}, and did not propose it`);
     case 'feeEstimate':
-      return `the estimated feerate that bounds the fees of commitments became ${perVbyte(event.feeratePerKw)}`;
+      return `the feerate estimate that limits commitment fees changed to ${perVbyte(event.feeratePerKw)}`;
     case 'closingFeerate':
-      return `the estimated feerate for a close became ${perVbyte(event.feeratePerKw)}`;
+      return `the feerate estimate for a close changed to ${perVbyte(event.feeratePerKw)}`;
     case 'quiesce':
-      return 'this node was told to ask for quiescence';
+      return 'this node was asked to request quiescence';
     case 'quiescenceTimedOut':
-      return 'the time for quiescence ran out';
+      return 'quiescence timed out';
     case 'splice':
       return requestWords(scene, event);
     case 'spliceApproved':
       if (event.part !== undefined && event.part.contribution.inputs.length > 0)
-        return `our wallet set coins aside to put ${event.part.contribution.amountSat} sat into the channel`;
-      return `this node found nothing against ${event.coin === undefined ? 'the terms' : 'an input'} of ${subjectOf(scene)}`;
+        return `our wallet reserved UTXOs to contribute ${formatSat(event.part.contribution.amountSat)} to the channel`;
+      return `this node approved ${event.coin === undefined ? 'the terms' : 'an input'} of ${subjectOf(scene)}`;
     case 'abortSplice':
-      return `this node chose to give up ${before.data.openingAttempts === undefined ? 'the splice' : 'this funding transaction'}`;
+      return (
+        'this node chose to abort ' +
+        `${before.data.openingAttempts === undefined ? 'the splice' : 'this funding transaction'}`
+      );
     case 'spliceCoinsFreed':
-      return `the wallet freed the coins of the splice, since ${peer} had not signed it`;
+      return `the wallet released the UTXOs of the splice, since ${peer} had not signed it`;
     case 'spliceCoinsReserved':
-      return 'the wallet reserved the coins of the splice again';
+      return 'the wallet reserved the UTXOs of the splice again';
     case 'rivalDepth':
       return event.depth === 0
-        ? `a reorg removed the transaction that had spent a coin of ${subjectOf(scene)}`
-        : `block ${event.blockHeight} spent a coin of ${subjectOf(scene)} otherwise, and is at depth ${event.depth}`;
+        ? `a reorg removed the transaction that had double-spent an input of ${subjectOf(scene)}`
+        : `an input of ${subjectOf(scene)} was double-spent in block ${event.blockHeight}, which is at depth ` +
+            `${event.depth}`;
     case 'spliceDepth':
       return depthWords(event);
     case 'close':
-      return `this node was told to close the channel with ${peer} cooperatively, at ${perVbyte(event.feeratePerKw)}`;
+      return `this node was asked to close the channel with ${peer} cooperatively, at ${perVbyte(event.feeratePerKw)}`;
     case 'forceClose':
-      return `this node was told to close the channel without ${peer}`;
+      return `this node was asked to force close the channel with ${peer}`;
     case 'turnEnded':
       return after.data.remoteCommitmentNumber > before.data.remoteCommitmentNumber
         ? undefined
-        : 'this node ended a turn without a signature';
+        : 'this node ended a turn without signing a commitment';
   }
 }
 
@@ -152,9 +156,9 @@ function messageWords(scene: Scene, message: Message): string {
   const hasSignedFirst = was.localSignatures === undefined && is.localSignatures !== undefined;
   switch (message.type) {
     case 'open_channel':
-      return `asked for a channel of ${message.fundingSatoshis} sat`;
+      return `asked for a channel of ${formatSat(message.fundingSatoshis)}`;
     case 'open_channel2':
-      return `asked for a dual-funded channel, putting in ${message.fundingSatoshis} sat`;
+      return `asked for a dual-funded channel, contributing ${formatSat(message.fundingSatoshis)}`;
     case 'accept_channel2':
       return ifTaken(
         was.remote === undefined && is.remote !== undefined,
@@ -163,11 +167,11 @@ function messageWords(scene: Scene, message: Message): string {
     case 'accept_channel':
       return ifTaken(was.remote === undefined && is.remote !== undefined, 'accepted the channel');
     case 'funding_created':
-      return ifTaken(hasSignedFirst, 'named the funding output and signed our first commitment');
+      return ifTaken(hasSignedFirst, 'sent the funding outpoint and signed our first commitment');
     case 'funding_signed':
       return ifTaken(hasSignedFirst, 'signed our first commitment');
     case 'channel_ready':
-      return 'said that it is ready to use the channel';
+      return 'sent channel_ready';
     case 'update_add_htlc':
       return `offered us ${htlcWords(message)}`;
     case 'update_fulfill_htlc':
@@ -190,18 +194,18 @@ function messageWords(scene: Scene, message: Message): string {
     case 'start_batch':
       return ifTaken(
         is.commitmentBatch !== undefined,
-        `announced ${message.batchSize} signatures for our next commitment, one for each funding`,
+        `announced ${message.batchSize} signatures for our next commitment, one for each funding transaction`,
       );
     case 'revoke_and_ack':
       return ifTaken(is.remoteRevocations > was.remoteRevocations, `revoked its commitment ${was.remoteRevocations}`);
     case 'channel_reestablish':
-      return 'said with channel_reestablish where it stands';
+      return 'sent channel_reestablish';
     case 'shutdown':
       return 'sent shutdown, to close the channel cooperatively';
     case 'closing_signed':
-      return `named a closing fee of ${message.feeSatoshis} sat`;
+      return `proposed a closing fee of ${formatSat(message.feeSatoshis)}`;
     case 'closing_complete':
-      return `proposed a closing transaction and offered to pay its fee of ${message.feeSatoshis} sat`;
+      return `proposed a closing transaction and offered to pay its fee of ${formatSat(message.feeSatoshis)}`;
     case 'closing_sig':
       return ifTaken(
         scene.effects.some(({ type }) => type === 'broadcastSimpleClose'),
@@ -215,7 +219,7 @@ function messageWords(scene: Scene, message: Message): string {
       const text = printableText(message.data);
       const quoted = peersWords(shortened(text, MOST_QUOTED));
       if (message.type !== 'tx_abort') return `sent the ${message.type} ${quoted}`;
-      if (scene.before.value.funding === 'aborting') return 'answered our tx_abort';
+      if (scene.before.value.funding === 'aborting') return 'acknowledged our tx_abort';
       return text === '' ? plain : `sent tx_abort, saying ${quoted}`;
     }
     default:
@@ -235,8 +239,8 @@ function spendWords({ after, peer }: Scene, { depth, blockHeight }: FundingSpent
     revoked: isOwnRevoked(after.data)
       ? `our commitment ${number}, which we had revoked`
       : `commitment ${number}, which ${peer} had revoked, so ${peer} cheated`,
-    ahead: `a commitment of ${peer} that our lost state does not know`,
-    unknown: 'a spend of the funding output that this node cannot explain',
+    ahead: `a commitment of ${peer} that is newer than our stored state`,
+    unknown: 'an unrecognized spend of the funding output',
   };
-  return `block ${blockHeight} holds ${kind === undefined ? 'a transaction that this node watched for' : spends[kind]}`;
+  return `block ${blockHeight} confirmed ${kind === undefined ? 'a transaction that this node watched for' : spends[kind]}`;
 }

@@ -7,7 +7,7 @@ import type { HtlcDetails } from '../../../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import type { Message, MessageOf } from '../../../../../protocols/wire/messages.ts';
 import { printableText } from '../../../../../protocols/wire/text.ts';
-import { formatMsat } from '../../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { listed } from '../../../../common/listed.ts';
 import type { Scene } from './scene.ts';
@@ -51,9 +51,9 @@ function messageWords(scene: Scene, message: Message): string {
   const { before, after, peer } = scene;
   switch (message.type) {
     case 'open_channel':
-      return `asked ${peer} for a channel of ${message.fundingSatoshis} sat`;
+      return `asked ${peer} for a channel of ${formatSat(message.fundingSatoshis)}`;
     case 'open_channel2':
-      return `asked ${peer} for a dual-funded channel, putting in ${message.fundingSatoshis} sat`;
+      return `asked ${peer} for a dual-funded channel, contributing ${formatSat(message.fundingSatoshis)}`;
     case 'accept_channel2':
       return `accepted the channel, ${changeWords(message.fundingSatoshis)}`;
     case 'accept_channel':
@@ -62,7 +62,7 @@ function messageWords(scene: Scene, message: Message): string {
     case 'funding_signed':
       return `signed ${peer}'s first commitment`;
     case 'channel_ready':
-      return 'said that we are ready to use the channel';
+      return 'sent channel_ready';
     case 'update_add_htlc':
       return `offered ${peer} ${htlcWords(message)}`;
     case 'update_fulfill_htlc':
@@ -83,9 +83,9 @@ function messageWords(scene: Scene, message: Message): string {
     case 'revoke_and_ack':
       return `revoked our commitment ${before.data.localCommitmentNumber}`;
     case 'closing_signed':
-      return `signed a closing transaction with a fee of ${message.feeSatoshis} sat`;
+      return `signed a closing transaction with a fee of ${formatSat(message.feeSatoshis)}`;
     case 'closing_complete':
-      return `proposed a closing transaction whose fee of ${message.feeSatoshis} sat we pay`;
+      return `proposed a closing transaction and offered to pay its fee of ${formatSat(message.feeSatoshis)}`;
     case 'closing_sig':
       return 'signed it';
     case 'announcement_signatures':
@@ -127,7 +127,7 @@ function effectWords(scene: Scene, effect: ChannelEffect): string | undefined {
     case 'announceChannel':
       return 'announced the channel to the network';
     case 'disconnect':
-      return `hung up (${effect.reason})`;
+      return `disconnected (${effect.reason})`;
     default:
       return undefined;
   }

@@ -18,7 +18,7 @@ import { chainNext } from './on-chain.ts';
 import { confirmations, named, type Scene } from './scene.ts';
 import { attemptNext, pendingNext } from './splices.ts';
 
-const AWAITED_SPEND = 'a block must confirm a transaction that spends the funding output';
+const AWAITED_SPEND = 'a transaction that spends the funding output must confirm';
 
 const isIn = ({ after }: Scene, state: StateValue): boolean => matchesState(state, after.value.lifecycle);
 
@@ -37,13 +37,13 @@ export function nextOf(scene: Scene): string {
       return `${connectionNext(scene) ?? peersNext(scene)}${deadlinesOf(scene)}`;
     case 'failed':
       if (isGivenUp(after) && hasOwnFunds(data))
-        return 'our coins must go back to the wallet, unless a block takes the funding transaction first';
+        return 'we must spend our inputs back to the wallet, unless the funding transaction confirms first';
       return data.localSignatures === undefined ? 'we have no commitment to broadcast' : AWAITED_SPEND;
     case 'fallenBehind':
       return `we must not broadcast our commitment, and wait for ${peer} to broadcast its own`;
     case 'closing':
       if (data.fundingSpend !== undefined) return chainNext(scene, data.fundingSpend.blockHeight);
-      return closingKindOf(after) === 'mutual' ? 'a block must confirm a closing transaction' : AWAITED_SPEND;
+      return closingKindOf(after) === 'mutual' ? 'a closing transaction must confirm' : AWAITED_SPEND;
     case 'closed':
     case 'abandoned':
       return 'nothing is left to do';
@@ -54,14 +54,14 @@ function openingNext(scene: Scene): string {
   const { after, peer } = scene;
   const duties = {
     awaitingAcceptance: `${peer} must accept it`,
-    fundingTransaction: 'our wallet must make the funding transaction',
+    fundingTransaction: 'our wallet must build the funding transaction',
     awaitingSignature: `${peer} must sign our first commitment`,
-    awaitingFunding: `${peer} must name the funding output`,
+    awaitingFunding: `${peer} must send the funding outpoint`,
     fundingTogether: attemptNext(scene),
   };
   const [, duty] = Object.entries(duties).find(([opening]) => isIn(scene, { opening })) ?? [];
-  if (duty !== undefined) return `${duty}, within ${OPENING_TIMEOUT_MS / 60_000} minutes of the opening's start`;
-  if (after.data.isRecovered) return 'the backup must be taken in';
+  if (duty !== undefined) return `${duty}, within ${OPENING_TIMEOUT_MS / 60_000} minutes of the request to open`;
+  if (after.data.isRecovered) return 'the backup must be loaded';
   return after.data.isOpener ? 'we must ask for the channel' : `we must answer ${peer}'s request`;
 }
 
@@ -77,10 +77,10 @@ function confirmingNext(scene: Scene): string {
   const duties = listed([
     connectionNext(scene) ?? attemptNext(scene),
     isShallow && `${funding} must reach ${confirmations(needed)}`,
-    isIn(scene, { confirming: { theirs: 'awaited' } }) && `${peer} must say that it is ready`,
+    isIn(scene, { confirming: { theirs: 'awaited' } }) && `${peer} must send channel_ready`,
   ]);
   const limit = hasOwnFunds(after.data)
-    ? `take our coins back at block ${openedAtHeight + STALLED_BLOCKS}`
+    ? `reclaim our inputs at block ${openedAtHeight + STALLED_BLOCKS}`
     : `forget the channel at block ${openedAtHeight + FUNDING_TIMEOUT_BLOCKS}`;
   return isLimited ? `${duties}; without a confirmation we ${limit}` : duties;
 }
@@ -89,7 +89,7 @@ function connectionNext({ after, peer }: Scene): string | undefined {
   const { connection } = after.value;
   if (connection === 'online') return undefined;
   return connection === 'reestablishing'
-    ? `${peer} must say where it stands`
+    ? `${peer} must send channel_reestablish`
     : `the channel waits for a new connection to ${peer}`;
 }
 
@@ -100,7 +100,8 @@ function peersNext(scene: Scene): string {
   const peers = listed([
     typeof value.remoteCommitment === 'object' && `revoke its commitment ${data.remoteRevocations}`,
     value.localCommitment === 'outdated' && `sign our commitment ${data.localCommitmentNumber + 1}`,
-    value.localCommitment === 'collecting' && `sign our commitment ${data.localCommitmentNumber + 1} on each funding`,
+    value.localCommitment === 'collecting' &&
+      `sign our commitment ${data.localCommitmentNumber + 1} on each funding transaction`,
   ]);
   const dance = listed([
     value.remoteCommitment === 'readyToSign' && `we must sign ${peer}'s commitment ${data.remoteCommitmentNumber + 1}`,
@@ -113,7 +114,7 @@ function peersNext(scene: Scene): string {
 function restNext(scene: Scene): string {
   const splice = pendingNext(scene);
   if (splice === undefined) return closeNext(scene) ?? htlcsNext(scene);
-  if (isIn(scene, 'shuttingDown')) return `${splice} before the close can go on`;
+  if (isIn(scene, 'shuttingDown')) return `${splice} before the close can continue`;
   return `${splice}, and meanwhile ${scene.after.htlcs.length > 0 ? htlcsNext(scene) : 'either side can offer an HTLC'}`;
 }
 
@@ -121,7 +122,7 @@ function quiescenceNext({ after, peer }: Scene): string | undefined {
   const paused = quiescenceOf(after.value);
   if (paused === undefined) return undefined;
   const waits = paused === 'sent' ? `${peer} must agree to quiescence, and we send` : 'we send';
-  return `${waits} no update until the connection ends, a minute after the pause began at the latest`;
+  return `${waits} no update until the connection is closed, at most a minute after quiescence began`;
 }
 
 function closeNext(scene: Scene): string | undefined {
@@ -131,7 +132,7 @@ function closeNext(scene: Scene): string | undefined {
   if (isIn(scene, { signingClose: 'proposed' })) return `${peer} must sign our closing transaction`;
   if (isIn(scene, 'signingClose')) return 'the side that pays the fee must propose a closing transaction';
   if (isIn(scene, 'negotiatingClose')) return 'both sides must agree on the closing fee';
-  return isIn(scene, 'shuttingDown') && after.htlcs.length === 0 ? 'the close can go on' : undefined;
+  return isIn(scene, 'shuttingDown') && after.htlcs.length === 0 ? 'the close can continue' : undefined;
 }
 
 function htlcsNext({ after, peer }: Scene): string {
@@ -147,7 +148,7 @@ function htlcsNext({ after, peer }: Scene): string {
   };
   if (after.htlcs.length > 0) return listed([duty('we', 'received'), duty(peer, 'offered')]);
   return after.value.announcement === 'missing'
-    ? 'we offer no HTLC until the funding transaction is back'
+    ? 'we offer no HTLC until the funding transaction reappears'
     : 'either side can offer an HTLC or close the channel';
 }
 
@@ -159,11 +160,12 @@ function deadlinesOf({ after, channel }: Scene): string {
   const expiries = htlcs.filter(({ removal }) => removal === undefined).map(({ details }) => details.cltvExpiry);
   // The wait for an answer doubles each time that it was in vain. For a close that nobody proposes, we propose one.
   const limits = [
-    awaited.some((message) => message !== 'closing_complete') && 'we hang up after a minute or more without an answer',
+    awaited.some((message) => message !== 'closing_complete') &&
+      'we disconnect after a minute or more without a response',
     height === undefined
       ? expiries.length > 0 &&
         `${expiries.length === 1 ? 'the' : 'the first'} HTLC expires at block ${Math.min(...expiries)}`
-      : `an unsettled HTLC takes the channel on chain at block ${height}`,
+      : `we force close at block ${height} if an HTLC is still unresolved`,
   ].filter(Boolean);
   return limits.length === 0 ? '' : ` (${limits.join('; ')})`;
 }

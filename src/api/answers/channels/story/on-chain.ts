@@ -42,26 +42,26 @@ function newsOf(
   row: OutputRow,
   view: PendingOutput | undefined,
 ): string | undefined {
-  if (row.state === 'unconfirmed') return `no block holds ${THEM} any more`;
+  if (row.state === 'unconfirmed') return `the transaction that creates ${THEM} is no longer confirmed`;
   if (row.spend !== undefined && was?.spend === undefined) {
-    if (view?.takenByTower === true) return `a tower's penalty took ${THEM}`;
+    if (view?.takenByTower === true) return `a watchtower's penalty claimed ${THEM}`;
     const isPenalty = row.kind.startsWith('revoked');
-    if (view?.holder === 'us') return `our ${isPenalty ? 'penalty' : 'transaction'} took ${THEM}`;
-    if (isSharedAnchor(row)) return `a transaction took ${THEM}`;
+    if (view?.holder === 'us') return `our ${isPenalty ? 'penalty' : 'transaction'} claimed ${THEM}`;
+    if (isSharedAnchor(row)) return `a transaction spent ${THEM}`;
     // Anybody may take an anchor, and whoever has the revocation key a revoked output.
-    if (row.kind === 'anchor' || row.spend.by === 'us') return `somebody else took ${THEM}`;
-    return `${peer} took ${THEM}`;
+    if (row.kind === 'anchor' || row.spend.by === 'us') return `somebody else spent ${THEM}`;
+    return `${peer} claimed ${THEM}`;
   }
-  if (row.spend === undefined && was?.spend !== undefined) return `the spend of ${THEM} lost its block`;
+  if (row.spend === undefined && was?.spend !== undefined) return `the spend of ${THEM} is no longer confirmed`;
   switch (row.state) {
     case 'claimBuried':
     case 'takeBuried':
     case 'buried':
-      return `the fate of ${THEM} has ${policy.reasonableDepth} confirmations`;
+      return `the resolution of ${THEM} has ${policy.reasonableDepth} confirmations`;
     case 'expired':
-      return `we gave up on ${THEM}`;
+      return `we abandoned ${THEM}`;
     case 'resolved':
-      return `the fate of ${THEM} is final`;
+      return `the resolution of ${THEM} is final`;
     default:
       return undefined;
   }
@@ -70,13 +70,13 @@ function newsOf(
 /** Says what the outputs wait for, once a block holds the transaction that ends the channel. */
 export function chainNext({ after, channel: { policy }, outputs, peer }: Scene, spentAtHeight: number): string {
   if (outputs.some(({ waitsFor }) => waitsFor === 'transaction'))
-    return 'a block must confirm again what the reorg removed';
+    return 'the transactions that the reorg removed must confirm again';
   const takings = shared(after.data.outputs.map((row, index) => [takingOf(outputs[index], peer), nameOf(row, peer)]));
   if (takings.length > 0)
-    return `we can take ${listed(takings.length > 3 ? [...takings.slice(0, 2), 'more'] : takings)}`;
+    return `we can claim ${listed(takings.length > 3 ? [...takings.slice(0, 2), 'more'] : takings)}`;
   const heights = outputs.flatMap(({ untilHeight }) => untilHeight ?? []);
   const finalHeight = Math.max(heightOfDepth(spentAtHeight, policy.irrevocableDepth), ...heights);
-  return `only confirmations are missing, until all is final at block ${finalHeight}`;
+  return `we only wait for confirmations, until the close is final at block ${finalHeight}`;
 }
 
 /** Says when we can take an output. Returns undefined for one that we do not take. */
@@ -88,9 +88,9 @@ function takingOf(output: PendingOutput | undefined, peer: string): string | und
     case 'delay':
       return `${THEM} (after block ${untilHeight})`;
     case 'expiry':
-      return `${THEM} (after block ${untilHeight}, unless ${peer} shows the preimage first)`;
+      return `${THEM} (after block ${untilHeight}, unless ${peer} reveals the preimage first)`;
     case 'preimage':
-      return `${THEM} (only with the preimage; after block ${untilHeight} ${peer} can take it back)`;
+      return `${THEM} (only with the preimage; after block ${untilHeight} ${peer} can reclaim it)`;
     default:
       return undefined;
   }

@@ -19,11 +19,16 @@ import {
 import { contributionIn, feerateIn } from '../../../../../machines/channel/splice/rules.ts';
 import type { Sat } from '../../../../../protocols/units.ts';
 import type { Message, MessageOf } from '../../../../../protocols/wire/messages.ts';
+import { formatSat } from '../../../../common/amounts.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { confirmations, type Scene } from './scene.ts';
 
 export const changeWords = (amountSat: Sat): string =>
-  amountSat < 0n ? `taking out ${-amountSat} sat` : amountSat === 0n ? 'adding nothing' : `adding ${amountSat} sat`;
+  amountSat < 0n
+    ? `taking out ${formatSat(-amountSat)}`
+    : amountSat === 0n
+      ? 'adding nothing'
+      : `adding ${formatSat(amountSat)}`;
 
 const isIn = ({ value }: Scene['after'], state: StateValue): boolean => matchesState(state, value.funding ?? 'single');
 
@@ -31,9 +36,10 @@ const isDualFunding = ({ before, after }: Scene): boolean =>
   isOpeningTogether(before.data) || isOpeningTogether(after.data);
 
 /** Names the transaction that both sides work on. */
-export const subjectOf = (scene: Scene): string => (isDualFunding(scene) ? 'the funding' : 'the splice');
+export const subjectOf = (scene: Scene): string => (isDualFunding(scene) ? 'the funding transaction' : 'the splice');
 
-const replaceWords = (scene: Scene): string => `replace ${isDualFunding(scene) ? 'the funding' : 'the pending splice'}`;
+const replaceWords = (scene: Scene): string =>
+  `replace ${isDualFunding(scene) ? 'the funding transaction' : 'the pending splice'}`;
 
 export function requestWords(scene: Scene, { contribution, feeratePerKw }: SpliceCommand): string {
   const { before, after, effects } = scene;
@@ -41,7 +47,7 @@ export function requestWords(scene: Scene, { contribution, feeratePerKw }: Splic
   const what = attemptsOf(before.data).length === 0 ? 'splice the channel' : replaceWords(scene);
   const refusal = effects.find((effect) => effect.type === 'spliceFailed');
   return refusal === undefined || after.data.spliceRequest !== before.data.spliceRequest
-    ? `this node was told to ${what}, ${terms}`
+    ? `this node was asked to ${what}, ${terms}`
     : `this node could not ${what} (${refusal.reason})`;
 }
 
@@ -59,13 +65,19 @@ export function spliceMessageWords(scene: Scene, message: Message): string | und
     }
     case 'splice_ack':
     case 'tx_ack_rbf':
-      return `accepted the ${message.type === 'splice_ack' ? 'splice' : 'replacement'}, ${changeWords(contributionIn(message))}`;
+      return (
+        `accepted the ${message.type === 'splice_ack' ? 'splice' : 'RBF attempt'}, ` +
+        `${changeWords(contributionIn(message))}`
+      );
     case 'tx_add_input':
-      return `added ${message.sharedInputTxid === undefined ? 'a coin' : 'the funding output'} as an input`;
+      return `added ${message.sharedInputTxid === undefined ? 'a UTXO' : 'the funding output'} as an input`;
     case 'tx_add_output': {
       const shared = after.data.spliceConstruction?.data.sharedOutput.script;
       const isFunding = shared !== undefined && equals(shared, message.script);
-      return `added ${isFunding ? `the ${isDualFunding(scene) ? '' : 'new '}funding output` : 'an output'} of ${message.sats} sat`;
+      return (
+        `added ${isFunding ? `the ${isDualFunding(scene) ? '' : 'new '}funding output` : 'an output'} of ` +
+        `${formatSat(message.sats)}`
+      );
     }
     case 'tx_remove_input':
       return 'removed an input';
@@ -95,11 +107,11 @@ export function isSpliceMessageTaken({ before, after, sent }: Scene, message: Me
 
 /** Says on which fundings a commitment is signed, with a space in front, if that is not the only one. */
 export const fundingsWords = (data: ChannelData): string =>
-  data.splices === undefined ? '' : ` on each of ${data.splices.length + 1} fundings`;
+  data.splices === undefined ? '' : ` on each of ${data.splices.length + 1} funding transactions`;
 
 /** Says that a signature is for the last attempt, with a space in front, unless that is the channel's first funding. */
 export const newFundingWords = (data: ChannelData): string =>
-  data.openingAttempts?.length === 1 ? '' : ' on the new funding';
+  data.openingAttempts?.length === 1 ? '' : ' on the new funding transaction';
 
 /** Words a commitment_signed of the peer that makes no new commitment. Returns undefined for one that was not taken. */
 export function partialSignatureWords({ before, after }: Scene): string | undefined {
@@ -131,9 +143,11 @@ export function fundingFateOf(scene: Scene): string | undefined {
     effects,
   } = scene;
   const numSplices = ({ data }: Scene['after']): number => data.formerFundings?.length ?? 0;
-  const capacity = `${after.data.fundingSatoshis} sat`;
-  if (numSplices(after) > numSplices(before)) return `the splice became the funding, of ${capacity}`;
-  if (numSplices(after) < numSplices(before)) return `the channel went back to its former funding of ${capacity}`;
+  const capacity = `${formatSat(after.data.fundingSatoshis)}`;
+  if (numSplices(after) > numSplices(before))
+    return `the splice became the funding transaction, with a capacity of ${capacity}`;
+  if (numSplices(after) < numSplices(before))
+    return `the channel reverted to its previous funding output of ${capacity}`;
   const ended = effects.find((effect) => effect.type === 'spliceFailed');
   if (ended === undefined || event.type === 'splice' || !(isIn(before, 'negotiating') || isIn(before, 'signing')))
     return undefined;
@@ -167,14 +181,15 @@ export function attemptNext(scene: Scene): string | undefined {
   ];
   const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
   // A channel that opens is not paused.
-  if (isDualFunding(scene)) return isIn(after, { signing: 'signedFirst' }) ? `${peer} must sign the funding too` : duty;
+  if (isDualFunding(scene))
+    return isIn(after, { signing: 'signedFirst' }) ? `${peer} must sign the funding transaction too` : duty;
   if (isIn(after, { signing: 'signedFirst' }))
-    return `${peer} must sign the splice too, and the channel stays paused until it does or a block holds the splice`;
+    return `${peer} must sign the splice too, and the channel stays quiescent until then or until the splice confirms`;
   if (isIn(after, { signing: 'withoutCoins' }))
-    return `${peer} must sign the splice or abort, and we sign only if our coins are still unspent`;
+    return `${peer} must sign the splice or abort, and we sign only if our inputs are still unspent`;
   const mayPropose = quiescenceOf(value) === 'responder' && knowsSplicing(data);
   const next = duty ?? (mayPropose ? `we send no update, and ${peer} may propose a splice` : undefined);
-  return next && `${next}, within a minute of the pause's start`;
+  return next && `${next}, within a minute of the start of quiescence`;
 }
 
 /** Says what a signed splice waits for. */

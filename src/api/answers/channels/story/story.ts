@@ -43,11 +43,11 @@ function fateOf({ before, after }: Scene): string | undefined {
     case 'failed':
       return failure?.code === 'force_close' ? 'the force close began' : `the channel failed${why}`;
     case 'fallenBehind':
-      return 'this node has lost state';
+      return 'this node detected data loss';
     case 'closed':
       return 'the channel is closed';
     case 'abandoned':
-      return `the channel is given up${why}`;
+      return `the channel is abandoned${why}`;
     default:
       return undefined;
   }

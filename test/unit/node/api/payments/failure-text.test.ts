@@ -13,36 +13,36 @@ const said = (code: string, nodeId: string): PaymentFailure => ({ code, nodeId, 
 
 describe('the reason of a failed payment', () => {
   it.each([
-    [said('channel_disabled', 'bob'), 'bob could not pass it on to carol: carol is offline'],
+    [said('channel_disabled', 'bob'), 'bob could not forward the payment to carol: carol is offline'],
     [
       said('unknown_next_peer', 'bob'),
-      'bob could not pass it on to carol: carol is offline, or their channel is closed',
+      'bob could not forward the payment to carol: carol is offline, or their channel is closed',
     ],
     [
       said('temporary_channel_failure', 'bob'),
-      "bob could not pass it on to carol: their channel has too little balance on bob's side or too many payments in flight, or carol is offline",
+      "bob could not forward the payment to carol: their channel has too little balance on bob's side or too many payments in flight, or carol is offline",
     ],
     [
       said('fee_insufficient', 'bob'),
-      'bob could not pass it on to carol: bob wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)',
+      'bob could not forward the payment to carol: bob wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)',
     ],
     [said('temporary_node_failure', 'bob'), 'bob cannot forward payments now'],
-    [said('unknown_failure_0x1234', 'bob'), 'bob could not pass it on to carol (unknown_failure_0x1234)'],
+    [said('unknown_failure_0x1234', 'bob'), 'bob could not forward the payment to carol (unknown_failure_0x1234)'],
     [
       said('incorrect_or_unknown_payment_details', 'carol'),
-      'carol refused the payment: it does not know it, or the invoice was paid, has expired or was canceled',
+      'carol refused the payment: the payment hash is unknown, or the invoice was paid, has expired or was canceled',
     ],
   ])('names the nodes, and not the code: %j', (failure, expected) => {
     expect(text(failure, attempt(failure))).toBe(expected);
   });
 
   it('is that of the last attempt, and then says why there was no other', () => {
-    const cause = 'bob could not pass it on to carol: carol is offline';
+    const cause = 'bob could not forward the payment to carol: carol is offline';
     const last = attempt(said('channel_disabled', 'bob'));
     const end = (code: string): PaymentFailure => ({ code, message: 'No route. Of 7 channel directions: 7 disabled.' });
     expect(text(end('no_route'), last)).toBe(`${cause}. No other route is left`);
-    expect(text(end('timeout'), last)).toBe(`${cause}. The time for more attempts is up`);
-    expect(text(end('attempts_exhausted'), last)).toBe(`${cause}. No more attempts were allowed than 1`);
+    expect(text(end('timeout'), last)).toBe(`${cause}. The payment timed out`);
+    expect(text(end('attempts_exhausted'), last)).toBe(`${cause}. The limit on attempts (1) was reached`);
   });
 
   it('is not that of a part which another part kept back', () => {

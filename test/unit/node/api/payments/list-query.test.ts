@@ -22,7 +22,7 @@ it('finds a channel by its peer only for those who may read', () => {
     expect(pageOf(node, { channel }, caller)).toEqual({ channelIndex: expect.any(Number) });
   for (const right of ['pay', 'invoice'] as const) {
     for (const asked of [channel, 'nobody'])
-      expect(() => pageOf(node, { channel: asked }, holderOf(right))).toThrow('needs a token that may read');
+      expect(() => pageOf(node, { channel: asked }, holderOf(right))).toThrow('needs a token with the read permission');
     expect(pageOf(node, { limit: 3 }, holderOf(right))).toEqual({ limit: 3 });
   }
 });
