@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { defineConfig, type Plugin } from 'vite';
 import { API_METHODS, apiMethodsModule } from './scripts/bundling/api-methods.ts';
+import { recordedInputs } from './scripts/bundling/bundled-packages.ts';
 
 function apiMethods(): Plugin {
   return {
@@ -33,7 +34,7 @@ function compressed(): Plugin {
 export default defineConfig(({ mode }) => ({
   root: mode === 'demo' ? 'src/web/demo' : 'src/web/dashboard',
   publicDir: false,
-  plugins: [apiMethods(), compressed()],
+  plugins: [apiMethods(), compressed(), recordedInputs(mode === 'demo' ? 'demo' : 'dashboard')],
   esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
   build: {
     outDir: mode === 'demo' ? '../../../dist/demo' : '../../../dist/dashboard',

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { defineConfig, type Plugin } from 'vite';
+import { recordedInputs } from './scripts/bundling/bundled-packages.ts';
 
 // Test runners set another value, with which a package that they build would get the code for development.
 process.env.NODE_ENV = 'production';
@@ -27,7 +28,8 @@ function inlineSecp256k1(): Plugin {
 export default defineConfig({
   publicDir: false,
   esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
-  worker: { plugins: () => [inlineSecp256k1()] },
+  plugins: [recordedInputs('viewer')],
+  worker: { plugins: () => [inlineSecp256k1(), recordedInputs('viewer-worker')] },
   build: {
     outDir: 'dist/viewer',
     target: 'es2022',

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { escapeMarkup } from '../src/common/markup.ts';
 import { dataElement, inlineScript, policyFor } from '../src/web/single-file.ts';
 import { browserBundle } from './bundling/browser-bundle.ts';
+import { recordInputs } from './bundling/bundled-packages.ts';
 import { licences } from './bundling/licences.ts';
 
 const [chartFolder = 'dist/dashboard/charts'] = process.argv.slice(2);
@@ -17,7 +18,8 @@ const charts = readdirSync(chartFolder).map((file) =>
   dataElement(`chart-${basename(file, '.json')}`, readFileSync(join(chartFolder, file), 'utf8')),
 );
 const inputs = Object.keys({ ...page.metafile.inputs, ...worker.metafile.inputs });
-const notices = `== Runnel\n\n${readFileSync('LICENSE', 'utf8')}\n${licences(inputs.filter((path) => !path.startsWith('(disabled)')))}`;
+const notices = `== Runnel\n\n${readFileSync('LICENSE', 'utf8')}\n${licences(inputs)}`;
+recordInputs('playground', inputs);
 
 mkdirSync('dist/playground', { recursive: true });
 writeFileSync(

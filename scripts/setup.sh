@@ -32,7 +32,7 @@ install_packages() {
   local stamp=node_modules/.installed platform log
   platform=$(node -p 'process.platform + " " + process.arch')
   if [ -f "$stamp" ] && { echo "$platform"; cat package-lock.json; } | cmp -s - "$stamp"; then return; fi
-  say 'Installing packages with npm ci (some 200 MB; the first time takes about a minute) …'
+  say 'Installing packages with npm ci (about 500 MB on disk; the first time takes about a minute) …'
   log=$(mktemp)
   if ! npm ci --ignore-scripts --loglevel=error --no-audit --no-fund </dev/null >"$log" 2>&1; then
     cat "$log" >&2
@@ -54,16 +54,16 @@ build() {
 # Builds all that runs, the pages beside the programs. It neither checks nor declares types, which would take longer than the rest.
 compile() {
   local PATH=$PWD/node_modules/.bin:$PATH pages status=0
-  rm -rf dist/.built dist/charts
+  rm -rf dist/.built dist/charts dist/bundle-inputs
   vite build --logLevel warn && vite build --config vite.viewer.config.ts --logLevel warn && vite build --mode demo --logLevel warn &
   pages=$!
   esbuild src/web/checkout/main.tsx --bundle --minify --target=es2022 --tsconfig=tsconfig.dashboard.json --loader:.css=text \
-    --log-level=warning --outfile=dist/checkout/element.js || status=1
+    --log-level=warning --outfile=dist/checkout/element.js --metafile=dist/bundle-inputs/checkout.json || status=1
   tsc -p tsconfig.build.json --declaration false && node dist/scripts/bundle-programs.js &&
     node dist/src/web/statechart/generate.js dashboard dist/charts &&
     node dist/scripts/bundle-playground.js dist/charts || status=1
   # The build of the dashboard empties its folder, so the charts move there afterwards.
-  wait "$pages" && [ "$status" -eq 0 ] && mv dist/charts dist/dashboard/ && touch dist/.built
+  wait "$pages" && [ "$status" -eq 0 ] && mv dist/charts dist/dashboard/ && node dist/scripts/write-sbom.js && touch dist/.built
 }
 
 # Declares the types of the exports, and leaves what they do not reach out of the package. Each further checker would infer

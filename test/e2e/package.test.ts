@@ -91,6 +91,35 @@ describe('the package', () => {
     },
   );
 
+  it('lists the packages of every bundle in a CycloneDX file', { timeout: TIMEOUT_MS }, async () => {
+    const project = await projectFromFile();
+    const read = (path: string): string => readFileSync(packageIn(project, path), 'utf8');
+    const { bomFormat, components } = JSON.parse(read('dist/runnel.cdx.json'));
+    const inBundle = (bundle: string) =>
+      components.filter(({ properties }) => properties.some(({ value }) => value === bundle));
+    expect(bomFormat).toBe('CycloneDX');
+
+    const licensed = read('dist/programs/LICENSES.txt').match(/(?<=^== )\S+ \S+/gm);
+    expect(new Set(inBundle('programs').map(({ name, version }) => `${name} ${version}`))).toEqual(new Set(licensed));
+    const purls = components.map(({ purl }) => purl);
+    expect(purls).toContain(`pkg:npm/libp2p@${manifest.devDependencies.libp2p}`);
+    expect(purls).toContain(`pkg:npm/%40libp2p/tcp@${manifest.devDependencies['@libp2p/tcp']}`);
+    expect(new Set(purls).size).toBe(purls.length);
+    // These packages are installed in a checkout, but none of their code is shipped.
+    expect(purls.filter((purl) => /npm\/(vitest|lightningdevkit|light-my-request)@/.test(purl))).toEqual([]);
+
+    const samples = {
+      checkout: 'qr',
+      dashboard: 'd3-force',
+      demo: 'preact',
+      playground: '@sqlite.org/sqlite-wasm',
+      viewer: 'preact',
+      'viewer-worker': 'tiny-secp256k1',
+    };
+    for (const [bundle, name] of Object.entries(samples))
+      expect(inBundle(bundle), bundle).toContainEqual(expect.objectContaining({ name }));
+  });
+
   it('has every file that its README and its other pages link to or show', { timeout: TIMEOUT_MS }, async () => {
     const project = await projectFromFile();
     const pages = filesOf(project).filter((path) => path.endsWith('.md'));
