@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { feerateProblem, parseFeerate } from '../../../src/common/feerates.ts';
+import { feerateProblem, minPerVbyte, parseFeerate } from '../../../src/common/feerates.ts';
 
 describe('a feerate that somebody types', () => {
   it.each([
@@ -34,4 +34,12 @@ describe('a feerate that somebody types', () => {
     expect(feerateProblem(252)).toBe(`${bounds}, got 252 sat/kw`);
     expect(feerateProblem(2_500_001)).toBe(`${bounds}, got 2500001 sat/kw`);
   });
+});
+
+it('a printed minimum feerate meets that minimum when it is typed, and is less than 0.1 sat/vB above it', () => {
+  for (let minPerKw = 253; minPerKw < 3_000; minPerKw++) {
+    const excess = parseFeerate(minPerVbyte(minPerKw))! - minPerKw;
+    expect(excess).toBeGreaterThanOrEqual(0);
+    expect(excess).toBeLessThan(25);
+  }
 });

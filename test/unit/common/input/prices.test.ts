@@ -11,11 +11,12 @@ import { namesCurrency, readFiatPrice } from '../../../../src/common/input/price
 it.each([
   ['2.50 USD', ['2.50usd', '2.50 USD', 'USD 2.5', 'US$2.50', '$2.50 usd', ' "2.50\u00a0Usd"\n', '2.5000usd']],
   ['2.50 EUR', ['2,50eur', '€2.50', '2,50 €', '2.5 euros']],
-  ['1234.50 EUR', ['1.234,50 €', '€1,234.50', '1\u202f234,5 EUR', "1'234.50eur"]],
-  ['1500 JPY', ['1500jpy', '1,500 JPY', '1.500jpy', '１５００円', '1500.00jpy', '¥1500 JPY']],
-  ['100000.00 INR', ['₹1,00,000']],
+  ['1\u202f234.50 EUR', ['1.234,50 €', '€1,234.50', '1\u202f234,5 EUR', "1'234.50eur"]],
+  ['1\u202f500 JPY', ['1500jpy', '1,500 JPY', '1.500jpy', '１５００円', '1500.00jpy', '¥1500 JPY']],
+  ['100\u202f000.00 INR', ['₹1,00,000']],
   ['0.125 KWD', ['0.125kwd']],
-  ['1.1250 KWD', ['1.1250kwd']],
+  ['1.125 KWD', ['1.125kwd', '1.1250kwd']],
+  ['2.750 KWD', ['2.750 KWD', '2.75kwd']],
 ])('reads %s as people type it', (price, texts) => {
   expect(texts.map((text) => formatPrice(readFiatPrice(text)))).toEqual(texts.map(() => price));
   expect(texts.filter(namesCurrency)).toEqual(texts);
@@ -25,7 +26,8 @@ it.each([
   ['$2.50', '$ stands for several currencies'],
   ['¥300', 'JPY or CNY'],
   ['1,500usd', 'expected 1500 or 1.50, since'],
-  ['1.125kwd', 'expected 1125 or 1.1250, since'],
+  ['1.500usd', 'expected 1500 or 1.50, since'],
+  ['1,125kwd', 'expected 1125 or 1.125, since'],
   ['2.50jpy', 'no decimals in a price in JPY'],
   ['0.001usd', 'at most 2 decimals'],
   ['€2 USD', 'expected one currency'],

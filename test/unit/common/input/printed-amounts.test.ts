@@ -18,7 +18,7 @@ import { amountOrPrice, satField } from '../../../../src/web/dashboard/actions/f
 import { satText } from '../../../../src/web/dashboard/lib/text.ts';
 import { shortSat } from '../../../../src/web/dashboard/views/mesh/labels.ts';
 
-const { CURRENCY_CODES, decimalText, formatPrice, formatRate, priceOfMinorUnits, scaled } = currencies;
+const { CURRENCY_CODES, decimalsOf, decimalText, formatPrice, formatRate, priceOfMinorUnits, scaled } = currencies;
 
 const THOUSANDS = /(?<![0-9.,]|[0-9]\s)[1-9][0-9]{0,2}\.[0-9]{3}(?![0-9.,])/;
 /** Each number of digits is equally likely, and so are trailing zeros. */
@@ -45,6 +45,19 @@ describe('an amount', () => {
     ['an overview', formatWholeSat, whole],
     ['the picture of a mesh', shortSat, (each) => threeDigits(whole(each))],
   ];
+
+  it.each([
+    [0n, '0 sat'],
+    [1n, '0.001 sat'],
+    [2_998n, '2_998 msat'],
+    [-228_238n, '-228_238 msat'],
+    [12_500n, '12.5 sat'],
+    [100_010n, '100.01 sat'],
+    [4_996_998n, '4_996.998 sat'],
+    [14_989_999_390_000n, '14_989_999_390 sat'],
+  ])('of %s msat is printed as %s', (amountMsat, text) => {
+    expect(formatMsat(amountMsat)).toBe(text.replaceAll('_', '\u202f'));
+  });
 
   it.each(printers)('in %s is read as the same everywhere', (_, print, meant = (same) => same) => {
     const property = fc.property(amounts, (amountMsat) => {
@@ -84,13 +97,15 @@ describe('an amount', () => {
 
 describe('in each currency', () => {
   const LOCALES = ['en-US', 'de-DE', 'fr-FR', 'de-CH', 'es-CL', 'hi-IN', 'ja-JP', 'pt-BR', 'sv-SE', 'ar-EG'];
+  /** A currency such as KWD always has three decimals, and never more. */
+  const misleadingIn = (currency: string) => (decimalsOf(currency) === 3 ? /[.,][0-9]{4}/ : THOUSANDS);
 
   it('a price is read as the same, also as a buyer sees it in any country', () => {
     for (const currency of CURRENCY_CODES) {
       const property = fc.property(numbers(12), fc.constantFrom(...LOCALES), (minorUnits, locale) => {
         const price = priceOfMinorUnits(minorUnits, currency)!;
         for (const text of [formatPrice(price), localPrice(price, locale)]) {
-          expect(text).not.toMatch(THOUSANDS);
+          expect(text).not.toMatch(misleadingIn(currency));
           expect([namesCurrency(text), readFiatPrice(text)]).toEqual([true, price]);
         }
       });
@@ -109,7 +124,7 @@ describe('in each currency', () => {
       const property = fc.property(numbers(18), (value) => {
         const price = { amount: decimalText(value, currency), currency };
         const [rate, route] = [formatRate({ rate: price.amount, currency }), priceText({ price: formatPrice(price) })];
-        expect(`${rate}, ${route}`).not.toMatch(THOUSANDS);
+        if (decimalsOf(currency) !== 3) expect(`${rate}, ${route}`).not.toMatch(THOUSANDS);
         expect([readRate(rate), tariffOf(readPrice(route)).price]).toEqual([price, price]);
       });
       fc.assert(property, { numRuns: 15, examples: [[scaled('1.425')], [scaled('12.5')]] });

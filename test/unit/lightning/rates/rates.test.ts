@@ -60,7 +60,7 @@ it('bounds hold for the first rate, and against acceptrate', async () => {
     bounds: ['50000-200000usd', '1..2eur'],
   });
   expect(await after(0)).toBe('rate_out_of_bounds');
-  await expect(rates.accept('USD')).rejects.toThrow('not from 50000.00 to 200000.00');
+  await expect(rates.accept('USD')).rejects.toThrow('not from 50\u202f000.00 USD to 200\u202f000.00 USD');
   expect(await after(1)).toBe('50000.00');
 });
 
