@@ -6,6 +6,7 @@ import { createDaemonCommand, daemonHelp } from '../../../src/cli/runneld-flags.
 import { createVerbs, topics } from '../../../src/cli/topics.ts';
 import { configKeys } from '../../../src/daemon/config/keys.ts';
 import { contract, verbNames } from '../../../src/features/all/contract.ts';
+import { code, escaped, table } from './markdown.ts';
 
 /*
  * Writes docs/reference/commands.md from the programs' own command lines, the API's contract and the table of settings. So the page
@@ -34,8 +35,8 @@ export function commandsDocument(): string {
   const lines = [
     '# Commands and settings',
     '',
-    'Made from the programs and the API, as `--help` is, by `test/harness/docs/commands.ts`. Do not edit this page:',
-    '`RUNNEL_WRITE_DOCS=1 npx vitest run test/docs` writes it again.',
+    'This page is generated from the same texts as `--help`, so do not edit it.',
+    '`RUNNEL_WRITE_DOCS=1 npx vitest run test/docs` regenerates it.',
     '',
     '| program | |',
     '|---|---|',
@@ -48,8 +49,8 @@ export function commandsDocument(): string {
     '## runnel',
     '',
     '`runnel` alone shows the first commands, `runnel help` the topics below, `runnel help <topic>` one of them, and',
-    '`runnel help --all` every command. Guesses that only show something work too: `status`, `info`, `channel list`,',
-    '`listpeers`. Others, such as `send`, name the right command and do nothing.',
+    '`runnel help --all` every command. Common names of read-only commands work too: `status`, `info`, `channel list`,',
+    '`listpeers`. Other names, such as `send`, only print the command to use.',
     '',
     ...table(
       ['', ''],
@@ -57,12 +58,10 @@ export function commandsDocument(): string {
     ),
     '',
     'A channel is named by its id (the first digits suffice), its short channel id (`103x1x0`) or its funding outpoint.',
-    'Amounts are in sat, with up to three decimals where millisatoshis are possible; `1 000`, `1.5k`, `1500msat` and `0.001btc` work too. `2.000` and `2,000` are refused, since people read them in two ways. `12.500` is 12.5 sat: the command asks first on a terminal, and warns elsewhere. Runnel writes such amounts as `12.5` or `1.4250`, and reads every amount that it prints.',
+    'An amount without a unit is in sat. [Amounts, durations and names](values.md) lists the other forms, such as `1.5k`,',
+    '`1500msat` and `0.001btc`.',
     '',
-    '[Amounts, durations and names](values.md) has all forms. Text shows the states `failed` and `fallenBehind` of a',
-    'channel as "force closing" and "state lost".',
-    '',
-    'Each command has `--help` with an example, `--json` for scripts, and `--host <host:port>` for a node',
+    'Each command has `--help` with an example, `--verbose` for details, `--json` for scripts, and `--host <host:port>` for a node',
     '[on another machine](../operating/running-a-node.md#from-another-machine). `--datadir <path>` names another data folder than',
     '`RUNNEL_DIR` or `~/.runnel`.',
     '',
@@ -120,8 +119,8 @@ function daemonSection(command: Command): string[] {
     '### Settings',
     '',
     'Each setting is a key of `runneld.toml` in the data folder, an environment variable and a flag: `chain.rpc_url` is',
-    '`rpc_url` in the table `[chain]`, `RUNNEL_CHAIN_RPC_URL`, and `--chain-rpc-url`. A flag goes before a variable, and a',
-    'variable before the file. In flags and variables, commas separate the items of a list. A switch',
+    '`rpc_url` in the table `[chain]`, `RUNNEL_CHAIN_RPC_URL`, and `--chain-rpc-url`. A flag overrides a variable, and a',
+    'variable overrides the file. In flags and variables, commas separate the items of a list. A switch',
     'such as `--tower` (`tower.enabled`, `RUNNEL_TOWER=true`) takes no value.',
     '',
     ...table(
@@ -153,18 +152,3 @@ function valueOf(value: unknown): string {
 /** The rows of a help text's list of exit statuses. */
 const statusesIn = (help: string): string[][] =>
   [...help.matchAll(/^ +(\d) +(.+)$/gm)].map(([, status = '', meaning = '']) => [status, escaped(meaning)]);
-
-const code = (text: string): string => `\`${text}\``;
-
-/** Text outside of code, in which `<node id>` would be taken for HTML. */
-const escaped = (text: string): string =>
-  text
-    .split('`')
-    .map((part, index) => (index % 2 === 0 ? part.replaceAll('<', '\\<') : part))
-    .join('`');
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  const line = (cells: readonly string[]): string =>
-    `|${cells.map((cell) => (cell === '' ? ' ' : ` ${cell.replaceAll('|', '\\|')} `)).join('|')}|`;
-  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)];
-}
