@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { formatSat } from '../../src/common/amounts.ts';
 import { meshSchema, type Mesh } from '../../src/devnet/cluster/control/contract.ts';
 import { chainKind } from '../harness/cluster/programs.ts';
 import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
@@ -56,7 +57,7 @@ describe('scripts/cluster --tower', { timeout: TIMEOUT_MS }, () => {
       `${cheater} keeps commitment`,
       `${cheater} pays ${victim}`,
       `${victim} is killed`,
-      `it would pay ${cheater} ${stolenSat} sat`,
+      `it would pay ${cheater} ${formatSat(stolenSat)}`,
       "attic's penalty",
       `${victim} is back`,
     ];

@@ -193,7 +193,7 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
       expect(walletSat + channelsSat).toBeLessThanOrEqual(1_000_000n);
       const { isBalanced, sums } = await shop.books();
       expect([isBalanced, sums.find(({ kind }) => kind === 'coldStorage')?.outMsat]).toEqual([true, movedSat * 1_000n]);
-      expect((await runnel(['cold'])).stdout).toMatch(/waits for +more than 1000000 sat to be hot/);
+      expect((await runnel(['cold'])).stdout).toMatch(/waits for +hot funds to exceed 1\u202f000\u202f000 sat/);
     },
     TIMEOUT_MS,
   );

@@ -203,7 +203,7 @@ describe('a daemon that does not run', SLOW, () => {
     await finds({ RUNNEL_DIR: configure(rpc), RUNNEL_API_PORT: taken }, 3, { node: /is in use.*api_port/ });
     const environment = { RUNNEL_DIR: configure(rpc), RUNNEL_PASSPHRASE: 'right' };
     await run(['init', '--words-out', join(folder, 'words')], { environment });
-    await finds({ ...environment, RUNNEL_PASSPHRASE: 'wrong' }, 3, { node: /the passphrase does not open/ });
+    await finds({ ...environment, RUNNEL_PASSPHRASE: 'wrong' }, 3, { node: /the passphrase does not decrypt/ });
     await finds(environment.RUNNEL_DIR, 3, { node: /needs the passphrase/, chain: /^ok/ });
   });
 

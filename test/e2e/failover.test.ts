@@ -60,9 +60,9 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     expect(statSync(join(one.dataDir, 'runneld.toml')).mode & 0o077).toBe(0);
     await site.start('one');
     await site.leader();
-    expect(one.daemon.log).not.toContain('may be old');
+    expect(one.daemon.log).not.toContain('log may be stale');
     await underLoad(async () => {
-      expect((await runnel(one.dataDir, 'handover')).output).toContain('no standby follows');
+      expect((await runnel(one.dataDir, 'handover')).output).toContain('no standby is ready');
     });
     const { nodeId } = await clientOf(one).getinfo();
     const clear = `position('load' IN record) + position('${nodeId}' IN record) + position('INSERT' IN record)`;
@@ -75,14 +75,14 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     await expect(clientOf(two).balance()).rejects.toMatchObject({ code: 'not_leader', details: { leader: 'one' } });
     await underLoad((leader) => site.destroy(leader));
     expect(await statusOf(two)).toMatchObject({ role: 'leader', epoch: 2 });
-    expect(two.daemon.log).not.toContain('may be old');
+    expect(two.daemon.log).not.toContain('log may be stale');
   });
 
   it('restarts after kill -9 without restoring a snapshot', async () => {
     await underLoad(async (leader) => {
       await leader.daemon.process.kill();
       await site.start(leader.name);
-      expect((await site.leader()).daemon.log).not.toMatch(/may be old|restoring/);
+      expect((await site.leader()).daemon.log).not.toMatch(/log may be stale|restoring/);
     });
   });
 
@@ -94,7 +94,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
       await site.paymentsGoOn();
       await site.untilStandby(first);
       expect(await clientOf(second).handover()).toEqual({ leader: first.name });
-      expect(first.daemon.log + second.daemon.log).not.toContain('may be old');
+      expect(first.daemon.log + second.daemon.log).not.toContain('log may be stale');
     });
   });
 
@@ -197,14 +197,14 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
 
   it('pauses while PostgreSQL is away, and then goes on without taking its state for old', async () => {
     await underLoad(async (leader) => {
-      const doubts = leader.daemon.log.split('may be old').length;
+      const doubts = leader.daemon.log.split('log may be stale').length;
       await site.primary.stop('immediate');
       for (const machine of site.running) await site.untilRole(machine, 'paused');
       await expect(clientOf(leader).balance()).rejects.toMatchObject({ code: 'not_leader' });
       await sleep(6_000);
       await site.primary.start();
       expect(await site.leader()).toBe(leader);
-      expect(leader.daemon.log.split('may be old').length).toBe(doubts);
+      expect(leader.daemon.log.split('log may be stale').length).toBe(doubts);
     });
   });
 

@@ -208,7 +208,7 @@ describe('gossip over libp2p', () => {
     const [alice, bob, carol] = await line();
     bob.handlers.onGossipDistrusted = () => false;
     for (let lies = 0; lies < 3; lies++) bob.network.distrustGossip(alice.id);
-    await until(() => expect(bob.events.at(-1)).toBe(`-${alice.id} its gossip is false`));
+    await until(() => expect(bob.events.at(-1)).toBe(`-${alice.id} its gossip is invalid`));
     // Until Alice has noticed, `connect` finds her old link.
     await until(() => expect(alice.events.at(-1)).toContain(`-${bob.id}`));
     await expect(alice.network.connect(bob.id, bob.address)).rejects.toBeInstanceOf(NetworkError);

@@ -120,7 +120,7 @@ describe('a peer that opens a channel stream and breaks the rules', () => {
     fresh.send(hello(6));
     fresh.send(encodeFrames([bytes(0, 18)]));
     await until(() => expect(node.messages).toEqual([bytes(0, 18)]));
-    expect(reasons(node)).toEqual(['+in', '-connection_lost: the peer opened another link', '+in']);
+    expect(reasons(node)).toEqual(['+in', '-connection_lost: the peer opened another connection', '+in']);
     expect(connection.status).toBe('open');
   });
 

@@ -95,7 +95,7 @@ describe("damage on the leader's disk", { timeout: 120_000 }, () => {
     damage(leader);
     makeSnapshotDue();
     await site.mesh.until('there is a new snapshot', () => site.log.head!.snapshot.id !== id);
-    expect(leader.failover.repaired).toContain('made again from the log');
+    expect(leader.failover.repaired).toContain('rebuilt from the log');
     site.add().start();
     await expectSound();
     expect(site.all.every(isSound)).toBe(true);
@@ -148,7 +148,7 @@ describe('a standby that could not run the node', { timeout: 120_000 }, () => {
     standby.chainProblem = 'no chain';
     await site.mesh.runFor(500);
     expect(standby.failover.status).toMatchObject({ role: 'standby', problem: 'no chain' });
-    await expect(handOver(leader)).rejects.toThrow('no standby follows');
+    await expect(handOver(leader)).rejects.toThrow('no standby is ready');
     leader.kill();
     await site.mesh.runFor(3 * LEASE_MS);
     expect(standby.role).toBe('standby');
@@ -163,12 +163,12 @@ describe('a standby that could not run the node', { timeout: 120_000 }, () => {
     );
     await site.mesh.runFor(1_000);
     expect(standby.failover.status).toMatchObject({ role: 'refusing', problem: expect.stringContaining('upgrade') });
-    await expect(handOver(leader)).rejects.toThrow('no standby follows');
+    await expect(handOver(leader)).rejects.toThrow('no standby is ready');
   });
 
   it('gets no handover if its version cannot say so', async () => {
     const [leader] = await start('earlier', 1);
     await site.log.report({ id: '0123456789abcdef', name: 'earlier', position: site.log.head!.tip.position });
-    await expect(handOver(leader)).rejects.toThrow('no standby follows');
+    await expect(handOver(leader)).rejects.toThrow('no standby is ready');
   });
 });

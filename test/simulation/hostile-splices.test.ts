@@ -54,7 +54,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       [5, { kind: 'release', peer, attempt: 'last', to: 'miner' }],
     ]);
     expect(story).toMatch(
-      /keeps its tx_signatures back[^]*a splice that adds 500000 sat of alice[^]*bob's commitment with alice/,
+      /withholds its tx_signatures[^]*a splice that adds 500000 sat of alice[^]*bob's commitment with alice/,
     );
   });
 
@@ -64,7 +64,7 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       [0, SALE],
       [0, { kind: 'doubleSpend', peer }],
     ]);
-    expect(story).toMatch(/spends its input of the splice otherwise[^]*bob's commitment with alice/);
+    expect(story).toMatch(/double-spends its input of the splice[^]*bob's commitment with alice/);
     expect(story).not.toContain('a splice that adds');
   });
 

@@ -142,7 +142,7 @@ describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
       ],
       { members },
     );
-    expect([story, feesSat]).toEqual([expect.stringContaining('erin keeps its tx_signatures back'), 0]);
+    expect([story, feesSat]).toEqual([expect.stringContaining('erin withholds its tx_signatures'), 0]);
   });
 
   it('costs us only the fee of taking our coins back if it keeps its signatures', async () => {

@@ -184,7 +184,7 @@ describe('the blobs of a session that ends', () => {
     await other.create();
     await other.upload(b);
     expect(blobs()).toBe(1);
-    await expect(guest.create()).rejects.toThrow(/no tower with this key/);
+    await expect(guest.create()).rejects.toThrow(/not a tower with this key/);
   });
 });
 
@@ -255,6 +255,6 @@ describe("a guest's connection", () => {
     attic.tower.withdraw('carol');
     await mesh.runFor(100);
     expect([line.isHungUp, blobs()]).toEqual([true, 1]);
-    await expect(guest.create()).rejects.toThrow(/no tower with this key/);
+    await expect(guest.create()).rejects.toThrow(/not a tower with this key/);
   });
 });

@@ -237,7 +237,7 @@ describe('the drill', () => {
       (guarded) => changeTerms(guarded, { payoutScript: Uint8Array.of(0, 20, ...new Uint8Array(20)) }),
       "does not pay to this node's wallet",
     ],
-    ['has lost its bitcoind', ({ attic }) => void (attic.isChainAway = true), 'the chain was made to be away'],
+    ['has lost its bitcoind', ({ attic }) => void (attic.isChainAway = true), 'the chain backend was taken offline'],
   ])('fails, with an alarm that outlives a restart, for a tower that %s', async (_name, damage, failure) => {
     const guarded = await Guarded.watched('damage');
     const { mesh, bob } = guarded;

@@ -54,7 +54,8 @@ function costs(): void {
       Math.round((journalBytes(end) - (before[index] ?? 0)) / (rounds * size)),
     );
     console.log(
-      `an HTLC that comes and goes, ${size === 1 ? 'alone' : `${size} at a time`}: ${payer} bytes on the payer's disk, ${payee} on the payee's`,
+      `an HTLC that is added and removed, ${size === 1 ? 'alone' : `${size} at a time`}: ${payer} bytes on the ` +
+        `payer's disk, ${payee} on the payee's`,
     );
   }
 }
@@ -99,7 +100,7 @@ function verify(path: string): boolean {
       `${(entries / seconds(since)).toFixed(0)} entries/s, ${commitmentsSignedByPeer + commitmentsSignedByUs} commitments, ${htlcSignaturesByPeer + htlcSignaturesByUs} HTLC signatures, ` +
       `${(peak / 1e6).toFixed(0)} MB at most`,
   );
-  if (!report.holds) console.log(`it does not hold: ${JSON.stringify(report.failure)}`);
+  if (!report.holds) console.log(`verification failed: ${JSON.stringify(report.failure)}`);
   return report.holds;
 }
 

@@ -80,7 +80,7 @@ export async function rehearse(
     else ({ report } = line);
   }
   await ended;
-  if (report === undefined) throw new Error(`the rehearsal has failed, and its logs are in ${folder}:\n${errors}`);
+  if (report === undefined) throw new Error(`the dry run has failed, and its logs are in ${folder}:\n${errors}`);
   rmSync(folder, { recursive: true, force: true });
   return report;
 }

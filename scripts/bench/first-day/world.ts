@@ -8,7 +8,7 @@ const LOG_LINES = 25;
 
 // Nodes with mainnet's defaults would dial real hosts.
 if (Object.keys(networkInterfaces()).join() !== 'lo')
-  throw new Error('a rehearsal must have no way out: start it with ./scripts/benchmark first-day');
+  throw new Error('a dry run must have no network access: start it with ./scripts/benchmark first-day');
 // The standard input closes when the process that started this one ends.
 process.stdin.on('end', () => process.exit(1)).resume();
 

@@ -93,7 +93,7 @@ function spend(
   const total = (values: readonly { readonly valueSat: bigint }[]): bigint =>
     values.reduce((sum, { valueSat }) => sum + valueSat, 0n);
   const change = total(coins) - total(outputs) - FEE_SAT;
-  if (change < 0n && coins.length > 1) throw new Error(`the coins are short of ${-change} sat: mine more`);
+  if (change < 0n && coins.length > 1) throw new Error(`the UTXOs are short of ${-change} sat: mine more`);
   if (change > FEE_SAT) transaction.addOutput(SCRIPT, change);
   const { output: scriptCode = SCRIPT } = payments.p2pkh({ pubkey: PUBLIC_KEY });
   for (const [input, { valueSat }] of coins.entries()) {

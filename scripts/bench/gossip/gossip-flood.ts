@@ -53,7 +53,7 @@ interface Kind {
 export async function measureFlood({ cluster: { nodes }, told }: Mesh): Promise<void> {
   const listener = await GossipPeer.join('flood listener', [nodes[0] as NodeProcess]);
   const channelsBefore = await Promise.all(nodes.map(channelsKnown));
-  note('signing lies ...');
+  note('signing invalid messages ...');
   const [every, unpunished] = [
     lies(told, NUM_ROUNDS * LIES_PER_PHASE),
     liesUnpunished(told, NUM_ROUNDS * LIES_PER_PHASE),
@@ -74,12 +74,12 @@ export async function measureFlood({ cluster: { nodes }, told }: Mesh): Promise<
   const someNodes = (liar: number): readonly GossipNode[] =>
     range(0, NODES_PER_LIAR).map((i) => nodes[(liar * NODES_PER_LIAR + i) % nodes.length] as NodeProcess);
   const kinds: readonly Kind[] = [
-    { name: 'no liars', lies: [], nodesOf: () => [], phases: [] },
-    { name: 'liars that lie to others', lies: every, nodesOf: () => sinks, phases: [] },
-    { name: 'liars among the peers', lies: every, nodesOf: someNodes, phases: [] },
+    { name: 'no attackers', lies: [], nodesOf: () => [], phases: [] },
+    { name: 'attackers that flood other nodes', lies: every, nodesOf: () => sinks, phases: [] },
+    { name: 'attackers among the peers', lies: every, nodesOf: someNodes, phases: [] },
     // What the same thing twice differs by.
-    { name: 'no liars, again', lies: [], nodesOf: () => [], phases: [] },
-    { name: 'liars found out later', lies: unpunished, nodesOf: someNodes, phases: [] },
+    { name: 'no attackers, again', lies: [], nodesOf: () => [], phases: [] },
+    { name: 'attackers detected later', lies: unpunished, nodesOf: someNodes, phases: [] },
   ];
   note(`payments for ${WARM_UP_SECONDS} s, to warm up ...`);
   await payFor(nodes, 'warm up', [], WARM_UP_SECONDS);
@@ -102,9 +102,9 @@ export async function measureFlood({ cluster: { nodes }, told }: Mesh): Promise<
         'in each phase',
         'p99 ms',
         'CPU ms a node and s',
-        'CPU ms a liar and s',
-        'lies',
-        'judged',
+        'CPU ms an attacker and s',
+        'invalid',
+        'validated',
         'MB a node',
         'MB at most',
       ],
@@ -112,10 +112,12 @@ export async function measureFlood({ cluster: { nodes }, told }: Mesh): Promise<
     ])}\n`,
   );
   process.stdout.write(
-    `${PAYMENTS_PER_SECOND} payments a second; phases of ${PHASE_SECONDS} s, of which lies and messages judged are the mean\n`,
+    `${PAYMENTS_PER_SECOND} payments a second; phases of ${PHASE_SECONDS} s; invalid and validated messages ` +
+      'are means per phase\n',
   );
   process.stdout.write(
-    `${channelsAfter.filter((count, i) => count !== channelsBefore[i]).length} nodes with another number of channels than before; ${passedOn} lies passed on to an honest peer\n`,
+    `${channelsAfter.filter((count, i) => count !== channelsBefore[i]).length} nodes with another number of ` +
+      `channels than before; ${passedOn} invalid messages relayed to an honest peer\n`,
   );
   process.stdout.write(
     `what became of messages at all nodes: ${[...(await outcomesOf(nodes))].map(([name, count]) => `${name} ${count}`).join(', ')}\n`,

@@ -99,7 +99,7 @@ export class Market {
   /** Waits until the mempool has a transaction, and confirms all that it has then. Returns their txids. */
   async confirm(): Promise<readonly string[]> {
     let txids: readonly string[] = [];
-    await waitUntil('a funding is broadcast', PATIENCE_MS, async () => {
+    await waitUntil('a funding transaction is broadcast', PATIENCE_MS, async () => {
       txids = await this.chain.mempool();
       return txids.length > 0 ? undefined : 'the mempool is empty';
     });

@@ -14,7 +14,7 @@ const ROUNDS = 9;
 /** A process has only one first start, so this many are started. */
 const PROCESSES = 60;
 
-const lives = countArgument(process.argv[2], 200, 'the number of lives');
+const lives = countArgument(process.argv[2], 200, 'the number of runs');
 const timings: Timing[] = [];
 
 async function pay(mesh: TestMesh): Promise<void> {

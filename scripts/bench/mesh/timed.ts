@@ -49,7 +49,7 @@ export function timingsTable(timings: readonly Timing[]): string {
     return [what, ...columns(all.filter(isQuiet)), ...columns(all)];
   });
   return table([
-    ['ms: median (least to most)', 'runs', 'on a quiet core', 'runs', 'all'],
+    ['ms: median (min to max)', 'runs', 'on a quiet core', 'runs', 'all'],
     ...rows,
     ['the reference, in µs', '', '', String(references.length), spread(references.map((ms) => ms * 1_000))],
   ]);

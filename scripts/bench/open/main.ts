@@ -54,4 +54,4 @@ function spread(way: string, kind: string): string {
 }
 
 const rows = FOLDERS.map((kind) => [kind, ...WAYS.map((way) => spread(way, kind))]);
-console.log(table([['ms until the first invoice: median (least to most)', ...WAYS], ...rows]));
+console.log(table([['ms until the first invoice: median (min to max)', ...WAYS], ...rows]));

@@ -49,8 +49,8 @@ async function timeCluster(): Promise<{ clusterMs: number }> {
   child.stderr.on('data', (text) => (complaints += text));
   try {
     for await (const line of createInterface(child.stdout)) {
-      if (/ sat by \w+ .*fee /.test(line)) return { clusterMs: performance.now() - launchedAt };
-      if (line.includes(' sat by ')) throw new Error(`the cluster's payment failed: ${line}`);
+      if (/ m?sat by \w+ .*fee /.test(line)) return { clusterMs: performance.now() - launchedAt };
+      if (/ m?sat by /.test(line)) throw new Error(`the cluster's payment failed: ${line}`);
     }
     throw new Error(`the cluster ended without a payment: ${complaints}`);
   } finally {
@@ -89,4 +89,4 @@ const rows = WAYS.map(([name, key]) => [
   spread(rounds.map((times) => times[key] / 1_000)),
   spread(rounds.map((times) => times[key] / times.clusterMs)),
 ]);
-console.log(table([['until the first payment: median (least to most)', 'seconds', 'ratio to the cluster'], ...rows]));
+console.log(table([['until the first payment: median (min to max)', 'seconds', 'ratio to the cluster'], ...rows]));

@@ -31,7 +31,7 @@ await withLine(2, async (_line, { nodes }) => {
       (peer) => peer.nodeId === payee.id && peer.connected && peer.relay === through,
     );
   const runThrough = async (through: string | undefined): Promise<Run> => {
-    await waitUntil('the link goes the right way', patienceMs(nodes), async () => {
+    await waitUntil('the connection uses the expected path', patienceMs(nodes), async () => {
       if (await isLinked(through)) return (await payer.client.getinfo()).numActiveChannels > 0 ? undefined : 'not yet';
       await payer.client.disconnect({ nodeId: payee.id, force: true });
       const address = through === undefined ? payee.address : circuit;
@@ -39,7 +39,7 @@ await withLine(2, async (_line, { nodes }) => {
     });
     await line.run(SMALL, { seconds: 1 });
     const run = await line.run(SMALL, { seconds });
-    if (!(await isLinked(through))) throw new Error('the link changed its way during a round');
+    if (!(await isLinked(through))) throw new Error('the connection changed its path during a round');
     return run;
   };
 

@@ -48,7 +48,7 @@ export function measureFailures(runnel: Contender, numPayments: number): Promise
     }
     const { failures, numEnded } = traffic;
     return {
-      text: `${failures.length} of ${numEnded} payments failed across a splice, its replacement and its announcement`,
+      text: `${failures.length} of ${numEnded} payments failed across a splice, its RBF attempt and its announcement`,
       failures,
     };
   });

@@ -52,7 +52,8 @@ export class TcpBitcoinTransport implements BitcoinTransport {
       send(data) {
         if (ended.signal.aborted) return;
         if (socket === undefined) early.push(data);
-        else if (socket.writableLength > MAX_UNSENT_BYTES) socket.destroy(new Error('it does not read'));
+        else if (socket.writableLength > MAX_UNSENT_BYTES)
+          socket.destroy(new Error('it does not read the data sent to it'));
         else socket.write(data);
       },
       close,

@@ -106,7 +106,7 @@ export class SubscriberReader {
     if (name === 'ERROR') throw new ZmqError('refused the subscriber');
     // Later commands are for newer versions of the protocol, and are ignored.
     if (this.#state !== 'handshake') return;
-    if (name !== 'READY') throw new ZmqError('sent another command than READY first');
+    if (name !== 'READY') throw new ZmqError('sent a command other than READY first');
     this.#state = 'messages';
     this.#onReady();
   }
@@ -117,7 +117,7 @@ function checkGreeting(bytes: Uint8Array): void {
   const version = bytes[10] ?? 0;
   if (version < 3) throw new ZmqError(`speaks version ${version} of ZeroMQ's protocol, not 3`);
   if (!equals(bytes.subarray(12, 32), GREETING.subarray(12, 32)))
-    throw new ZmqError('wants another mechanism than NULL');
+    throw new ZmqError('requires a security mechanism other than NULL');
 }
 
 function frame(flags: number, body: Uint8Array): Uint8Array {

@@ -101,11 +101,14 @@ export class GossipPartner {
     this.#asked = promise;
     try {
       await before;
-      if (this.#isGone) throw new NetworkError('stream_failed', 'sync failed: the link ended');
+      if (this.#isGone) throw new NetworkError('stream_failed', 'sync failed: the connection closed');
       // BOLT 7 forbids another query until the peer has answered. Late answers would also be taken for those to the new
       // query.
       if (this.#question?.isAnswered === false)
-        throw new NetworkError('stream_failed', 'sync failed: the peer owes answers to the query before');
+        throw new NetworkError(
+          'stream_failed',
+          'sync failed: the peer has not finished replying to the previous query',
+        );
       const question = (this.#question = new GossipQuestion(query, isAnswer, clock, limits));
       link.send([query]);
       yield* question.answers();
@@ -162,7 +165,7 @@ export class GossipPartner {
   end(): void {
     this.#isGone = true;
     this.#cancelHold?.();
-    this.#question?.fail('the link ended');
+    this.#question?.fail('the connection closed');
   }
 
   #answer(message: Uint8Array): void {

@@ -71,8 +71,8 @@ export class GossipQuestion {
     this.#answers.push(message);
     this.#waitingBytes += message.length;
     this.#bytes += message.length;
-    if (this.#bytes > this.#limits.maxSyncBytes) this.fail(`more than ${this.#limits.maxSyncBytes} bytes of answers`);
-    if (this.#waitingBytes > MAX_WAITING_BYTES) this.fail(`more than ${MAX_WAITING_BYTES} bytes of answers wait`);
+    if (this.#bytes > this.#limits.maxSyncBytes) this.fail(`more than ${this.#limits.maxSyncBytes} bytes of replies`);
+    if (this.#waitingBytes > MAX_WAITING_BYTES) this.fail(`more than ${MAX_WAITING_BYTES} bytes of replies are queued`);
     if (!isBroadcast(message) || this.#answers.length >= GATHERED.answers) this.#handOver();
     else this.#cancelGathering ??= this.#clock.setTimer(GATHERED.ms, () => this.#handOver());
   }

@@ -151,7 +151,7 @@ export class LightningLinks {
       if (!this.#links.has(nodeId)) throw error;
     }
     if (!this.#links.has(nodeId))
-      throw new NetworkError('stream_failed', `no link to ${nodeId}: it ended at once`, { nodeId });
+      throw new NetworkError('stream_failed', `no connection to ${nodeId}: it closed immediately`, { nodeId });
   }
 
   async #onSocket(socket: Socket): Promise<void> {
@@ -206,7 +206,7 @@ export class LightningLinks {
     if (this.#links.size < limits.maxConnections) return true;
     const guests = [...this.#links].flatMap(([nodeId, { inbound, host }]) => (inbound ? [{ nodeId, host }] : []));
     const { isAdmitted, leaves } = makeRoom(guests, newcomer, (nodeId) => handlers.isKept(nodeId));
-    if (leaves !== undefined) void this.close(leaves, 'its place was needed');
+    if (leaves !== undefined) void this.close(leaves, 'its connection slot was needed for another peer');
     return isAdmitted;
   }
 

@@ -176,7 +176,7 @@ export class LightningNetwork implements Network {
     const running = this.#running;
     if (running === undefined || running.handlers.onGossipDistrusted(nodeId)) return;
     this.#liars.refuse(nodeId, true);
-    void running.links.close(nodeId, 'its gossip is false');
+    void running.links.close(nodeId, 'its gossip is invalid');
   }
 
   #require(): Running {

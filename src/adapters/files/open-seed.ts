@@ -18,8 +18,8 @@ export function openSeed(location: SeedLocation, logger: Logger): string {
   const { mnemonic, passphrase } = readSeed(location);
   if (passphrase !== location.passphrase || (passphrase !== undefined && isMisread(passphrase))) {
     logger.warn(
-      'the seed is encrypted with a passphrase that an earlier version misread, so that it protects badly: ' +
-        'choose another one with `runnel passphrase`',
+      'the seed is encrypted with a passphrase that an earlier version misread, which weakens the encryption: ' +
+        'choose a new passphrase with `runnel passphrase`',
     );
   }
   return mnemonic;

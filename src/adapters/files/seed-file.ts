@@ -215,7 +215,7 @@ function decrypt(file: EncryptedSeed, passphrase: string, path: string): string 
     mnemonic = toString(cipher.decrypt(bytesOf(file.ciphertext)));
   } catch {
     const why = isMisread(passphrase) ? 'the passphrase is not UTF-8' : 'or the file is damaged';
-    throw new KeysError('wrong_passphrase', `the passphrase does not open ${path} (${why})`, { path });
+    throw new KeysError('wrong_passphrase', `the passphrase does not decrypt ${path} (${why})`, { path });
   }
   return normalizeMnemonic(mnemonic);
 }

@@ -201,7 +201,8 @@ function hasPlace(node: Libp2p, peerId: PeerId, remoteAddr: Multiaddr, { limits,
   const guests = inbound.map((connection) => guestOf(connection.remotePeer, connection.remoteAddr));
   const { isAdmitted, leaves } = makeRoom(guests, guestOf(peerId, remoteAddr), isKept);
   for (const [index, connection] of inbound.entries()) {
-    if (leaves !== undefined && guests[index]?.nodeId === leaves) abortConnection(connection, 'its place was needed');
+    if (leaves !== undefined && guests[index]?.nodeId === leaves)
+      abortConnection(connection, 'its connection slot was needed for another peer');
   }
   return isAdmitted;
 }
@@ -264,7 +265,9 @@ class Handshakes {
   /** Returns whether the connection may stay. */
   begin(connection: MultiaddrConnection): boolean {
     if (connection.status !== 'open') return false;
-    const stranger = { destroy: (): void => connection.abort(new Error('its place was needed')) };
+    const stranger = {
+      destroy: (): void => connection.abort(new Error('its connection slot was needed for another peer')),
+    };
     this.#running.set(connection, stranger);
     connection.addEventListener('close', () => this.end(connection));
     return this.#strangers.comes(stranger, sourceOf(connection.remoteAddr));

@@ -80,7 +80,7 @@ async function dialThrough(
   const connection = await node.services.transports.dial(address, { signal });
   if (connection.limits === undefined) return connection;
   abortConnection(connection, 'it is limited');
-  throw new Error('the relay would cut the connection after some time or bytes');
+  throw new Error('the relay limits the duration or the data of the connection');
 }
 
 async function dial(
@@ -99,7 +99,7 @@ async function dial(
     const where = addresses.join(', ');
     const details = { addresses: addresses.map(String), errors: errors.map(messageOf) };
     if (errors.every(isAnotherPeer)) {
-      const message = `another node than ${peerId.toString()} answers at ${where}`;
+      const message = `a node other than ${peerId.toString()} answers at ${where}`;
       throw new NetworkError('peer_identity_mismatch', message, details, { cause: error });
     }
     const message = `could not reach ${peerId.toString()} at ${where}: ${details.errors.join('; ')}`;

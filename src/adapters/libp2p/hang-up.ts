@@ -25,7 +25,7 @@ async function closeConnections(connections: readonly Connection[]): Promise<voi
       try {
         await connection.close({ signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) });
       } finally {
-        abortConnection(connection, 'hung up');
+        abortConnection(connection, 'disconnected');
       }
     }),
   );
@@ -35,5 +35,5 @@ async function closeConnections(connections: readonly Connection[]): Promise<voi
 export async function hangUp(node: Libp2p, nodeId: NodeId, gently: boolean): Promise<void> {
   const connections = node.getConnections(peerIdOf(nodeId));
   if (gently) await closeConnections(connections);
-  else for (const connection of connections) abortConnection(connection, 'hung up');
+  else for (const connection of connections) abortConnection(connection, 'disconnected');
 }

@@ -279,7 +279,7 @@ class Libp2pNetwork implements Network {
 
   async *requestSync(nodeId: NodeId, request: Uint8Array): AsyncIterable<Uint8Array> {
     const connection = this.#require().links.connection(nodeId);
-    if (connection === undefined) throw new NetworkError('not_connected', `no link to ${nodeId}`, { nodeId });
+    if (connection === undefined) throw new NetworkError('not_connected', `no connection to ${nodeId}`, { nodeId });
     yield* requestSync(connection, request, this.#clock, this.#limits);
   }
 
@@ -297,7 +297,7 @@ class Libp2pNetwork implements Network {
   #acceptSync({ links, handlers }: Running, stream: Stream, connection: Connection): void {
     const nodeId = nodeIdOf(connection.remotePeer.toString());
     if (nodeId === undefined || links.connection(nodeId) === undefined) {
-      stream.abort(new Error('only peers with a link may sync'));
+      stream.abort(new Error('only connected Lightning peers may sync'));
     } else if (this.#syncStreams >= this.#limits.maxSyncStreams * (handlers.isKept(nodeId) ? 2 : 1)) {
       // Strangers cannot take the places of peers with channels.
       stream.abort(new Error('too many are syncing'));
@@ -342,7 +342,7 @@ class Libp2pNetwork implements Network {
     if (handlers.onGossipDistrusted(nodeId)) return;
     this.#liars.refuse(nodeId, true);
     if (links.connection(nodeId) === undefined) void hangUp(node, nodeId, false);
-    else void links.close(nodeId, 'its gossip is false');
+    else void links.close(nodeId, 'its gossip is invalid');
   }
 
   async #dial(

@@ -257,9 +257,9 @@ export class LinkTable {
   /** Replaces a link that the peer has lost. */
   #replace(nodeId: NodeId, peer: Peer, old: Established, connection: Connection): void {
     delete peer.up;
-    old.link.abort('the peer opened another link');
-    if (old.connection !== connection) abortConnection(old.connection, 'the peer opened another link');
-    this.#options.handlers.onPeerDisconnected(nodeId, 'connection_lost: the peer opened another link');
+    old.link.abort('the peer opened another connection');
+    if (old.connection !== connection) abortConnection(old.connection, 'the peer opened another connection');
+    this.#options.handlers.onPeerDisconnected(nodeId, 'connection_lost: the peer opened another connection');
   }
 
   #reportLeft(nodeId: NodeId, peer: Peer): void {
@@ -299,5 +299,5 @@ export class LinkTable {
 }
 
 function noLink(nodeId: NodeId, reason: string, lost: boolean): NetworkError {
-  return new NetworkError('stream_failed', `no link to ${nodeId}: ${reason}`, { nodeId, reason, lost });
+  return new NetworkError('stream_failed', `no connection to ${nodeId}: ${reason}`, { nodeId, reason, lost });
 }

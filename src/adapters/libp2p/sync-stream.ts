@@ -35,7 +35,7 @@ export async function* requestSync(
       const message = await reader.next();
       if (message === undefined) return;
       bytes += message.length;
-      if (bytes > limits.maxSyncBytes) throw failed(`more than ${limits.maxSyncBytes} bytes of answers`);
+      if (bytes > limits.maxSyncBytes) throw failed(`more than ${limits.maxSyncBytes} bytes of replies`);
       yield message;
     }
   } catch (error) {

@@ -56,7 +56,7 @@ export class AddressResolver implements Addresses {
       return await this.#resolve(code, wish, lookUp.signal);
     } catch (cause) {
       if (!(cause instanceof WireError)) throw cause;
-      throw new AddressError('address_bad_answer', `an answer of the DNS is malformed: ${cause.message}`, { cause });
+      throw new AddressError('address_bad_answer', `a DNS response is malformed: ${cause.message}`, { cause });
     } finally {
       cancelTimer();
       this.#underWay.delete(lookUp);
@@ -86,7 +86,7 @@ export class AddressResolver implements Addresses {
     const url = webUrlOf(`${domain}/.well-known/lnurlp/${name}`);
     if (isOnionHost(domain)) {
       if (!code.startsWith('₿')) return byLnurl(url);
-      throw new AddressError('address_unusable', 'an onion service has no record of BIP 353: leave out the ₿');
+      throw new AddressError('address_unusable', 'an onion service has no BIP 353 record: leave out the ₿');
     }
     const validator = new Validator(ask, trustAnchors.map(anchorData), clock.now());
     // An invoice request cannot carry a name with `+`, and the DNS has none with an empty label.
@@ -94,7 +94,7 @@ export class AddressResolver implements Addresses {
     const link = isDnsName ? await paymentLinkOf({ name, domain }, ask, validator) : undefined;
     if (link === undefined) {
       if (!code.startsWith('₿')) return byLnurl(url);
-      const message = `${domain} has no record of BIP 353 for ${name}. Without ₿ in front, its web server is asked too`;
+      const message = `${domain} has no BIP 353 record for ${name}. Without ₿ in front, its web server is asked too`;
       throw new AddressError('address_unknown', message);
     }
     const offer = codeIn(link, ['offer']);
@@ -117,7 +117,7 @@ async function paymentLinkOf(
   if (link === undefined) return undefined;
   for (const step of steps) await validator.proven(step.answer, step.name, step.type);
   if (others.length === 0) return link;
-  throw new AddressError('address_bad_answer', `${name}@${domain} has several records, which BIP 353 forbids to use`);
+  throw new AddressError('address_bad_answer', `${name}@${domain} has several records, which BIP 353 forbids`);
 }
 
 /** A TXT record holds its text in pieces of up to 255 bytes. */

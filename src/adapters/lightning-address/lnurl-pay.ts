@@ -59,18 +59,18 @@ export async function fetchInvoice(
   if (typeof first['tag'] === 'string' && first['tag'] !== 'payRequest') throw notForPaying();
   const { data } = terms.safeParse(first);
   if (data === undefined || first['tag'] === undefined || data.minSendable > data.maxSendable) {
-    throw badAnswer(host, 'is not one of LNURL-pay');
+    throw badAnswer(host, 'is not an LNURL-pay response');
   }
   const { minSendable: least, maxSendable: most, commentAllowed } = data;
 
   if (amountMsat === undefined || amountMsat < least || amountMsat > most || amountMsat === 0n) {
     const range = least === most ? `exactly ${formatMsat(least)}` : `${formatMsat(least)} to ${formatMsat(most)}`;
-    throw new AddressError('address_refused', `${host} takes ${range} sat: name such an amount with --amount`);
+    throw new AddressError('address_refused', `${host} accepts ${range}: specify the amount with --amount`);
   }
   // LUD-12.
   if (Array.from(payerNote).length > commentAllowed) {
     const allowed = commentAllowed === 0 ? 'no note' : `a note of at most ${commentAllowed} characters`;
-    throw new AddressError('address_refused', `${host} takes ${allowed}`);
+    throw new AddressError('address_refused', `${host} accepts ${allowed}`);
   }
 
   const callback = urlOf(data.callback);
@@ -93,12 +93,12 @@ function actionOf(host: string, given: unknown): string | undefined {
     // It is nested too deeply.
     if (!(error instanceof RangeError)) throw error;
   }
-  throw badAnswer(host, `has a message for after the payment that is longer than ${MAX_ACTION_LENGTH} characters`);
+  throw badAnswer(host, `has a success message that is longer than ${MAX_ACTION_LENGTH} characters`);
 }
 
 async function answerOf(url: URL, web: WebOptions): Promise<Record<string, unknown>> {
   const { data } = z.record(z.string(), z.unknown()).safeParse(await getJson(url, web));
-  if (data === undefined) throw badAnswer(url.host, 'is not one of LNURL-pay');
+  if (data === undefined) throw badAnswer(url.host, 'is not an LNURL-pay response');
   if (data['status'] !== 'ERROR') return data;
   const reason = typeof data['reason'] === 'string' ? harmless(data['reason'].slice(0, 200)) : '';
   throw new AddressError('address_refused', `${url.host} refuses, and says: "${reason}"`);
@@ -118,4 +118,4 @@ const badAnswer = (host: string, fault: string): AddressError =>
   new AddressError('address_bad_answer', `the answer of ${host} ${fault}`);
 
 const notForPaying = (): AddressError =>
-  new AddressError('address_unusable', 'this LNURL is not for paying: open it in a wallet that knows it');
+  new AddressError('address_unusable', 'this LNURL is not for paying: open it in a wallet that supports it');

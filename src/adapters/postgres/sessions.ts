@@ -107,6 +107,6 @@ function mayTryOtherWay(error: NodeJS.ErrnoException): boolean {
 function explained(error: NodeJS.ErrnoException): Error {
   if (!BAD_CERTIFICATE.test(error.code ?? '')) return error;
   const advice =
-    "name the certificate of the server's authority with sslrootcert=<file>, and its host as that certifies it";
+    "pass the server's CA certificate with sslrootcert=<file>, and use the host name in the server's certificate";
   return new TlsError(`${error.message} (${advice})`);
 }

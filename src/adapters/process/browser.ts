@@ -37,7 +37,7 @@ export async function openInBrowser(
       stdio: 'ignore',
     });
     child.once('error', ({ message }) => {
-      const hint = 'open what is named above in a browser on this machine';
+      const hint = 'open the link or file above in a browser on this machine';
       reject(new ApiError('refused', 'no_browser', `no browser could be opened: ${message}`, { hint }));
     });
     child.once('spawn', () => {

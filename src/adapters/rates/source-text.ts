@@ -54,7 +54,7 @@ function readUrl(text: string): WebSource {
   if (Object.keys(others).length > 0) throw wrong('expected only &time=<path> and &currency=<code> after the path');
   // Otherwise a price in yen would be converted at the rate of the dollar.
   if (currency === undefined && !/\{(currency|CURRENCY)\}/.test(url + ratePath))
-    throw wrong('expected {currency} or {CURRENCY} in the URL or the path, or an ending such as &currency=usd');
+    throw wrong('expected {currency} or {CURRENCY} in the URL or the path, or a suffix such as &currency=usd');
   // The rest of the URL may hold a key.
   return {
     name: parsed.host,

@@ -62,6 +62,6 @@ function jsonOf(body: Buffer | undefined): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(body));
   } catch {
-    throw new Error('its answer is no JSON');
+    throw new Error('its response is not JSON');
   }
 }

@@ -67,7 +67,7 @@ class HeldSum {
     while (this.#sum > this.#limit) {
       const [largest, most] = [...this.#held].reduce((one, other) => (other[1] > one[1] ? other : one));
       this.remove(largest);
-      largest.drop(`${most} bytes wait, the most of all peers that share a limit of ${this.#limit}`);
+      largest.drop(`${most} bytes are queued, the most among the peers that share a limit of ${this.#limit}`);
     }
   }
 

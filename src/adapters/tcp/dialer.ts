@@ -94,7 +94,7 @@ export class Dialer {
       throw new NetworkError('invalid_address', message, { host });
     }
     if (isOnionHost(host) && !isValidOnionHost(host)) {
-      const message = `${host} is mistyped or cut off: expected 56 characters with a right checksum before .onion`;
+      const message = `${host} is mistyped or cut off: expected 56 characters with a valid checksum before .onion`;
       throw new NetworkError('invalid_address', message, { host });
     }
     // Tor keeps connections with different credentials on different circuits (IsolateSOCKSAuth, which is on by default).
@@ -142,7 +142,7 @@ function refusalOf(error: unknown, { host }: Target): string {
   if (reply === undefined) return text;
   if (host === 'localhost' || isThisMachine(host) || isNeighbour(host))
     return 'it reaches no private network, and tor.mode strict allows no other way';
-  return REFUSALS[reply] ?? "it gives no reason, which Tor's log may have";
+  return REFUSALS[reply] ?? "it gives no reason: see Tor's log";
 }
 
 /** Connects directly. Apart from `Dialer`, only the connections to Tor itself may use this. */

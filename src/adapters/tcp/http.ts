@@ -57,7 +57,7 @@ export async function sendRequest(url: URL, options: HttpOptions): Promise<Incom
     const sent = request({ ...target, ...way, method, headers, auth, signal }, resolve)
       .on('error', reject)
       .on('information', () => {
-        if (++interim > maxInterim) sent.destroy(new Error(`${serverName} sends interim answers without end`));
+        if (++interim > maxInterim) sent.destroy(new Error(`${serverName} sends too many interim (1xx) responses`));
       })
       // After status 101, Node.js gives neither a response nor an error, and no longer hears the signal.
       .on('close', () => reject(new Error(`${serverName} closed the connection`)));

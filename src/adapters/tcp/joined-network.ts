@@ -103,7 +103,7 @@ class JoinedNetwork implements Network {
     isAnswer?: (message: Uint8Array) => boolean,
   ): AsyncIterable<Uint8Array> {
     const network = this.#linked.get(nodeId);
-    if (network === undefined) throw new NetworkError('not_connected', `no link to ${nodeId}`, { nodeId });
+    if (network === undefined) throw new NetworkError('not_connected', `no connection to ${nodeId}`, { nodeId });
     yield* network.requestSync(nodeId, request, isAnswer);
   }
 
@@ -131,12 +131,12 @@ class JoinedNetwork implements Network {
       onPeerConnected: (nodeId, info) => {
         const other = this.#linked.get(nodeId);
         if (other !== undefined && network === this.#lightning) {
-          void network.disconnect(nodeId, 'the peer is linked over the mesh');
+          void network.disconnect(nodeId, 'the peer is connected over the mesh');
           return;
         }
         this.#linked.set(nodeId, network);
         if (other !== undefined) {
-          void other.disconnect(nodeId, 'the peer is linked over the mesh');
+          void other.disconnect(nodeId, 'the peer is connected over the mesh');
           handlers.onPeerDisconnected(nodeId, 'connection_lost: the peer came over the mesh');
         }
         handlers.onPeerConnected(nodeId, info);

@@ -125,7 +125,10 @@ export class PeerLink {
     this.#outgoing.push(frames);
     this.#outgoingBytes += frames.length;
     if (this.queuedBytes > this.#maxQueuedBytes) {
-      this.#failSending('outgoing_queue_full', `${this.queuedBytes} bytes wait, the limit is ${this.#maxQueuedBytes}`);
+      this.#failSending(
+        'outgoing_queue_full',
+        `${this.queuedBytes} bytes are queued, the limit is ${this.#maxQueuedBytes}`,
+      );
     } else if (!this.#flushScheduled) {
       this.#flushScheduled = true;
       queueMicrotask(() => {

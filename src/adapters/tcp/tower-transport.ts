@@ -44,7 +44,7 @@ export class TcpTowerTransport implements TowerTransport {
       const where = toHostPort(address);
       const reason =
         error.code === 'peer_identity_mismatch'
-          ? `what answers at ${where} is no tower with this key, or has withdrawn the invitation`
+          ? `the server at ${where} is not a tower with this key, or has withdrawn this tower URI`
           : `nothing answers at ${where}: ${messageOf(error.cause)}`;
       throw new NetworkError(error.code, reason, { address: where }, { cause: error });
     } finally {
@@ -95,7 +95,7 @@ function connect(
     ...shared,
     maxQueuedBytes: limits.maxQueuedBytes,
     onMessage: (message) => handlers.onMessage(message),
-    onEnd: (code, detail) => handlers.onEnd(code === 'closed_by_peer' ? 'it hung up' : detail),
+    onEnd: (code, detail) => handlers.onEnd(code === 'closed_by_peer' ? 'it disconnected' : detail),
   });
   const handlers = take(link);
   return link;

@@ -58,7 +58,7 @@ export class ControlConnection {
         // The command's arguments are secrets, so only its name is told.
         else reject(new ControlRefusal(`it refuses ${command.split(' ', 1)[0]}: ${harmless(last.slice(0, 200))}`));
       } else if (!/^\d{0,3}$|^\d{3}[ -]/.test(this.#received))
-        reject(new Error('what answers there is no control port'));
+        reject(new Error('the service at that address is not a Tor control port'));
       else if (signal.aborted) reject(new Error('it does not answer in time'));
       else if (!this.isOpen) reject(new Error('it has closed the connection'));
     };

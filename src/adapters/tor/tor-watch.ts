@@ -159,7 +159,7 @@ async function addOnion(control: ControlConnection, { key, ports }: OnionService
   const targets = [...ports].map(([port, target]) => `Port=${port},${target}`);
   const reply = await control.ask(`ADD_ONION ${key.blob} ${targets.join(' ')}`, signal);
   if (!reply.includes(`ServiceID=${key.host.replace(/\.onion$/, '')}`))
-    throw new Error(`it has made another onion service than ${key.host}`);
+    throw new Error(`it created an onion service other than ${key.host}`);
 }
 
 /** Checks that a SOCKS5 proxy answers, and asks it for no connection. */
@@ -170,7 +170,7 @@ async function greet({ host, port }: NodeAddress, signal: AbortSignal): Promise<
     const [answer] = (await Promise.race([once(socket, 'data', { signal }), once(socket, 'end')]).catch(
       () => [],
     )) as Buffer[];
-    if (answer?.[0] !== 5) throw new Error('what listens there does not answer as a SOCKS5 proxy');
+    if (answer?.[0] !== 5) throw new Error('the service at that address is not a SOCKS5 proxy');
   } finally {
     socket.destroy();
   }
@@ -224,7 +224,7 @@ async function safeCookieProof(control: ControlConnection, cookie: Buffer, signa
     createHmac('sha256', key).update(cookie).update(nonce).update(field('SERVERNONCE')).digest();
   const theirs = field('SERVERHASH');
   if (theirs.length === 0 || !timingSafeEqual(theirs, hash(SERVER_KEY)))
-    throw new Error('it does not know the cookie: the file is that of another Tor, or the port is not that of Tor');
+    throw new Error("it does not know the cookie: the file belongs to another Tor instance, or the port is not Tor's");
   return hash(CONTROLLER_KEY);
 }
 
@@ -242,7 +242,7 @@ function readCookie(path: string): Buffer {
       cause,
     });
   }
-  if (cookie === undefined) throw new Error(`${shown} is no cookie of Tor, which is a file of ${COOKIE_BYTES} bytes`);
+  if (cookie === undefined) throw new Error(`${shown} is not a Tor cookie, which is a file of ${COOKIE_BYTES} bytes`);
   return cookie;
 }
 

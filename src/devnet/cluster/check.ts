@@ -1,5 +1,6 @@
 /** Checks whether every node has exactly what the payments should have left it. */
 import { toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { isWithin, roundingMsat } from './foreign/rounding.ts';
 import type { PaymentOutcome } from './payments.ts';
 import { channelBalance, channelEnds, type NodeSnapshot } from './snapshot.ts';
@@ -85,16 +86,19 @@ function gainsOf(
 
 function paymentProblems(outcome: PaymentOutcome, hasRoutes: boolean, sale: Sale): string[] {
   const { from, to, status, amountMsat, receivedMsat, feeMsat, parts, failure } = outcome;
-  const what = `the payment of ${amountMsat} msat from ${from} to ${to}`;
+  const what = `the payment of ${formatMsat(amountMsat)} from ${from} to ${to}`;
   if (status !== 'succeeded') return [`${what} is ${status}${failure === undefined ? '' : `: ${failure}`}`];
   const problems: string[] = [];
   if (receivedMsat !== amountMsat - (to === sale.buyer ? sale.priceMsat : 0n))
-    problems.push(`${what} succeeded, but ${to} received ${receivedMsat ?? 'nothing'}`);
+    problems.push(
+      `${what} succeeded, but ${to} received ${receivedMsat === undefined ? 'nothing' : formatMsat(receivedMsat)}`,
+    );
   if (!hasRoutes) return problems;
   const delivered = parts.reduce((sum, hops) => sum + (hops.at(-1)?.amountMsat ?? 0n), 0n);
-  if (delivered !== amountMsat) problems.push(`the routes of ${what} deliver ${delivered} msat`);
+  if (delivered !== amountMsat) problems.push(`the routes of ${what} deliver ${formatMsat(delivered)}`);
   const fees = parts.flat().reduce((sum, hop) => sum + hop.feeMsat, 0n);
-  if (fees !== feeMsat) problems.push(`the routes of ${what} cost ${fees} msat in fees, but ${from} paid ${feeMsat}`);
+  if (fees !== feeMsat)
+    problems.push(`the routes of ${what} cost ${formatMsat(fees)} in fees, but ${from} paid ${formatMsat(feeMsat)}`);
   return problems;
 }
 
@@ -118,14 +122,16 @@ function balanceProblems(
     const expected = gains.get(node.name) ?? 0n;
     sum += gained;
     if (!isWithin(gained - expected, roundingMsat(node, after)))
-      problems.push(`${node.name}'s channels gained ${gained} msat, expected ${expected}`);
+      problems.push(`${node.name}'s channels gained ${formatMsat(gained)}, expected ${formatMsat(expected)}`);
     if (node.onchainSat !== earlier.onchainSat - (node.name === provider ? capacitySat + fundingFeeSat : 0n)) {
       problems.push(
-        `${node.name} had ${earlier.onchainSat} sat on chain and now has ${node.onchainSat} by paying in channels`,
+        `${node.name}'s on-chain balance changed from ${formatSat(earlier.onchainSat)} to ` +
+          `${formatSat(node.onchainSat)} during off-chain payments`,
       );
     }
   }
-  if (sum !== 0n) problems.push(`all channels together gained ${sum} msat: nothing must come from nowhere, or be lost`);
+  if (sum !== 0n)
+    problems.push(`all channels together gained ${formatMsat(sum)}, but payments must not change their total`);
   return problems;
 }
 
@@ -147,7 +153,8 @@ function channelProblems(before: readonly NodeSnapshot[], after: readonly NodeSn
     const funded = toMsat(channel.capacitySat);
     if (held === funded) continue;
     problems.push(
-      `the channel ${channel.shortChannelId} of ${opener.name} and ${accepter.name} holds ${held} of ${funded} msat`,
+      `the channel ${channel.shortChannelId} of ${opener.name} and ${accepter.name} holds ${formatMsat(held)} of ` +
+        `${formatMsat(funded)}`,
     );
   }
   return problems;

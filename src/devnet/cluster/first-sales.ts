@@ -24,7 +24,7 @@ export async function withFirstSales(cluster: Cluster, layout: Topology, paid: R
     if (empty !== true || !liquidity?.maxPriceSat || report.nodes[index]?.channels.length !== 0) continue;
     const payerId = payerIn(report.nodes, layout)?.id;
     const payer = cluster.nodes.find(({ id }) => id === payerId);
-    if (payer === undefined) say(`${shop.name} is not paid: no node can send ${formatMsat(AMOUNT_MSAT)} to a provider`);
+    if (payer === undefined) say(`${shop.name} is not paid: no node can send ${formatMsat(AMOUNT_MSAT)} to an LSP`);
     else report = await withSale({ cluster, layout, payer, shop, say }, report);
   }
   return report;
@@ -57,7 +57,7 @@ async function withSale({ cluster, layout, payer, shop, say }: FirstSale, report
     description: 'first sale',
   });
   const provider = cluster.nodes.find(({ id }) => id === jit?.provider);
-  if (jit === undefined || provider === undefined) return failed(`${shop.name} found no provider: ${inboundWarning}`);
+  if (jit === undefined || provider === undefined) return failed(`${shop.name} found no LSP: ${inboundWarning}`);
   say(
     `${shop.name} has no channel; its first payment buys one from ${provider.name} for ${formatMsat(jit.priceMsat)}:`,
   );
@@ -78,9 +78,9 @@ async function withSale({ cluster, layout, payer, shop, say }: FirstSale, report
   });
   for (const { name, client } of [shop, provider]) {
     const { isBalanced, remainderMsat } = await client.books();
-    if (!isBalanced) problems.push(`${name}'s books do not balance: ${remainderMsat} msat remain in all`);
+    if (!isBalanced) problems.push(`${name}'s ledger does not balance: ${formatMsat(remainderMsat)} remain in all`);
   }
-  if (problems.length === 0) say(`the books of ${shop.name} and ${provider.name} balance`);
+  if (problems.length === 0) say(`the ledgers of ${shop.name} and ${provider.name} balance`);
   return { nodes, outcomes: [...report.outcomes, outcome], problems: [...report.problems, ...problems] };
 }
 

@@ -45,7 +45,7 @@ export async function fundWallets(
   await giveCoins(chain, [...addresses, ...spares], implementationsOf(nodes).length > 0);
   // eclair takes note of a block only after two seconds. It need not be waited for, since its wallet is bitcoind's.
   await waitForChain({ chain, nodes: nodes.filter(({ implementation }) => implementation !== 'eclair') });
-  await waitUntil('every wallet holds its coins', patienceMs(nodes), async () => {
+  await waitUntil('every wallet is funded', patienceMs(nodes), async () => {
     for (const node of nodes) {
       const wanted = total(needs.filter((need) => need.node === node));
       const { onchain } = await node.client.balance();

@@ -42,7 +42,7 @@ export const nodeLifeMachine = setup({
       on: { restart: 'alive' },
     },
     alive: {
-      description: 'There is a process; whether it is of use depends on where it stands.',
+      description: 'A process is running. The substate says whether the node is usable.',
       initial: 'starting',
       entry: 'forgetFailure',
       invoke: {
@@ -79,7 +79,7 @@ export const nodeLifeMachine = setup({
           },
         },
         ending: {
-          description: 'The process was told to end.',
+          description: 'The process was asked to exit.',
           on: { kill: { target: '.forGood', actions: 'kill' } },
           initial: 'forGood',
           states: {
@@ -90,7 +90,7 @@ export const nodeLifeMachine = setup({
               },
             },
             toStartAgain: {
-              description: 'Two processes must not use one data folder: the next waits for the end of this one.',
+              description: 'Two processes must not use one data folder: the next process waits until this one exits.',
               on: {
                 stop: 'forGood',
                 'xstate.done.actor.process': { target: '#node.alive', reenter: true },

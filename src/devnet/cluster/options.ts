@@ -53,7 +53,7 @@ export interface ClusterOptions {
 }
 
 const helpOf = (program: string): string => `
-The default topology, mesh, is a line of channels of 10000000 sat, with shortcuts of 1000000 sat across it. Small
+The default topology, mesh, is a line of channels of 10\u202f000\u202f000 sat, with shortcuts of 1\u202f000\u202f000 sat across it. Small
 payments take the shortcuts, larger ones go along the line. In all other topologies the channels are equally large.
 
 Exit status:
@@ -65,7 +65,7 @@ Examples:
   $ ${program}
   $ ${program} --nodes 8 --topology small-world --seed 7
   $ ${program} --with lnd,cln,eclair    # three more nodes, of other implementations
-  $ ${program} --liquidity              # a shop without coins buys its first channel from a provider
+  $ ${program} --liquidity              # a shop without funds buys its first channel from an LSP
   $ ${program} --from shop.mesh         # as \`runnel cluster save\` or a test has saved it
   $ ${program} --file shop.yaml         # your own nodes, channels and fees
   $ ${program} --chain bitcoind
@@ -95,7 +95,8 @@ export function createClusterCommand(program: string): Command {
     .addOption(
       new Option(
         '--liquidity',
-        'Add two nodes: provider, which sells channels, and shop, which has no coins and no channel; --check pays the shop',
+        'Add two nodes: provider, an LSP that sells channels, and shop, which has no funds and no channel; --check ' +
+          'pays the shop',
       ).conflicts(['file', 'from']),
     )
     .addOption(

@@ -44,9 +44,14 @@ export async function whileStopped<Result>(cluster: Cluster, work: () => Result)
 export async function warpCluster(cluster: Cluster, seconds: number): Promise<void> {
   const foreign = cluster.nodes.find(({ implementation }) => implementation !== undefined);
   if (foreign !== undefined) {
-    throw new ApiError('refused', 'warp_refused', `${foreign.name} is no Runnel node, so its clock cannot be moved`, {
-      hint: 'use a cluster of Runnel nodes alone',
-    });
+    throw new ApiError(
+      'refused',
+      'warp_refused',
+      `${foreign.name} is not a Runnel node, so its clock cannot be moved`,
+      {
+        hint: 'use a cluster of Runnel nodes alone',
+      },
+    );
   }
   await whileStopped(cluster, () => cluster.chain.warp(seconds));
 }

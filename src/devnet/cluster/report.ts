@@ -1,5 +1,5 @@
 /** Writes the report of a cluster: tables for people, JSON for programs. */
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { section, table } from '../../common/text.ts';
 import type { CheatReport } from './cheat/check.ts';
 import { earnings } from './check.ts';
@@ -102,13 +102,13 @@ export function renderOutcome({
 function nodeTable(nodes: readonly NodeSnapshot[], outcomes: readonly PaymentOutcome[]): string {
   const earned = earnings(outcomes);
   return table(
-    ['NODE', 'ID', 'API PORT', 'CHANNELS', 'ON CHAIN (SAT)', 'IN CHANNELS (SAT)', 'EARNED (SAT)'],
+    ['NODE', 'ID', 'API PORT', 'CHANNELS', 'ON CHAIN', 'IN CHANNELS', 'EARNED'],
     nodes.map((node) => [
       labelOf(node),
       node.id,
       node.apiPort,
       node.channels.length,
-      node.onchainSat,
+      formatSat(node.onchainSat),
       formatMsat(channelBalance(node)),
       formatMsat(node.earnedMsat ?? earned.get(node.id) ?? 0n),
     ]),
@@ -118,12 +118,12 @@ function nodeTable(nodes: readonly NodeSnapshot[], outcomes: readonly PaymentOut
 
 function channelTable(nodes: readonly NodeSnapshot[]): string {
   return table(
-    ['CHANNEL', 'OPENER', 'ACCEPTER', 'CAPACITY (SAT)', "OPENER'S (SAT)", "ACCEPTER'S (SAT)"],
+    ['CHANNEL', 'OPENER', 'ACCEPTER', 'CAPACITY', "OPENER'S BALANCE", "ACCEPTER'S BALANCE"],
     channelEnds(nodes).map(({ channel, opener, accepter }) => [
       channel.shortChannelId,
       opener.name,
       accepter.name,
-      channel.capacitySat,
+      formatSat(channel.capacitySat),
       formatMsat(channel.localMsat),
       formatMsat(channel.remoteMsat),
     ]),
@@ -134,7 +134,7 @@ function channelTable(nodes: readonly NodeSnapshot[]): string {
 function paymentTable(nodes: readonly NodeSnapshot[], outcomes: readonly PaymentOutcome[]): string {
   const names = new Map(nodes.map(({ id, name }) => [id, name]));
   return table(
-    ['FROM', 'TO', 'BY', 'AMOUNT (SAT)', 'HOPS', 'FEE (SAT)', 'TIME (MS)', 'ROUTE'],
+    ['FROM', 'TO', 'BY', 'AMOUNT', 'HOPS', 'FEE', 'TIME (MS)', 'ROUTE'],
     outcomes.map((outcome) => [
       outcome.from,
       outcome.to,
@@ -153,8 +153,8 @@ function paymentTable(nodes: readonly NodeSnapshot[], outcomes: readonly Payment
 
 function cheatTable({ cheater, victim, stolenSat, gainedSat, feesSat }: CheatReport): string {
   return table(
-    ['CHEATER', 'VICTIM', 'TRIED TO TAKE (SAT)', 'VICTIM GOT (SAT)', 'FEES (SAT)'],
-    [[cheater, victim, stolenSat, gainedSat, feesSat]],
+    ['CHEATER', 'VICTIM', 'TRIED TO TAKE', 'VICTIM GOT', 'FEES'],
+    [[cheater, victim, ...[stolenSat, gainedSat, feesSat].map(formatSat)]],
     'none',
   );
 }

@@ -255,7 +255,7 @@ async function withCheat(cluster: Cluster, report: Report, progress: Progress, s
   const ofRunnel = channelEnds(report.nodes.filter(({ implementation }) => implementation === undefined));
   if (ofRunnel.length === 0) return report;
   if (channelEnds(report.nodes).some(({ channel }) => channel.numHtlcs > 0)) {
-    progress.say('no cheat is played, since its blocks could end the payments that are held');
+    progress.say('no cheat is played, since its blocks could expire the payments that are held');
     return report;
   }
   const richest = ofRunnel

@@ -60,8 +60,8 @@ export function invitation({
   const buying =
     shop === undefined
       ? ''
-      : `  ${shop} liquidity quotes 1000000  # what providers ask for a channel\n` +
-        `  ${shop} invoice 50000             # ${shop} began without a channel: let ${first} pay this\n`;
+      : `  ${shop} liquidity quotes 1000000  # what LSPs ask for a channel\n  ${shop} invoice 50000             # ` +
+        `${shop} began without a channel: let ${first} pay this\n`;
   const commands = names.length > 3 ? `${names.slice(0, 3).join(', ')}, …` : names.join(', ');
   const { blockInterval: seconds, traffic } = options;
   const blocks = seconds === 0 ? 'without new blocks' : `with a block every ${seconds} s`;
@@ -75,7 +75,7 @@ export function invitation({
   const own =
     foreign === undefined
       ? ''
-      : `  ${foreign.name}-cli getinfo            # the own command line of ${labelOf(foreign)}\n`;
+      : `  ${foreign.name}-cli getinfo            # the native command line of ${labelOf(foreign)}\n`;
   const cheating =
     tower === undefined || dashboard === undefined
       ? ''
@@ -109,7 +109,7 @@ function failoverHints({ standby }: Cluster, takesCommands: boolean): string {
   const [node, other] = [standby.node.name, standby.daemon.name];
   const kill = takesCommands ? `${node} cluster kill ${node}` : `kill -9 ${standby.node.process.pid}`;
   const hints = [
-    [`${other} getinfo`, 'shows role and lag; only the leader takes other commands'],
+    [`${other} getinfo`, 'shows role and lag; only the leader accepts other commands'],
     [`${node} handover`, `${other} leads at once`],
     [`${other} handover`, `${node} leads again`],
     [kill, `as in a crash: ${other} takes over after some seconds`],

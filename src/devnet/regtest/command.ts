@@ -24,7 +24,7 @@ export function createChainCommand(program: string): Command {
     )
     .option(
       '--maxmempool <megabytes>',
-      'Maximum size of the mempool, in MB; transactions with the lowest fees go first',
+      'Maximum size of the mempool, in MB; transactions with the lowest fees are evicted first',
       integer(1, 10_000),
     )
     .addHelpText('after', `\nExample:\n  $ ${program} --datadir ./chain --rpcport 18443`)

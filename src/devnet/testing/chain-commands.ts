@@ -1,6 +1,7 @@
 /** Declares the commands for chain and time, and gives them to either kind of mesh. */
 import type { z } from 'zod';
 import { invalidRequest, problemsOf } from '../../api/errors.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { ChainControl } from '../cluster/chain/chain-control.ts';
 import * as inputs from '../cluster/chain/inputs.ts';
 import { autoMineText, feesText } from '../cluster/chain/texts.ts';
@@ -64,7 +65,7 @@ export function chainCommands({ control, run, tell, assertNode }: ChainCommandsO
       command(
         inputs.faucetInput,
         { to: typeof to === 'object' ? to.name : to, amountSat, ...options },
-        (input) => `the faucet pays ${input.amountSat} sat to ${input.to}`,
+        (input) => `the faucet pays ${formatSat(input.amountSat)} to ${input.to}`,
         async (input) => {
           if (!inputs.isAddress(input.to)) assertNode(input.to);
           return { txid: await control.faucet(input) };

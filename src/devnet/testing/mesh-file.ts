@@ -87,7 +87,7 @@ export function writeMeshFile(path: string, image: MeshImage): void {
   if (json.length > MAX_UNPACKED_BYTES || content.length > MAX_FILE_BYTES) throw tooLarge(path);
   try {
     const file = userPath(path);
-    if (!isReplaceable(file)) throw new Error('it is there, and is no saved mesh; choose another name, or delete it');
+    if (!isReplaceable(file)) throw new Error('it exists, and is not a saved mesh; choose another name, or delete it');
     mkdirSync(dirname(file), { recursive: true });
     writeFileDurably(file, content);
   } catch (cause) {
@@ -111,7 +111,7 @@ export function readMeshFile(path: string): MeshImage {
   if (line === undefined) {
     if (hasMark(content))
       throw damagedFile(path, new Error('its line ends were changed; mark it as binary in .gitattributes'));
-    throw refusal('foreign', path, 'is no saved mesh: expected a file that mesh.save(path) wrote');
+    throw refusal('foreign', path, 'is not a saved mesh: expected a file that mesh.save(path) wrote');
   }
   if (Number(version) > VERSION)
     throw refusal('newer', path, `has version ${version}, and this Runnel reads up to ${VERSION}: update Runnel`);
@@ -141,7 +141,7 @@ function contentOf(path: string): Buffer {
     const file = userPath(path);
     // A pipe or a device could be read for ever.
     const stats = statSync(file);
-    if (!stats.isFile()) throw new Error('it is no file');
+    if (!stats.isFile()) throw new Error('it is not a file');
     if (stats.size <= MAX_FILE_BYTES) return readFileSync(file);
   } catch (cause) {
     throw refusal('unreadable', path, `cannot be read: ${(cause as Error).message}`, cause);

@@ -1,3 +1,4 @@
+import { formatSat } from '../../common/amounts.ts';
 /** Gives both kinds of mesh their methods for the topology: it checks what a test passes, and names the nodes. */
 import {
   channelSchema,
@@ -38,7 +39,10 @@ export function topologyMethods(
     },
     async addChannel(input) {
       const channel = checked(channelSchema, input);
-      tell(`${nodeOf(channel.from).name} adds a channel of ${channel.capacitySat} sat with ${nodeOf(channel.to).name}`);
+      tell(
+        `${nodeOf(channel.from).name} adds a channel of ${formatSat(channel.capacitySat)} with ` +
+          `${nodeOf(channel.to).name}`,
+      );
       await changes.addChannel(channel);
     },
     async removeChannel(a, b) {

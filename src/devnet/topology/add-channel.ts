@@ -49,10 +49,7 @@ export async function fund(site: Site, needs: readonly (readonly [Member, bigint
   if (poor.length === 0) return;
   for (const [node, amountSat] of poor) await site.fund(node, amountSat);
   await site.mine(1);
-  await site.until(
-    'the wallets hold their coins',
-    async () => (await lacking()).map(([{ name }]) => `${name} waits`)[0],
-  );
+  await site.until('the wallets are funded', async () => (await lacking()).map(([{ name }]) => `${name} waits`)[0]);
 }
 
 /** Names a node that does not know all public channels of its part of the mesh, which is the part that `start` is in. */

@@ -38,7 +38,7 @@ function closable(site: Site, closing: Closing): Closing {
     if (isUsable(channel)) continue;
     const what = `the channel of ${closing.closer.name} and ${peer?.name ?? channel.nodeId}`;
     const [why, hint] =
-      channel.state === 'normal' ? ['offline', 'mend their link first'] : ['not open yet', 'mine 6 blocks first'];
+      channel.state === 'normal' ? ['offline', 'restore their link first'] : ['not open yet', 'mine 6 blocks first'];
     throw new ApiError('conflict', 'channel_not_usable', `${what} is ${why}, so they cannot agree to close it`, {
       hint,
     });

@@ -1,6 +1,7 @@
 /** Opens a channel of a topology that both its nodes fund. */
 import { MAX_SATOSHIS, sumOf } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/errors.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { DualFundingSettings } from './node-settings.ts';
 import { openChannel } from './open.ts';
 import { isUsable, memberOf, untilUsable, type Site } from './site.ts';
@@ -37,7 +38,9 @@ export async function openTogether(site: Omit<Site, 'fund'>, channel: TopologyCh
     const addedSat = (await ofAccepter()).find((each) => each.channelId === channelId)?.dualFunding
       ?.localContributionSat;
     if (addedSat !== contributionSat) {
-      const message = `${to} has put ${addedSat ?? 0n} of ${contributionSat} sat into the channel that ${from} has opened`;
+      const message =
+        `${to} has put ${formatSat(addedSat ?? 0n)} of ${formatSat(contributionSat)} into the channel that ${from} ` +
+        'has opened';
       throw new ApiError('refused', 'open_failed', message, { hint: `the log of ${to} says why` });
     }
     await site.mine(depthFor([opener().settings, accepter().settings]));

@@ -13,7 +13,7 @@ export async function readTopology(path: string): Promise<Topology> {
     // The usual advice for a binary file, to save it as UTF-8, would destroy a saved mesh.
     if (!(error instanceof InputError && error.code === 'invalid_encoding' && /\.mesh$/i.test(path))) throw error;
     const advice = 'start a saved mesh with --from, or with startMesh({ from })';
-    throw new InputError('invalid_encoding', `${path} is no topology in YAML or JSON: ${advice}`);
+    throw new InputError('invalid_encoding', `${path} is not a topology in YAML or JSON: ${advice}`);
   }
 }
 

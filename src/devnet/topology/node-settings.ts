@@ -60,7 +60,7 @@ export const nodeSettings = {
   routing: table('routing', routing.shape).optional(),
   channel: table("a node's terms for channels", terms).optional(),
   liquidity: table('the limits for buying liquidity', buying).optional(),
-  provider: table("a provider's terms", provider.shape).optional(),
+  provider: table("an LSP's terms", provider.shape).optional(),
 };
 export type NodeSettings = z.output<z.ZodObject<typeof nodeSettings>>;
 

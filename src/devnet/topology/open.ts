@@ -1,5 +1,6 @@
 /** Opens a channel of a topology through the APIs of its two nodes. */
 import { ApiError } from '../../api/errors.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import type { SidePolicy } from './node-settings.ts';
 import type { TopologyChannel } from './topology.ts';
@@ -31,7 +32,7 @@ export async function openChannel(from: Party, to: Party, channel: TopologyChann
     return channelId;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    const message = `${from.name} could not open a channel of ${capacitySat} sat with ${to.name}: ${error.message}`;
+    const message = `${from.name} could not open a channel of ${formatSat(capacitySat)} with ${to.name}: ${error.message}`;
     throw new ApiError(error.kind, error.code, message, { details: error.details, hint: error.hint, cause: error });
   }
 }

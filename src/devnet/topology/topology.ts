@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { minOf, toMsat, toSatFloor, MAX_SATOSHIS, type Msat, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { firstProblems } from '../../common/input/error-size.ts';
 import { fieldProblems } from '../../common/input/field-problems.ts';
 import { plainName } from '../../common/input/names.ts';
@@ -129,7 +130,7 @@ export const channelFields = fields('a channel', {
   const pushMsat =
     typeof given === 'bigint' ? given : pushOf(capacitySat, given ?? (added === undefined ? HALF : NONE));
   if (added !== undefined && pushMsat > 0n)
-    refuse(['pushMsat'], 'expected either pushMsat or contributionSat, since a dual funding has no push');
+    refuse(['pushMsat'], 'expected either pushMsat or contributionSat, since a dual-funded channel has no push');
   if (from === to) refuse(['to'], `expected two nodes, got ${to} twice`);
   if (pushMsat >= toMsat(capacitySat)) {
     refuse(['pushMsat'], `expected less than the capacity: to have all on ${to}'s side, let ${to} open the channel`);
@@ -196,9 +197,12 @@ function contributionProblem(
     (capacitySat * MAX_FACTOR_OF_OPENER) / (MAX_FACTOR_OF_OPENER + 1n),
   );
   if (contributionSat > mostSat)
-    return `expected at most ${mostSat} sat, since this is a part of the capacity, and ${from} must fund enough of it: raise capacitySat, or let ${to} open the channel`;
+    return (
+      `expected at most ${formatSat(mostSat)}, since this is a part of the capacity, and ${from} must fund ` +
+      `enough of it: raise capacitySat, or let ${to} open the channel`
+    );
   return contributionSat < dustLimitSat
-    ? `expected at least ${dustLimitSat} sat, or pushMsat: 0 in its place`
+    ? `expected at least ${formatSat(dustLimitSat)}, or pushMsat: 0 in its place`
     : undefined;
 }
 
@@ -210,10 +214,16 @@ function capacityProblem(
     if (implementation !== undefined || (name !== from && name !== to)) continue;
     const { minFundingSat, maxFundingSat } = { ...usualTerms, ...terms };
     if (capacitySat > maxFundingSat) {
-      return `${name} takes at most ${maxFundingSat} sat: choose less, or give both nodes a higher channel.maxFundingSat`;
+      return (
+        `${name} accepts at most ${formatSat(maxFundingSat)}: choose less, or give both nodes a higher ` +
+        'channel.maxFundingSat'
+      );
     }
     if (name === to && capacitySat < minFundingSat) {
-      return `${name} takes at least ${minFundingSat} sat: choose more, or give ${name} a lower channel.minFundingSat`;
+      return (
+        `${name} accepts at least ${formatSat(minFundingSat)}: choose more, or give ${name} a lower ` +
+        'channel.minFundingSat'
+      );
     }
   }
   return undefined;

@@ -176,7 +176,7 @@ export class Books {
   #isArchived(timeMs: number): boolean {
     const { cutMs } = this.#archived;
     if (timeMs < cutMs && cutMs !== this.archivedMs)
-      throw new RunnelError('history_archived', 'history was archived while the accounts were read: ask again');
+      throw new RunnelError('history_archived', 'history was archived while the ledger was being read: try again');
     return timeMs < cutMs;
   }
 

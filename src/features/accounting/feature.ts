@@ -18,7 +18,7 @@ export const accounting = feature({
         if (Math.abs(nowMs - notedMs) < NOTE_INTERVAL_MS) return;
         notedMs = nowMs;
         noteShares(database, node.channelStore, nowMs).catch((error: unknown) => {
-          if (!node.tasks.isStopped) logger.warn({ err: error }, 'the balances of the channels could not be noted');
+          if (!node.tasks.isStopped) logger.warn({ err: error }, 'could not record the channel balances');
         });
       },
     };

@@ -76,7 +76,9 @@ const UNASSIGNED_BALANCES: Balances = {
   openingMsat: 0n,
   closingMsat: 0n,
   isChecked: false,
-  notes: ['The node no longer knows the channels of these entries. Those channels have the opposite remainder.'],
+  notes: [
+    'The node no longer knows which channels these entries belong to. Those channels show the opposite remainder.',
+  ],
 };
 
 function walletBalances(books: Books, { fromMs, endMs }: Period, [opening, closing]: Heights): Balances {
@@ -86,7 +88,7 @@ function walletBalances(books: Books, { fromMs, endMs }: Period, [opening, closi
     toMsat(history.coinsSatAt(height)) -
     sumOf([...channels.values()].map((each) => books.earlyMsat(each, timeMs, height)));
   const waiting = [...transactions.values()].filter(({ blockHeight }) => blockHeight === undefined).length;
-  const note = `Transactions count once a block holds them. ${waiting} of them still ${waiting === 1 ? 'waits' : 'wait'}.`;
+  const note = `Transactions count once they are confirmed. ${waiting} ${waiting === 1 ? 'is' : 'are'} still unconfirmed.`;
   return {
     account: WALLET,
     type: 'wallet',
@@ -100,8 +102,8 @@ function walletBalances(books: Books, { fromMs, endMs }: Period, [opening, closi
 function streamBalances(stream: Stream, [opening, closing]: Heights): Balances {
   const isOpen = isBy(closing, stream.confirmedHeight) && !isBy(closing, stream.data.spentHeight);
   const note =
-    'The payments of a stream channel have no dates, so they count when it closes. ' +
-    `By today the node knows of ${formatMsat(paidMsat(stream))}.`;
+    'Payments in a stream channel have no timestamps, so they count when the channel closes. So far they total ' +
+    `${formatMsat(paidMsat(stream))}.`;
   return {
     account: streamAccount(stream),
     type: 'stream',
@@ -128,7 +130,7 @@ async function channelBalances(
     const [opening, closing] = [openings.get(index), closings.get(index)];
     const closingMsat = (closing ?? countedBack.get(index))?.shareMsat;
     if (closingMsat === undefined)
-      throw new RunnelError('journal_pruned', 'a journal was cut short while the accounts were read: ask again');
+      throw new RunnelError('journal_pruned', 'a journal was pruned while the ledger was being read: try again');
     const openingMsat = opening?.shareMsat ?? closingMsat - (paid.get(account) ?? 0n);
     return {
       account,
@@ -193,7 +195,8 @@ function channelNotes(
   if (isOver || (!isBy(closing, funded?.blockHeight) && data.isZeroConf !== true)) return [];
   if (data.isRecovered)
     return [
-      'The channel comes from a backup, which has no payments or splices. What they moved is a remainder at its close.',
+      'The channel was restored from a backup, which records no payments or splices. Their net amount appears as ' +
+        'a remainder when the channel closes.',
     ];
   const notes = (['opening', 'closing'] as const).flatMap((edge, position) => {
     const share = shares[position];
@@ -201,22 +204,28 @@ function channelNotes(
     const why = isArchived
       ? `The ${edge} balance is in archived history`
       : `The journal no longer has the ${edge} balance`;
-    if (share === undefined) return `${why}. It is counted back from a later one, and not checked.`;
+    if (share === undefined) return `${why}. It is calculated from a later balance, and not checked.`;
     return share.inFlightMsat === 0n
       ? []
-      : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} that were on their way out.`;
+      : `The ${edge} balance includes ${formatMsat(share.inFlightMsat)} in outgoing HTLCs.`;
   });
   if (!isBy(closing, funded?.blockHeight) && shares[1] !== undefined && shares[1].shareMsat < firstMsat)
     notes.push(
-      `The channel has paid before a block held its funding, so ${earlyFundings.has(account) ? 'that counts from the opening' : 'it is below zero until that block'}.`,
+      'The channel sent payments before its funding transaction confirmed, so ' +
+        `${earlyFundings.has(account) ? 'that transaction counts from when the channel opened' : 'its balance is negative until the confirmation'}.`,
     );
   if (data.foundSplices !== undefined)
     notes.push(
-      'The node has lost splices of this channel. What they and later payments moved is a remainder at its close.',
+      'The node has lost the records of splices of this channel. The net amount of those splices and of later ' +
+        'payments appears as a remainder when the channel closes.',
     );
   if (!isPushKnown && !isBy(opening, funded?.blockHeight))
-    notes.push('The journal no longer says whether anything was pushed at the opening. A push would be a remainder.');
+    notes.push(
+      'The journal no longer records whether the channel opened with a push amount. A push would appear as a ' +
+        'remainder.',
+    );
   const heldMsat = ending !== undefined && ending.close.blockHeight <= closing ? ending.heldMsat(closing) : 0n;
-  if (heldMsat > 0n) notes.push(`The channel is closed, and ${formatMsat(heldMsat)} were not swept yet at the end.`);
+  if (heldMsat > 0n)
+    notes.push(`The channel is closed, and ${formatMsat(heldMsat)} had not been swept by the end of the period.`);
   return notes;
 }

@@ -17,17 +17,17 @@ import type { Quote } from './quotes.ts';
 
 const STATE_TEXTS: Readonly<Record<Purchase['state'], string>> = {
   ordered: 'the order waits for its payment',
-  paying: 'the payment waits for the provider to open the channel',
-  paid: 'the provider is paid, and has yet to open the channel',
-  offered: 'the payment of the invoice buys a channel, if the provider opens one for it',
+  paying: 'the payment waits for the LSP to open the channel',
+  paid: 'the LSP is paid, and has yet to open the channel',
+  offered: 'paying the invoice buys a just-in-time channel, if the LSP opens it',
   receiving: 'the payment is arriving',
   confirming: 'the channel waits for its confirmations',
-  overdue: 'the provider is overdue',
+  overdue: 'the LSP is overdue',
   leased: 'the channel is open',
   ended: 'the lease is over',
-  refunded: 'the provider opened no channel, and gave the payment back',
+  refunded: 'the LSP opened no channel, and refunded the payment',
   unpaid: 'the order was not paid',
-  cheated: 'the provider has not kept its word',
+  cheated: 'the LSP has broken the agreement',
 };
 
 /** The API's methods that buy inbound liquidity. */
@@ -37,7 +37,7 @@ export function liquidityApi(node: KnownNodes, buyer: Buyer): Answers<typeof met
     const provider = findNode(node, ref);
     const { providers } = buyer.settings;
     if (providers.length > 0 && !providers.includes(provider))
-      requireRight(caller, 'all', 'a provider that liquidity.providers leaves out');
+      requireRight(caller, 'all', 'an LSP that is not in liquidity.providers');
     return provider;
   };
   return {
@@ -61,7 +61,7 @@ export function liquidityApi(node: KnownNodes, buyer: Buyer): Answers<typeof met
       const found = purchases.all().filter(({ paymentHash }) => hexOf(paymentHash).startsWith(digits));
       if (digits !== '' && found.length === 0)
         throw new ApiError('notFound', 'purchase_unknown', `no purchase has the payment hash ${digits}`, {
-          hint: '`runnel liquidity list` shows all',
+          hint: '`runnel liquidity list` shows all purchases',
         });
       const limits = { ...settings, spentMsat: purchases.spentMsat(), trustedMsat: trust.trustedMsat() };
       return {

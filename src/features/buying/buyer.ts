@@ -102,9 +102,9 @@ export class Buyer {
     const key = hexOf(purchase.paymentHash);
     if (!isBreach(purchase) || changedMs <= clock.now() - MONTH_MS || this.#providers.cheated(provider) === undefined)
       return alarms.clear('provider_cheated', key);
-    const risk = atRiskMsat === 0n ? '' : `; ${formatMsat(atRiskMsat)} depend on that funding`;
+    const risk = atRiskMsat === 0n ? '' : `; ${formatMsat(atRiskMsat)} depend on that funding transaction`;
     alarms.raise('provider_cheated', key, {
-      message: `the provider ${this.#providers.name(provider)} has not kept its word: ${problem}${risk}`,
+      message: `the LSP ${this.#providers.name(provider)} has broken the agreement: ${problem}${risk}`,
     });
   }
 
@@ -121,7 +121,7 @@ export class Buyer {
     const { tasks, logger } = this.#parts;
     const run = async (): Promise<void> => {
       await work().catch((error: unknown) => {
-        if (!tasks.isStopped) logger.warn({ err: error }, 'the purchases of liquidity were not looked at');
+        if (!tasks.isStopped) logger.warn({ err: error }, 'could not check the liquidity purchases');
       });
       this.#busy.delete(name);
       this.#review();

@@ -56,7 +56,7 @@ export function followDelivery(parts: BuyerParts, purchases: Purchases, trust: T
   const lateBlocks = height - (purchase.dueHeight ?? Infinity);
   if (!isPending(purchase) || lateBlocks < 0) return;
   if (purchase.state !== 'overdue')
-    send({ type: 'late', problem: `no channel as agreed has confirmed within ${DELIVERY_BLOCKS} blocks` });
+    send({ type: 'late', problem: `the agreed channel has not confirmed within ${DELIVERY_BLOCKS} blocks` });
   if (lateBlocks >= GIVE_UP_BLOCKS) send({ type: 'broken', problem: 'it never delivered the channel' });
 }
 
@@ -66,15 +66,16 @@ function channelEvent(
   channel: LiveChannel,
 ): PurchaseEvent | undefined {
   const leftBlocks = leaseEndHeight - parts.feed.height;
-  if (channel.lifecycle === 'abandoned') return { type: 'broken', problem: 'the funding never confirmed' };
+  if (channel.lifecycle === 'abandoned') return { type: 'broken', problem: 'the funding transaction never confirmed' };
   if (!isBeforeClose(channel.lifecycle)) {
     // This is the turn in which the close began, so the peer's shutdown cannot be an answer to ours.
     const { remoteShutdownScript, failure, ending } = channel.data;
     const isByProvider = remoteShutdownScript !== undefined || failure?.by === 'remote' || ending?.owner === 'remote';
-    if (state === 'overdue') return { type: 'broken', problem: 'the channel was closed while its funding was overdue' };
+    if (state === 'overdue')
+      return { type: 'broken', problem: 'the channel was closed while its funding transaction was overdue' };
     // However short its lease was, a channel that never confirmed was not delivered.
     if (isByProvider && leftBlocks <= 0 && !channel.isConfirmed)
-      return { type: 'broken', problem: 'it closed the channel before its funding confirmed' };
+      return { type: 'broken', problem: 'it closed the channel before its funding transaction confirmed' };
     if (!isByProvider || leftBlocks <= 0) return { type: 'released' };
     return { type: 'broken', problem: `it closed the channel ${leftBlocks} blocks before the end of the lease` };
   }
@@ -82,12 +83,14 @@ function channelEvent(
     if (leftBlocks <= 0) return { type: 'released' };
     const takenSat = -sumOf(channel.data.formerFundings?.map((each) => each.remoteContributionSat) ?? []);
     if (takenSat <= 0n) return undefined;
-    const problem = `it took ${takenSat} sat out of the channel ${leftBlocks} blocks before the end of the lease`;
+    const problem = `it spliced ${takenSat} sat out of the channel ${leftBlocks} blocks before the end of the lease`;
     return { type: 'broken', problem };
   }
   if (channel.lifecycle === 'normal' && isDeep(parts, channel)) return { type: 'confirmed' };
   const isMissing = state === 'confirming' && channel.value.announcement === 'missing';
-  return isMissing ? { type: 'late', problem: 'the funding is neither in a block nor in the mempool' } : undefined;
+  return isMissing
+    ? { type: 'late', problem: 'the funding transaction is neither confirmed nor in the mempool' }
+    : undefined;
 }
 
 /**

@@ -2,8 +2,8 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { ApiError } from '../../api/api-error.ts';
 
 const ADVICE = {
-  liquidity_unavailable: ['conflict', 'nothing was paid; `runnel liquidity quotes <sat>` shows what providers offer'],
-  liquidity_too_expensive: ['conflict', 'nothing was paid; to pay that much, name it with --max-price <sat>'],
+  liquidity_unavailable: ['conflict', 'nothing was paid; `runnel liquidity quotes <sat>` shows what LSPs offer'],
+  liquidity_too_expensive: ['conflict', 'nothing was paid; to accept this price, use --max-price <sat>'],
   liquidity_busy: ['conflict', '`runnel liquidity list` shows the orders'],
   liquidity_invalid: ['invalid', undefined],
 } as const;
@@ -16,7 +16,7 @@ export class BuyingError extends ApiError {
   }
 }
 
-export const NOT_NEEDED = 'the channels have enough room again';
+export const NOT_NEEDED = 'the channels have enough inbound liquidity again';
 
 export const unavailable = (message: string): BuyingError => new BuyingError('liquidity_unavailable', message);
 

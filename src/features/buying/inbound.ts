@@ -1,7 +1,7 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { MAX_MSAT, minOf, type Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { InvoiceRequest } from '../../lightning/payments/invoice-maker.ts';
@@ -19,7 +19,7 @@ import { UnpayableAlarm } from './unpayable-alarm.ts';
 const RETRY_MS = 10_000;
 /** A request that the channels can serve waits only so long for the providers. */
 const PATIENCE_MS = 3_000;
-const NO_ANSWER = 'the providers have not answered yet';
+const NO_ANSWER = 'the LSPs have not answered yet';
 const REMEMBERED_INVOICES = 4_096;
 
 /** Knows what the node can receive now, and what a purchase would add. Every way to ask for money goes by this class. */
@@ -167,7 +167,7 @@ export class Inbound {
   async #reserve(request: InvoiceRequest, lackMsat: () => Msat): Promise<Reserved> {
     const strangersMsat = await this.#rooms.strangersMsat();
     if (strangersMsat > 0n && strangersMsat >= lackMsat())
-      throw unavailable('one with enough room is about to confirm');
+      throw unavailable('a channel with enough inbound liquidity is about to confirm');
     const reserved = await this.#jit.reserve(request);
     // To ask a provider that was away connects the node to it, and so brings its channel back.
     if (lackMsat() <= 0n) throw unavailable(NOT_NEEDED);
@@ -185,9 +185,9 @@ export class Inbound {
   }
 
   #remedyFor(paymentHash: Uint8Array): string {
-    if (!this.#mayBuy) return `${BUY}, or set liquidity.max_price_sat so that payments buy their own`;
+    if (!this.#mayBuy) return `${BUY}, or set liquidity.max_price_sat to buy channels just in time`;
     const refusal = this.#refusals.get(hexOf(paymentHash));
-    return refusal === undefined ? BUY : `It buys no channel: ${refusal.reason}`;
+    return refusal === undefined ? BUY : `It cannot buy a channel: ${refusal.reason}`;
   }
 
   /** Returns undefined for an invoice with blinded paths, which do not show their channels. */
@@ -210,17 +210,18 @@ const BUY = 'It needs inbound liquidity: buy a channel with `runnel liquidity bu
 const OFFLINE = 'Some of its channels are offline: see `runnel channels`';
 
 const ADVICE: Readonly<Record<Hindrance, string>> = {
-  chain: 'see in `runnel doctor` why the node gets no blocks',
-  offline: 'see in `runnel channels` which peer is away, and `runnel connect` to it, or get a channel with another',
-  new: 'wait for the confirmations of the channel that `runnel channels` shows',
-  busy: 'see in `runnel channels` which payments stay in flight, or get another channel',
+  chain: 'run `runnel doctor` to see why the node receives no blocks',
+  offline: 'find the offline peer in `runnel channels` and `runnel connect` to it, or get a channel with another peer',
+  new: 'wait until the new channel confirms: see `runnel channels`',
+  busy: 'look for stuck HTLCs in `runnel channels`, or get another channel',
   splice: 'wait for the confirmations of the splice, or raise channel.max_unbacked_sat',
   trust: 'wait for the confirmations of the new channel, or raise liquidity.max_trusted_sat',
-  risk: 'see in `runnel balance --risk` which limit is reached, and raise it or wait',
+  risk: 'run `runnel balance --risk` to see which limit is reached, then raise that limit or wait',
 };
 
 const untilSplice = ({ reserve }: BuyerParts): string =>
-  `until a splice has its confirmations, since channel.max_unbacked_sat allows only ${reserve.maxUnbackedSat} sat in that channel`;
+  `until a splice has enough confirmations, since channel.max_unbacked_sat allows only ${formatSat(reserve.maxUnbackedSat)} ` +
+  'in that channel';
 
 const untilConfirmed = (trustLeftMsat: Msat): string =>
   `until the new channel confirms, since liquidity.max_trusted_sat allows only ${formatMsat(trustLeftMsat)} more`;
@@ -228,31 +229,35 @@ const untilConfirmed = (trustLeftMsat: Msat): string =>
 /** The channels have the room, but the payment may come over one that refuses it. */
 function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat): Obstacle {
   const reasons: Readonly<Record<Refusal, string>> = {
-    unbought: 'if it comes over a new channel that nobody has paid for, which takes only a payment that buys it',
-    funding: 'if it comes over a new channel whose funding is neither in a block nor in the mempool',
+    unbought: 'if it arrives over an unpaid just-in-time channel, which accepts only the payment that buys the channel',
+    funding: 'if it arrives over a new channel whose funding transaction is neither confirmed nor in the mempool',
     splice: untilSplice(parts),
     trust: untilConfirmed(trustLeftMsat),
-    reserve: 'if it comes over a channel for which the fee reserve is too small to enforce it',
-    risk: 'if it comes over a channel in which the limits on money at risk allow less',
+    reserve: 'if it arrives over a channel for which the fee reserve is too small to claim the HTLC on chain',
+    risk: 'if it arrives over a channel in which it would exceed the limits on money at risk',
   };
   return { kind: 'possible', reason: reasons[refusal] };
 }
 
 const unbacked = ({ reserve }: BuyerParts, amountMsat: Msat): Obstacle => ({
   kind: 'lasting',
-  reason: `yet, since the node takes at most ${reserve.maxUnbackedSat} sat at a time until the wallet has ${reserve.neededFor(amountMsat)} to enforce it`,
+  reason:
+    `yet, since the node accepts at most ${formatSat(reserve.maxUnbackedSat)} at a time until the wallet has ` +
+    `${reserve.neededFor(amountMsat)} to claim the HTLC on chain`,
   advice: 'send funds to an address of `runnel newaddress`, or raise channel.max_unbacked_sat',
 });
 
 const tooSmall = ({ leastMsat }: Room): Obstacle => ({
   kind: 'lasting',
-  reason: `as it is, since no peer of the node forwards less than ${formatMsat(leastMsat)}`,
-  advice: `ask for ${formatMsat(leastMsat)} or more, or get a channel with a peer that forwards less`,
+  reason: `as it is, since the node's peers forward no HTLC below ${formatMsat(leastMsat)}`,
+  advice: `ask for ${formatMsat(leastMsat)} or more, or get a channel with a peer that has a lower HTLC minimum`,
 });
 
 const overbooked = (lackMsat: Msat, remedy: string): Obstacle => ({
   kind: 'possible',
-  reason: `if other open invoices are paid first, since the node then lacks room for ${formatMsat(lackMsat)}. ${remedy}`,
+  reason:
+    `if other open invoices are paid first, since the node then lacks ${formatMsat(lackMsat)} of inbound ` +
+    `liquidity. ${remedy}`,
 });
 
 function shortOf({ nowMsat }: Room, ...remarks: readonly string[]): string {
@@ -272,13 +277,16 @@ function hindered(parts: BuyerParts, room: Room, trustLeftMsat: Msat): Obstacle 
   if (hindrance === undefined)
     return {
       kind: 'lasting',
-      reason: shortOf(room, 'The rest is in unannounced channels that the invoice does not name'),
+      reason: shortOf(
+        room,
+        'The remaining inbound liquidity is in unannounced channels for which the invoice has no route hint',
+      ),
     };
   const reasons: Readonly<Record<Hindrance, string>> = {
-    chain: 'until the node has read the latest blocks',
+    chain: 'until the node has synced to the chain tip',
     offline: shortOf(room, OFFLINE),
-    new: shortOf(room, 'A new channel with enough room is about to confirm'),
-    busy: shortOf(room, 'Payments in flight take the rest'),
+    new: shortOf(room, 'A new channel with enough inbound liquidity is about to confirm'),
+    busy: shortOf(room, 'Payments in flight use the remaining inbound liquidity'),
     splice: untilSplice(parts),
     trust: untilConfirmed(trustLeftMsat),
     risk: shortOf(room, 'The limits on money at risk allow no more'),

@@ -50,7 +50,7 @@ export class JitInvoices {
     if (blind === true) throw unavailable('a blinded path cannot lead over a channel that does not exist yet');
     const offers = await this.#menus.choose(amountMsat);
     if (this.#offered().length >= MAX_OFFERED && this.#oldestTemporary() === undefined)
-      throw unavailable('too many other invoices wait to buy one');
+      throw unavailable('too many other open invoices are waiting to buy a channel');
     const endMs = this.#parts.clock.now() + expirySeconds * 1_000;
     let refusal = '';
     for (const offer of offers.slice(0, MAX_TRIES)) {
@@ -98,7 +98,7 @@ export class JitInvoices {
     const { peers, clock } = this.#parts;
     const name = this.#providers.name(provider);
     if (clock.now() >= expiresMs) return `the offer of ${name} has expired`;
-    if (this.#providers.cheated(provider) !== undefined) return `${name} has not kept its word`;
+    if (this.#providers.cheated(provider) !== undefined) return `${name} has broken an earlier agreement`;
     return peers.isUp(provider) ? undefined : `${name} is not connected`;
   }
 
@@ -211,7 +211,7 @@ class Reservations {
     const request = { opening_fee_params: entry, payment_size_msat: sizeMsat };
     const bought = await lsps.call(provider, 'lsps2.buy', request, BUY_MS);
     if (bought.lsp_cltv_expiry_delta > MAX_CLTV_DELTA)
-      throw unavailable(`it asks payers for a delay of ${bought.lsp_cltv_expiry_delta} blocks`);
+      throw unavailable(`it requires a CLTV expiry delta of ${bought.lsp_cltv_expiry_delta} blocks`);
     return { ...bought, ...offer, isForAnyAmount: sizeMsat === undefined };
   }
 }

@@ -9,7 +9,7 @@ import {
   type NodeId,
   type Sat,
 } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import type { Range } from '../../lightning/slots.ts';
 import { unavailable } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
@@ -72,9 +72,10 @@ export class Menus {
     if (fitting.length > 0)
       return fitting.filter((offer) => offer === fitting.find(({ provider }) => provider === offer.provider));
     const larger = allowed.map(({ entry }) => smallestSat(entry)).filter((sat) => toMsat(sat) > (amountMsat ?? 0n));
-    if (larger.length > 0) throw unavailable(`the smallest payment that buys one is ${larger.reduce(minOf)} sat`);
+    if (larger.length > 0)
+      throw unavailable(`the smallest payment that buys a channel is ${formatSat(larger.reduce(minOf))}`);
     const largestMsat = allowed.map(({ entry }) => entry.max_payment_size_msat).reduce(maxOf);
-    throw unavailable(`the largest payment that buys one is ${formatMsat(largestMsat)}`);
+    throw unavailable(`the largest payment that buys a channel is ${formatMsat(largestMsat)}`);
   }
 
   /** Returns the amounts above `aboveMsat` whose payment can buy a channel. Throws `BuyingError` if there are none. */
@@ -85,7 +86,7 @@ export class Menus {
     const ranges = (await this.#allowed(leastOf))
       .filter((offer) => this.#isPossible(offer, leastOf(offer)))
       .map((offer) => ({ minMsat: leastOf(offer), maxMsat: this.#largestMsat(offer, leastOf(offer)) }));
-    if (ranges.length === 0) throw unavailable('no provider takes a payment that the limits of this node allow');
+    if (ranges.length === 0) throw unavailable("no LSP accepts a payment size within this node's limits");
     return ranges.reduce((a, b) => ({ minMsat: minOf(a.minMsat, b.minMsat), maxMsat: maxOf(a.maxMsat, b.maxMsat) }));
   }
 
@@ -176,7 +177,7 @@ export class Menus {
     const answers = await this.#providers.ask(await this.#providers.find(), menuOf, (offers) => offers.length > 0);
     const reasons = answers.map(
       (answer) =>
-        `${this.#providers.name(answer.provider)}: ${answer.refusal ?? 'it has no offer that this node can take'}`,
+        `${this.#providers.name(answer.provider)}: ${answer.refusal ?? 'it has no offer that this node can accept'}`,
     );
     return { offers: answers.flatMap(({ value = [] }) => value), refusal: reasons.join('; ') || NO_PROVIDER };
   }

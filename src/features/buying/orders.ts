@@ -4,7 +4,7 @@ import type { Purchase, PurchaseEvent } from '../../../machines/liquidity/purcha
 import { hexOf } from '../../../protocols/hex.ts';
 import type { LspsResult } from '../../../protocols/lsps/methods.ts';
 import { sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { BuyingError, NOT_NEEDED, unavailable } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
 import { ANSWER_MS, NO_PROVIDER, type Providers } from './providers.ts';
@@ -65,9 +65,13 @@ export class Orders {
       if (request.isNeeded?.() === false) throw unavailable(NOT_NEEDED);
       const overLimit = isAutomatic ? this.#purchases.overLimit(terms) : undefined;
       if (overLimit !== undefined || order.priceMsat > toMsat(maxPriceSat))
-        throw new BuyingError('liquidity_too_expensive', overLimit ?? `${price}, and the limit is ${maxPriceSat} sat`, {
-          priceMsat: order.priceMsat,
-        });
+        throw new BuyingError(
+          'liquidity_too_expensive',
+          overLimit ?? `${price}, and the limit is ${formatSat(maxPriceSat)}`,
+          {
+            priceMsat: order.priceMsat,
+          },
+        );
       const overRisk = this.#parts.risk.purchaseFault(provider, costOf(terms));
       if (overRisk !== undefined)
         throw new BuyingError('liquidity_too_expensive', `${price}, but then ${overRisk}`, {
@@ -78,7 +82,7 @@ export class Orders {
       if (request.external === true || !this.#canSend(order.priceMsat)) {
         if (isAutomatic) throw new BuyingError('liquidity_unavailable', `${price}, which the channels cannot send`);
         if (this.#purchases.all().filter(({ state }) => state === 'ordered').length >= MAX_UNPAID)
-          throw new BuyingError('liquidity_busy', `${MAX_UNPAID} orders wait for their payment already`);
+          throw new BuyingError('liquidity_busy', `${MAX_UNPAID} orders are already awaiting payment`);
         return this.#purchases.add(terms);
       }
       desk.payments.pay({ ...desk.plan({ invoice: order.invoice }), tokenId });
@@ -166,7 +170,7 @@ export class Orders {
     );
     throw new BuyingError(
       'liquidity_unavailable',
-      quotes.length === 0 ? NO_PROVIDER : `no provider sells this channel (${reasons.join('; ')})`,
+      quotes.length === 0 ? NO_PROVIDER : `no LSP sells this channel (${reasons.join('; ')})`,
     );
   }
 }

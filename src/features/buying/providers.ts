@@ -19,7 +19,8 @@ const STRAGGLER_MS = 1_500;
 const NODES_AT_ONCE = 500;
 
 export const NO_PROVIDER =
-  'no provider is known: connect to a peer with `runnel connect` and wait for its gossip, or name one in liquidity.providers';
+  'no LSP is known: connect to a peer with `runnel connect` and wait for its gossip, or add an LSP to ' +
+  'liquidity.providers';
 
 /** Gossip and the node's own purchases say this about a provider. */
 export interface Reputation {
@@ -91,7 +92,7 @@ export class Providers {
     const isMissing = this.#parts.channels
       .ofPeer(provider)
       .some(({ data, value }) => data.isJit === true && value.announcement === 'missing');
-    return breach?.problem ?? (isMissing ? 'the funding of its channel is missing' : undefined);
+    return breach?.problem ?? (isMissing ? 'the funding transaction of its channel is missing' : undefined);
   }
 
   name(provider: NodeId): string {

@@ -6,6 +6,7 @@ import { LspsError } from '../../../protocols/lsps/errors.ts';
 import type { OpeningFeeParams } from '../../../protocols/lsps/lsps2.ts';
 import type { LspsParams, LspsResult } from '../../../protocols/lsps/methods.ts';
 import { MAX_MSAT, maxOf, minOf, toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import { expiryMs } from '../../lightning/payments/payable.ts';
@@ -72,7 +73,8 @@ export class Quotes {
     if (amountSat < least || amountSat > most)
       throw new BuyingError(
         'liquidity_invalid',
-        `expected a channel of ${least} to ${most} sat, got ${amountSat}: channel.min_funding_sat and channel.max_funding_sat set these limits`,
+        `expected a channel of ${formatSat(least)} to ${formatSat(most)}, got ${formatSat(amountSat)}: ` +
+          'channel.min_funding_sat and channel.max_funding_sat set these limits',
       );
     if (only === this.#parts.nodeId) throw new BuyingError('liquidity_invalid', 'a node cannot buy from itself');
     const asked = only === undefined ? await this.#providers.find() : [only];
@@ -105,7 +107,7 @@ export class Quotes {
             (order) => ({ order }),
             (error: unknown) => ({ refusal: reasonOf(error) }),
           )
-        : { refusal: 'it takes no orders' },
+        : { refusal: 'it accepts no orders' },
     ]);
     return { ...jit, ...terms };
   }
@@ -130,7 +132,7 @@ export class Quotes {
     const least = maxOf(info.min_initial_lsp_balance_sat, info.min_channel_balance_sat);
     const most = minOf(info.max_initial_lsp_balance_sat, info.max_channel_balance_sat);
     if (amountSat < least || amountSat > most)
-      throw new BuyingError('liquidity_unavailable', `it sells channels of ${least} to ${most} sat`);
+      throw new BuyingError('liquidity_unavailable', `it sells channels of ${formatSat(least)} to ${formatSat(most)}`);
     const request = {
       lsp_balance_sat: amountSat,
       client_balance_sat: 0n,
@@ -145,7 +147,10 @@ export class Quotes {
     if (request.required_channel_confirmations + request.funding_confirms_within_blocks > DELIVERY_BLOCKS)
       throw badAnswer(`it needs more than ${DELIVERY_BLOCKS} blocks to deliver`);
     if (isForToken && !this.#ofTokens.take(provider))
-      throw new BuyingError('liquidity_busy', 'tokens have asked it for too many prices: try again in ten minutes');
+      throw new BuyingError(
+        'liquidity_busy',
+        'API tokens have requested too many quotes from it: try again in ten minutes',
+      );
     const order = this.#checked(request, await lsps.call(provider, 'lsps1.create_order', request, ANSWER_MS));
     this.#recent.set(key, { order, untilMs: Math.min(clock.now() + FRESH_MS, order.expiresMs) });
     return order;
@@ -155,15 +160,15 @@ export class Quotes {
   #checked(request: LspsParams<'lsps1.create_order'>, answer: LspsResult<'lsps1.create_order'>): QuotedOrder {
     const { payments, clock } = this.#parts;
     const changed = Object.entries(request).find(([field, value]) => Reflect.get(answer, field) !== value);
-    if (changed !== undefined) throw badAnswer(`its order has another ${changed[0]} than this node asked for`);
+    if (changed !== undefined) throw badAnswer(`its order has a different ${changed[0]} than this node asked for`);
     const { bolt11 } = answer.payment;
     if (answer.order_state !== 'CREATED' || bolt11?.state !== 'EXPECT_PAYMENT')
-      throw badAnswer('its order expects no payment over Lightning');
+      throw badAnswer('its order cannot be paid over Lightning');
     const { invoice, fee_total_sat: priceSat } = bolt11;
     const decoded = decodeInvoice(invoice);
     const priceMsat = toMsat(priceSat);
     if (bolt11.order_total_sat !== priceSat || decoded.amountMsat !== priceMsat)
-      throw badAnswer(`its invoice is not for the price of ${priceSat} sat`);
+      throw badAnswer(`its invoice is not for the price of ${formatSat(priceSat)}`);
     if ((decoded.minFinalCltvExpiryDelta ?? 0) > MAX_HOLD_BLOCKS)
       throw badAnswer(`it could hold the payment for more than ${MAX_HOLD_BLOCKS} blocks`);
     // The plan refuses an invoice that has expired or is for another chain, which no other wallet should see either.
@@ -194,8 +199,9 @@ export function sortOut(
   if (usable.length > 0 || plausible.length === 0) return { usable };
   const blocks = Math.max(...plausible.map((entry) => entry.max_client_to_self_delay));
   const refusal =
-    `it accepts a delay of at most ${blocks} blocks, and this node asks for ${wantedBlocks}. ` +
-    'The setting liquidity.provider_delays can take the offer, but leaves less time to punish a revoked commitment';
+    `it accepts a to_self_delay of at most ${blocks} blocks, and this node asks for ${wantedBlocks}. The ` +
+    'setting liquidity.provider_delays can allow the shorter delay, which leaves less time to punish a revoked ' +
+    'commitment';
   return { usable, refusal };
 }
 

@@ -1,6 +1,7 @@
 import { DELIVERY_BLOCKS } from '../../../machines/liquidity/purchase.machine.ts';
 import { isPending } from '../../../machines/liquidity/purchase.ts';
 import { maxOf, minOf, toMsat, toSatCeil } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { backoff } from '../../common/runtime/tasks.ts';
 import { reasonOf } from './errors.ts';
 import type { Orders } from './orders.ts';
@@ -53,22 +54,25 @@ export class TopUp {
       const isLate = awaited !== undefined && nowMsat < keepMsat && this.#rooms.hasDeadChannel();
       if (!isLate) return alarms.clear('inbound_low', 'rule');
       return alarms.raise('inbound_low', 'rule', {
-        message: `the node can receive less than ${keepInboundSat} sat until the channel that it has ordered confirms, since another one takes no payments`,
+        message:
+          `the node can receive less than ${formatSat(keepInboundSat)} until the channel that it has ordered ` +
+          'confirms, since an existing channel is unusable',
       });
     }
     if (clock.now() < this.#nextMs) return;
     const raise = (reason: string): void =>
       alarms.raise('inbound_low', 'rule', {
-        message: `the node can receive less than ${keepInboundSat} sat, and could not buy a channel: ${reason}`,
+        message: `the node can receive less than ${formatSat(keepInboundSat)}, and could not buy a channel: ${reason}`,
       });
     if (awaited !== undefined) {
       const waitedBlocks = feed.height + DELIVERY_BLOCKS - (awaited.dueHeight ?? Infinity);
-      if (waitedBlocks >= 2 * WAITING_BLOCKS) raise(`the one that it ordered ${waitedBlocks} blocks ago is not ready`);
+      if (waitedBlocks >= 2 * WAITING_BLOCKS)
+        raise(`the channel that it ordered ${waitedBlocks} blocks ago is not ready`);
       return;
     }
     const last = orders.findLast(({ isAutomatic }) => isAutomatic);
     if ((last?.state === 'unpaid' || last?.state === 'refunded') && clock.now() < last.changedMs + PAUSE_MS)
-      return raise(last.problem ?? 'the provider gave the payment back');
+      return raise(last.problem ?? 'the LSP refunded the payment');
     // The channel lifts the liquidity to about twice the level, or the next payment would cause the next order.
     const wantedSat = maxOf(
       keepInboundSat + toSatCeil(lackMsat),

@@ -42,7 +42,7 @@ export class UnpayableAlarm {
     this.#isChecking = true;
     tasks.after(CHECK_MS, async () => {
       await this.#check().catch((error: unknown) => {
-        if (!tasks.isStopped) logger.warn({ err: error }, 'the inbound liquidity was not looked at');
+        if (!tasks.isStopped) logger.warn({ err: error }, 'could not check the inbound liquidity');
       });
       this.#isChecking = false;
       if (this.#missed !== undefined) this.#checkLater();

@@ -14,6 +14,7 @@ import { leastWeight, placesIn, psbtError, readUnsigned, type UnsignedPsbt } fro
 import { bitcoinNetwork, segwitAddress } from '../../bitcoin/wallet/address.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { psbtBytes } from '../../common/input/psbt-text.ts';
 import type { Node } from '../../node/node.ts';
 import type { Output } from '../all/contract.ts';
@@ -55,7 +56,7 @@ export function coldApi(node: Node, { outsideFundings, coldMover, rule }: ColdPa
       await outsideFundings.look();
       const funding = findFunding(outsideFundings, txid);
       if (funding.state !== 'cancelled') return toSign(node, funding);
-      const message = `do not sign ${funding.txid}: its opening is cancelled, since ${funding.reason}`;
+      const message = `do not sign ${funding.txid}: the channel open was cancelled, since ${funding.reason}`;
       throw new ApiError('conflict', 'psbt_cancelled', message, { hint: 'begin again with `runnel psbt open`' });
     },
     psbtCancel: async ({ txid }) =>
@@ -84,8 +85,8 @@ async function waitsOf(coldMover: ColdParts['coldMover']): Promise<string[]> {
   try {
     const { step, waitsFor = [] } = (await coldMover.plan()) ?? {};
     if (step === undefined) return [...waitsFor];
-    const what = step.kind === 'move' ? `${step.amountSat} sat go` : 'a higher fee is paid';
-    return [`its next look, within a minute: then ${what} from ${sourceName(step.channel)}`];
+    const what = step.kind === 'move' ? `${formatSat(step.amountSat)} are moved` : 'the fee is bumped for the move';
+    return [`its next check, within a minute: then ${what} from ${sourceName(step.channel)}`];
   } catch (error) {
     if (error instanceof ChainUnavailableError) return [`the chain backend: ${error.message}`];
     throw error;
@@ -99,7 +100,7 @@ function findFunding(outsideFundings: OutsideFundings, ref: string): OutsideFund
   const digits = ref.replace(/[…:].*/, '');
   const [found, other] = outsideFundings.all().filter(({ txid }) => txid.startsWith(digits));
   if (found !== undefined && other === undefined) return found;
-  const message = `${found === undefined ? 'no' : 'more than one'} opening by PSBT has a txid that begins with ${digits}`;
+  const message = `${found === undefined ? 'no' : 'more than one'} PSBT channel open has a txid that begins with ${digits}`;
   throw new ApiError('notFound', 'psbt_unknown', message, { hint: '`runnel psbt list` shows them' });
 }
 
@@ -139,7 +140,7 @@ function reserveWarningOf({ wallet }: Node, { psbt }: OutsideFunding): { reserve
   const shortage = feeReserveWarning({ neededSat, availableSat: availableSat + broughtSat });
   return shortage === undefined
     ? {}
-    : { reserveWarning: `${shortage}: send coins to an address of \`runnel newaddress\`` };
+    : { reserveWarning: `${shortage}: send funds to an address of \`runnel newaddress\`` };
 }
 
 /**
@@ -153,9 +154,10 @@ async function checkDraft(
 ): Promise<void> {
   const leastSat = feeFor(leastWeight(draft, places), await chain.floorFeeratePerKw());
   if (draft.feeSat < leastSat) {
-    const why = 'each funding output is 12 vB larger than the output in its place';
+    const why = 'each funding output is 12 vB larger than the placeholder output that it replaces';
     throw psbtError(
-      `expected a fee of at least ${leastSat} sat, got ${draft.feeSat}: choose a higher feerate (${why})`,
+      `expected a fee of at least ${formatSat(leastSat)}, got ${formatSat(draft.feeSat)}: choose a higher ` +
+        `feerate (${why})`,
     );
   }
   if (chain.light !== undefined) return;
@@ -164,8 +166,8 @@ async function checkDraft(
     const coin = await chain.unspentOutput(txid, outputIndex);
     if (coin === undefined) throw psbtError(`${name} is spent, or on another network: make a new PSBT`);
     if (coin.amountSat !== amountSat || !equals(coin.script, script))
-      throw psbtError(`the PSBT describes ${name} otherwise than the chain does`);
+      throw psbtError(`the PSBT's data for ${name} does not match the UTXO on chain`);
     if (coin.confirmations === 0)
-      throw psbtError(`no block holds ${name} yet, so it could still be replaced: wait, or choose other coins`);
+      throw psbtError(`${name} is unconfirmed, so it could still be replaced: wait, or choose other UTXOs`);
   }
 }

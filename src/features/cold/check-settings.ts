@@ -9,7 +9,9 @@ export function coldContradictions(
   network: string,
 ): string[] {
   if (descriptor === undefined)
-    return keepHotSat === undefined ? [] : ['cold.keep_hot_sat: expected cold.descriptor too, which says where to'];
+    return keepHotSat === undefined
+      ? []
+      : ['cold.keep_hot_sat: expected cold.descriptor too, as the destination of the excess funds'];
   try {
     parseDescriptor(descriptor, network);
     return [];

@@ -1,5 +1,6 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { broadcastBooked } from '../../api/answers/closing/broadcast-booked.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { backoff, type Tasks } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Own } from '../../node/feature.ts';
@@ -60,7 +61,7 @@ export class ColdMover {
       .catch((error: unknown) => {
         // A chain that is away has an alarm of its own. Any other error is a fault of this program.
         const level = error instanceof RunnelError ? 'debug' : 'error';
-        options.logger[level]({ err: error }, 'the rule for cold storage was not looked at');
+        options.logger[level]({ err: error }, 'could not check whether to move funds to cold storage');
       })
       .finally(() => (this.#round = undefined));
   }
@@ -79,7 +80,7 @@ export class ColdMover {
     try {
       await (channel === undefined ? this.#fromWallet(step) : this.#fromChannel(channel, step));
       this.#pauses.delete(channel?.index);
-      const what = kind === 'move' ? `moving ${step.amountSat} sat` : 'raised the fee of the move';
+      const what = kind === 'move' ? `moving ${formatSat(step.amountSat)}` : 'bumped the fee of the move';
       logger.info({ feeratePerKw }, `${what} from ${sourceName(channel)} to cold storage`);
     } catch (error) {
       const failures = (this.#pauses.get(channel?.index)?.failures ?? 0) + 1;
@@ -133,7 +134,9 @@ export class ColdMover {
     this.#sinceHeight = isDone ? undefined : (this.#sinceHeight ?? this.#height);
     const blocks = this.#height - (this.#sinceHeight ?? this.#height);
     if (blocks < ALARM_BLOCKS) return alarms.clear('cold_waiting', 'rule');
-    const message = `more than cold.keep_hot_sat has been hot for ${blocks} blocks, and the rule waits for ${waitsFor[0] ?? 'its next move'}`;
+    const message =
+      `hot funds have exceeded cold.keep_hot_sat for ${blocks} blocks, and the cold storage rule waits for ` +
+      `${waitsFor[0] ?? 'its next move'}`;
     alarms.raise('cold_waiting', 'rule', { message });
   }
 }

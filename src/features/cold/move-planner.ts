@@ -3,6 +3,7 @@ import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
 import type { CoreParts } from '../../api/core-parts.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor, INPUT_WEIGHT, P2WPKH_SCRIPT_LENGTH, transactionWeight } from '../../bitcoin/wallet/coin-selection.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { nameOf } from '../../lightning/chain/endings.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -69,7 +70,7 @@ export class MovePlanner {
     const moves = waitingMoves(this.#parts);
     const outcomes = moves.map((move) => this.#replacement(move, estimate));
     if (this.excessSat() > 0n) outcomes.push(...this.#newMoves(moves, estimate));
-    else if (moves.length === 0) outcomes.push(`more than ${keepHotSat} sat to be hot`);
+    else if (moves.length === 0) outcomes.push(`hot funds to exceed ${formatSat(keepHotSat)}`);
     return {
       step: outcomes.find((outcome) => typeof outcome !== 'string'),
       waitsFor: outcomes.filter((outcome) => typeof outcome === 'string'),
@@ -79,13 +80,14 @@ export class MovePlanner {
   #replacement(move: Move, estimate: number): Step | string {
     const { channel, txid, sinceHeight, leastFeeratePerKw } = move;
     const { maxFeeratePerKw } = this.#rule;
-    const waiting = `a block to take ${txid}, at ${perVbyte(move.feeratePerKw)}`;
-    if (leastFeeratePerKw > maxFeeratePerKw) return `${waiting}: the fee limit allows no replacement`;
+    const waiting = `${txid} to confirm, at ${perVbyte(move.feeratePerKw)}`;
+    if (leastFeeratePerKw > maxFeeratePerKw) return `${waiting}: the fee limit allows no RBF attempt`;
     // The wallet would raise the fee of that other transaction instead, and so change one of the owner's.
     if (channel === undefined && this.#parts.wallet.isBuiltOn(txid))
       return `${waiting}, which cannot be replaced, since another transaction spends its change`;
     const dueHeight = sinceHeight + TARGET_BLOCKS;
-    if ((this.#parts.wallet.tipHeight() ?? 0) < dueHeight) return `${waiting}: it is replaced at block ${dueHeight}`;
+    if ((this.#parts.wallet.tipHeight() ?? 0) < dueHeight)
+      return `${waiting}: it will be fee-bumped by RBF at block ${dueHeight}`;
     const wanted = Math.max(estimate, leastFeeratePerKw, Math.ceil(move.feeratePerKw * GROWTH));
     const feeratePerKw = Math.min(wanted, maxFeeratePerKw);
     const obstacle =
@@ -110,7 +112,8 @@ export class MovePlanner {
       .filter(({ channel }) => !moves.some((move) => move.channel === channel))
       .map(({ channel, spareSat }): Step | string => {
         const name = sourceName(channel);
-        if (spareSat < minMoveSat) return `${name} to have ${minMoveSat} sat to spare: it has ${maxOf(spareSat, 0n)}`;
+        if (spareSat < minMoveSat)
+          return `${name} to have ${formatSat(minMoveSat)} to spare: it has ${formatSat(maxOf(spareSat, 0n))}`;
         const amountSat = minOf(wantedSat, spareSat);
         const obstacle = this.#pauses(channel) ?? this.#obstacle(channel, { script, amountSat }, feeratePerKw);
         return obstacle === undefined ? { kind: 'move', channel, amountSat, feeratePerKw } : `${name}: ${obstacle}`;
@@ -154,7 +157,7 @@ export class MovePlanner {
         wallet.fundTransaction({ outputs: [output], feeratePerKw, reference: 'cold' });
         const { availableSat, neededSat } = wallet.feeReserve();
         if (availableSat < neededSat)
-          throw new RunnelError('fee_reserve', 'HTLCs or a force close may need its coins for fees now');
+          throw new RunnelError('fee_reserve', 'HTLCs or a force close may need its UTXOs for fees now');
       }),
     );
   }

@@ -35,7 +35,8 @@ export interface OutsideParts extends CoreParts {
 }
 
 const STRAY_ADVICE =
-  'while no block holds it, replace it with a transaction that pays you back; after that only the peer can help, by signing a refund, so keep this data folder';
+  'while the transaction is unconfirmed, double-spend it back to your wallet; once it confirms, you can ' +
+  'recover the funds only if the peer signs a refund, so keep this data folder';
 
 /**
  * Opens channels that an outside wallet pays for, and takes their batch through its chart from the moment at which all
@@ -82,7 +83,7 @@ export class OutsideFundings {
     const rivals = [...this.#drafts, ...waiting.map(({ psbt }) => psbt)];
     if (rivals.some(({ transaction }) => sharesCoins(transaction, draft.transaction)))
       throw psbtError(
-        'another opening spends a coin of this PSBT: see `runnel psbt list`, and send or cancel that one',
+        'another channel open spends an input of this PSBT: see `runnel psbt list`, and send or cancel that open',
       );
     let txid = '';
     this.#drafts.add(draft);
@@ -110,7 +111,7 @@ export class OutsideFundings {
         throw new ApiError(
           'conflict',
           'psbt_cancelled',
-          `do not broadcast ${txid}: its opening is cancelled, since ${reason}`,
+          `do not broadcast ${txid}: the channel open was cancelled, since ${reason}`,
           { hint: 'begin again with `runnel psbt open`' },
         );
       let warning: string | undefined;
@@ -118,7 +119,7 @@ export class OutsideFundings {
         if (spender === undefined) await this.#parts.options.chain.broadcast(signed);
       } catch (error) {
         if (!(error instanceof ChainUnavailableError)) throw error;
-        warning = `the chain did not answer: ${txid} is kept and offered to it again with each block`;
+        warning = `the chain backend did not respond: ${txid} is stored, and will be rebroadcast at each block`;
       }
       this.#store.setSigned(signed);
       await this.#step(this.#get(txid), { type: 'published' });
@@ -129,13 +130,13 @@ export class OutsideFundings {
   cancel(txid: DisplayTxid): Promise<OutsideFunding> {
     return this.#inOrder(async () => {
       await this.#review(txid);
-      await this.#step(this.#get(txid), { type: 'cancel', reason: 'its owner gave it up' });
+      await this.#step(this.#get(txid), { type: 'cancel', reason: 'the operator abandoned it' });
       const funding = this.#get(txid);
       if (funding.state === 'cancelled') return funding;
       throw new ApiError(
         'conflict',
         'psbt_published',
-        `${txid} is broadcast already: end its channels with \`runnel close\``,
+        `${txid} has already been broadcast: close its channels with \`runnel close\``,
       );
     });
   }
@@ -151,7 +152,7 @@ export class OutsideFundings {
     for (const { txid } of this.all()) {
       await this.#inOrder(() => look(txid)).catch((error: unknown) => {
         const level = error instanceof RunnelError ? 'debug' : 'error';
-        options.logger[level]({ err: error, txid }, 'a funding by PSBT was not looked at, or not taken by the chain');
+        options.logger[level]({ err: error, txid }, 'could not check or broadcast the funding transaction of a PSBT');
       });
     }
   }
@@ -189,7 +190,7 @@ export class OutsideFundings {
     const meant = all.findLast(
       (each) => paysChannels(transaction, each) || sharesCoins(transaction, each.psbt.transaction),
     );
-    if (meant === undefined) throw psbtError(`no opening waits for transaction ${txid}: see \`runnel psbt list\``);
+    if (meant === undefined) throw psbtError(`no channel open waits for transaction ${txid}: see \`runnel psbt list\``);
     const what = paysChannels(transaction, meant)
       ? 'it was changed after the peers had signed. Do not broadcast it, or its money is lost'
       : 'it funds no channel, and may be the draft';
@@ -210,7 +211,7 @@ export class OutsideFundings {
     const events: BatchEvent[] = [];
     if (own !== undefined || spender?.txid === txid) events.push({ type: 'published' });
     if (spender !== undefined && spender.txid !== txid)
-      events.push({ type: 'replaced', reason: `transaction ${spender.txid} has spent its coins` });
+      events.push({ type: 'replaced', reason: `transaction ${spender.txid} has double-spent its inputs` });
     for (const { channelIndex, nodeId } of funding.channels) {
       const channel = channels.get(channelIndex);
       if (channel?.lifecycle === 'confirming') continue;
@@ -250,7 +251,7 @@ export class OutsideFundings {
     const since = this.#waitingSince.get(txid) ?? feed.height;
     this.#waitingSince.set(txid, since);
     if (feed.height - since >= PATIENCE_BLOCKS) {
-      const message = `no block has taken the funding transaction ${txid} for ${feed.height - since} blocks`;
+      const message = `the funding transaction ${txid} is still unconfirmed after ${feed.height - since} blocks`;
       alarms.raise('unconfirmed', txid, { message, advice: RAISE_FEE_ADVICE });
     }
     if (funding.signed !== undefined) await options.chain.broadcast(funding.signed);
@@ -265,7 +266,7 @@ export class OutsideFundings {
     const reason = 'reason' in event ? event.reason : undefined;
     if (batchMachine.states[next.state]?.type === 'final') this.#store.remove(txid);
     else this.#store.setState(txid, next.state as OutsideState, reason);
-    this.#parts.options.logger.info({ txid, state: next.state, reason }, 'a funding by PSBT has a new state');
+    this.#parts.options.logger.info({ txid, state: next.state, reason }, 'a PSBT channel open has changed state');
   }
 
   async #perform(effect: BatchEffect): Promise<void> {
@@ -283,8 +284,8 @@ export class OutsideFundings {
   #get(txid: DisplayTxid): OutsideFunding {
     const funding = this.#store.get(txid);
     if (funding === undefined)
-      throw new ApiError('notFound', 'psbt_unknown', `no opening waits for transaction ${txid}`, {
-        hint: '`runnel psbt list` shows the openings',
+      throw new ApiError('notFound', 'psbt_unknown', `no channel open waits for transaction ${txid}`, {
+        hint: '`runnel psbt list` shows the channel opens',
       });
     return funding;
   }

@@ -10,21 +10,21 @@ export const rolledBack = ({ position, machine }: Rollback): string =>
   `the log was rolled back: it lacks record ${position}, which ${machine} knows to be acknowledged; ${REPLACE}`;
 
 export const hasLeft = ({ leader }: Head): string =>
-  `the node has moved back to SQLite on ${leader}: run it there without postgres.url, and stop this daemon; if this ` +
-  'is the folder in which `runnel move-to-sqlite` broke off, repeat that command';
+  `the node has moved back to SQLite on ${leader}: run it there without postgres.url, and stop this daemon; ` +
+  'if this is the folder in which `runnel move-to-sqlite` was interrupted, repeat that command';
 
 export const DISPUTED =
   "this machine's tables differ from a snapshot that the leader has not checked, so one of the two disks is damaged: " +
   'keep the leader running, keep both folders, and see "Damaged tables" in docs/operating/failover.md';
 
 export const notReplayed = (reason: string): string =>
-  `the log does not give the leader's tables (${reason}), so no standby can take over: keep the leader running, ` +
-  'and see "Damaged tables" in docs/operating/failover.md';
+  `replaying the log does not reproduce the leader's tables (${reason}), so no standby can take over: keep ` +
+  'the leader running, and see "Damaged tables" in docs/operating/failover.md';
 
 export const rebuilt = (position: number): string =>
-  `this machine's tables were not those that the log gives at record ${position}, and were made again from the log`;
+  `this machine's tables did not match the log at record ${position}, and were rebuilt from the log`;
 
 export const TWO_STATES =
-  'this folder has run the node on SQLite alone, and PostgreSQL holds a log of it too: only if no machine has run ' +
-  'the node since this folder did, use `runnel move-to-postgres --replace`; for a standby, take an empty folder with ' +
-  'only the seed';
+  'this folder has run the node on SQLite alone, but PostgreSQL also has a log of the node. Use `runnel ' +
+  'move-to-postgres --replace` only if no other machine has run the node since. For a standby, use an empty ' +
+  'folder with only the seed';

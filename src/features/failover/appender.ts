@@ -12,7 +12,7 @@ const BEAT_TICKS = 5;
 const PATIENCE_TICKS = 20;
 const MAX_APPEND_BYTES = 4 * 1_024 * 1_024;
 
-export const RELEASED = 'this daemon has freed the lease';
+export const RELEASED = 'this daemon has released the lease';
 
 /** An acknowledged claim. */
 export interface Tenure extends Pick<Head, 'epoch' | 'writer' | 'tip'> {

@@ -133,8 +133,8 @@ export class Failover {
     if (this.#others(standbys).length === 0 || this.#term === undefined) {
       throw new RunnelError(
         'no_standby',
-        'no standby follows the log and could run the node, so this daemon goes on leading: a standby needs this ' +
-          'version of Runnel or a later one, and a chain backend that answers',
+        'no standby is ready to take over, so this daemon remains the leader: a standby needs this version of ' +
+          'Runnel or a later one, and a chain backend that answers',
       );
     }
     this.#term.resign();
@@ -205,7 +205,8 @@ export class Failover {
     this.#term = term;
     this.#view = { ...view, head: { ...seen, epoch, writer, leader: name }, standbys: [] };
     this.#send({ type: 'claimed' });
-    if (isDoubted) logger.warn('the log may be old: no channel is force closed before its peer or you confirm it');
+    if (isDoubted)
+      logger.warn('the log may be stale: no channel is force closed until its peer or you confirm its state');
     if (signal.aborted) term.resign();
     const problem = await term
       .run(this.#runNode, (next) => {

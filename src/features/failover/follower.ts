@@ -64,7 +64,7 @@ export class Follower {
       const kept = await this.#reasonToKeep(head);
       if (kept !== undefined) return kept;
       const problem = notReplayed(error.message);
-      this.#host.logger.error(`the log does not fit this machine's tables: ${error.message}`);
+      this.#host.logger.error(`the log does not match this machine's tables: ${error.message}`);
       // Until a restore succeeds, the same difference shows again, so nothing is lost if this one fails.
       if (repair === undefined) await this.#restore(head, signal).catch(rethrowUnlessDamaged);
       this.#repair = { snapshotId: head.snapshot.id, ...(repair && { problem }) };

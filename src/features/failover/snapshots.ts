@@ -40,7 +40,7 @@ export async function makeSnapshot(
     source.close();
   }
   if ((await digestByLog(host, snapshot, snapshot, signal, onProgress)) !== snapshot.digest)
-    throw new LogError('log_damaged', 'a new snapshot did not give the tables from which it was made');
+    throw new LogError('log_damaged', 'a new snapshot did not reproduce the tables from which it was made');
   return snapshot;
 }
 

@@ -112,7 +112,7 @@ export class Term {
       });
       const isChecked = digest !== undefined;
       if (isChecked && digest !== snapshot.digest) {
-        logger.error("this machine's tables are not those that the log gives, so it stops leading and restores them");
+        logger.error("this machine's tables do not match the log, so it steps down as leader and restores them");
         this.#copy.note('damaged');
         return this.resign();
       }

@@ -50,7 +50,7 @@ export function mailApi(node: KnownNodes, mail: Mail): Answers<typeof methods> {
         throw new ApiError(
           'invalid',
           'invalid_topic',
-          `the address takes only the topic ${address.topic}, not ${topic}`,
+          `the address accepts only the topic ${address.topic}, not ${topic}`,
         );
       }
       return post(address.paths, { topic: ownTopic(address.topic, caller) }, letter);

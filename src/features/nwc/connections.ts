@@ -56,7 +56,7 @@ export class NwcConnections {
       throw new ApiError(
         'invalid',
         'nwc_relay_missing',
-        'node and app need a Nostr relay to meet at, and none is set',
+        'the node and the app need a Nostr relay to communicate, and none is set',
         {
           hint: 'name one with --relay, such as wss://relay.getalby.com/v1, or in the setting nwc.relays',
         },
@@ -65,7 +65,7 @@ export class NwcConnections {
     const service = await this.#load(nostr);
     this.#stopping.signal.throwIfAborted();
     if (this.list().filter((connection) => this.#isValid(connection)).length >= MAX_CONNECTIONS) {
-      const hint = '`runnel nwc revoke <name>` makes room';
+      const hint = 'remove a connection with `runnel nwc revoke <name>`';
       throw new ApiError('refused', 'nwc_too_many', `a node has at most ${MAX_CONNECTIONS} connections`, { hint });
     }
     // NIP-47, "Nostr Wallet Connect URI": the node keeps no copy of the secret, and has a key for each connection.

@@ -184,7 +184,7 @@ export class RelayLink {
     }
     if (id !== REQUESTS) return;
     if (type === 'EOSE') return this.#answered(id);
-    if (type === 'CLOSED') return this.drop(`it ended the subscription: ${quoted(value)}`);
+    if (type === 'CLOSED') return this.drop(`it closed the subscription: ${quoted(value)}`);
     const event = type === 'EVENT' ? nostrEvent.safeParse(value).data : undefined;
     if (event?.kind !== KINDS.request) return;
     const listener = this.#listeners.get(tagOf(event, 'p') ?? '');

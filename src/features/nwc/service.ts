@@ -50,7 +50,7 @@ export class NwcService {
     this.#wallet = new Wallet(node, store);
     this.#requests = new Requests(this.#wallet, clock, signal);
     this.#queue = new WorkQueue(clock, signal, (err) =>
-      node.options.logger.error({ err }, 'a wallet app got no answer'),
+      node.options.logger.error({ err }, 'could not respond to a wallet app'),
     );
     this.#warnings = new RateLimiter(clock, { burst: 1, perSecond: 1 / 60 }, 1_000);
     signal.addEventListener('abort', () => this.#links.forEach((link) => link.remove(() => true)));
@@ -111,7 +111,7 @@ export class NwcService {
       link.drop('it passed on a forged request');
     };
     if (this.#isDue(served, event) && !this.#queue.add(lane, work))
-      this.#warn(served, 'requests of a wallet app are dropped, since too many wait');
+      this.#warn(served, 'requests of a wallet app are dropped, since too many are queued');
   }
 
   /** An old request gets no error, since it may have been paid in its time. */
@@ -121,7 +121,10 @@ export class NwcService {
     if (this.#handled.has(event.id) || Number(tagOf(event, 'expiration')) < now) return false;
     const isRecent = Math.abs(now - event.created_at) <= MAX_AGE_SECONDS;
     if (isRecent && !this.#store.mayBeForgotten(served.tokenId, event.created_at)) return true;
-    this.#warn(served, 'a request of a wallet app is ignored for its date: check the clocks of node and app');
+    this.#warn(
+      served,
+      'a request of a wallet app is ignored because of its timestamp: check the clocks of node and app',
+    );
     return false;
   }
 
@@ -165,7 +168,7 @@ export class NwcService {
           this.#publish(served, event);
       };
       if (this.#queue.add(`${token.id} notifications`, work, MAX_WAITING_NOTIFICATIONS)) this.#handled.set(name, true);
-      else this.#warn(served, 'notifications for a wallet app are dropped, since too many wait');
+      else this.#warn(served, 'notifications for a wallet app are dropped, since too many are queued');
     }
   }
 

@@ -158,7 +158,7 @@ export class Provider {
       .catch((error: unknown) => {
         this.#isWoken = false;
         if (this.#running === undefined) return;
-        options.logger.warn({ err: error }, 'the sales of channels could not be reviewed');
+        options.logger.warn({ err: error }, 'could not check the channel sales');
         this.#timers.at('review', options.clock.now() + RETRY_MS, () => this.#wake());
       });
   }

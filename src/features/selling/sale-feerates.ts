@@ -56,7 +56,7 @@ export class SaleFeerates {
       this.#known = { fundingFeeratePerKw: Math.max(estimate, feeratePerKw), feeratePerKw };
     } catch (error) {
       this.#known = undefined;
-      logger.warn({ err: error }, 'the chain gave no feerate, so no channel is sold');
+      logger.warn({ err: error }, 'the chain backend gave no fee estimate, so no channel is sold');
     }
     this.#staleAtMs = clock.now() + FRESH_MS;
   }

@@ -144,7 +144,7 @@ export class SaleOpenings {
       if (sale === undefined || payment?.parts.some(({ key }) => !payments.desk.held.has(key)))
         return because('the payment is no longer held');
       if (payment !== undefined && sharesOver(channel, payment) === undefined)
-        return because("the buyer's limits for HTLCs, or its reserve, do not admit the payment");
+        return because("the payment does not fit the buyer's HTLC limits or channel reserve");
       // With the place added, the rounded shares sum to the fee.
       const fundingFeeSat = (feeSat + BigInt(place)) / BigInt(channels.length);
       const costSat = chainCostSat(feeratePerKw, fundingFeeSat);

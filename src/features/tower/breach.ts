@@ -12,9 +12,9 @@ export interface Breach {
 }
 
 const outcomes: Readonly<Record<Breach['state'], string>> = {
-  punishing: "the tower is taking the peer's money",
-  punished: "a penalty has taken the peer's money",
-  missed: 'the peer took its money before a block held the penalty',
+  punishing: "the tower is claiming the peer's funds",
+  punished: "a penalty transaction has claimed the peer's funds",
+  missed: 'the peer swept its funds before the penalty transaction confirmed',
 };
 
 /** Returns the message of the alarm `breach_found`. */

@@ -19,7 +19,7 @@ export class TowerError extends ApiError {
   declare readonly code: TowerErrorCode;
 
   constructor(code: TowerErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
-    const hint = code === 'invitation_unknown' ? '`runnel tower guests` shows all invitations' : undefined;
+    const hint = code === 'invitation_unknown' ? '`runnel tower guests` shows all tower URIs' : undefined;
     super(KINDS[code] ?? 'refused', code, message, { details, hint });
   }
 }

@@ -87,10 +87,10 @@ export class Invitations {
     if (this.find(name) !== undefined)
       throw new TowerError(
         'invitation_exists',
-        `an invitation is called "${name}" already: choose another name, or see \`runnel tower renew\``,
+        `a tower URI called "${name}" already exists: choose another name, or see \`runnel tower renew\``,
       );
     if (this.#byUse.length >= MAX_INVITATIONS) {
-      const message = `a tower has at most ${MAX_INVITATIONS} invitations: withdraw one, or let several nodes share one`;
+      const message = `a tower has at most ${MAX_INVITATIONS} tower URIs: withdraw one, or let several nodes share one`;
       throw new TowerError('too_many_invitations', message, { limit: MAX_INVITATIONS });
     }
     const row = { name, is_own: Number(isOwn), secret_key: randomSecretKey(randomBytes), created_at_ms: clock.now() };

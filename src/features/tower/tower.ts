@@ -73,15 +73,15 @@ export class Tower {
    */
   withdrawable(name: string, { force = false } = {}): Invitation {
     const invitation = this.invitations.find(name);
-    if (invitation === undefined) throw new TowerError('invitation_unknown', `no invitation is called "${name}"`);
+    if (invitation === undefined) throw new TowerError('invitation_unknown', `no tower URI is called "${name}"`);
     const breach = this.#doors
       .flatMap((door) => door.breachesOf(invitation))
       .find(({ state }) => state === 'punishing');
     if (breach === undefined || force) return invitation;
     throw new TowerError(
       'invitation_has_breach',
-      `the tower is punishing a breach for "${invitation.name}" (commitment ${breach.txid}), and would give that up: ` +
-        'wait until `runnel tower guests` shows it as punished, or add --force',
+      `the tower is punishing a breach for "${invitation.name}" (commitment ${breach.txid}), and would abandon ` +
+        'the penalty: wait until `runnel tower guests` shows it as punished, or add --force',
     );
   }
 

@@ -128,7 +128,7 @@ export class Discovery {
         return;
       case 'dropOldest': {
         const oldest = [...this.#found.keys()].find((nodeId) => !isNeeded(nodeId));
-        if (oldest !== undefined) this.#drop(oldest, 'it has told of no channel');
+        if (oldest !== undefined) this.#drop(oldest, 'it has announced no channel');
         return;
       }
       case 'forgetAttempts':
@@ -145,7 +145,7 @@ export class Discovery {
     try {
       this.#candidates.seedAnswered(seed, await sources.askSeed(seed, signal));
     } catch (error) {
-      if (!signal.aborted) logger.info(`the DNS seed ${seed} has named no Lightning node: ${messageOf(error)}`);
+      if (!signal.aborted) logger.info(`the DNS seed ${seed} returned no Lightning node: ${messageOf(error)}`);
     }
   }
 
@@ -162,7 +162,7 @@ export class Discovery {
       );
       if (candidate !== undefined) await this.#dial(candidate);
     } catch (error) {
-      if (error instanceof RunnelError) logger.debug(`a dial for a gossip peer has failed: ${error.message}`);
+      if (error instanceof RunnelError) logger.debug(`could not connect to a gossip peer: ${error.message}`);
       else logger.error({ err: error }, 'the search for gossip peers has met an unexpected error');
     }
   }
@@ -180,7 +180,8 @@ export class Discovery {
       const address = all.find((each) => this.#mayDial(each));
       if (address === undefined)
         throw new NetworkError('invalid_address', `${candidate.address.host} has no address that may be dialled`);
-      if (signal.aborted || peers.isSuspended) throw new NetworkError('network_stopped', 'the node allows no link now');
+      if (signal.aborted || peers.isSuspended)
+        throw new NetworkError('network_stopped', 'the node allows no connections now');
       found.group = groupOf(address.host);
       await network.connect(nodeId, toHostPort(address));
       found.isDialling = false;

@@ -140,6 +140,6 @@ export class OwedFilter {
 
   async #tick(): Promise<void> {
     await sleep(this.#options.clock, TICK_MS);
-    if (!this.#isLinked()) throw new NetworkError('stream_failed', 'sync failed: the link ended');
+    if (!this.#isLinked()) throw new NetworkError('stream_failed', 'sync failed: the connection closed');
   }
 }

@@ -204,7 +204,7 @@ export class GossipSync {
         if (run.phase === 'fetching') progress.fetched(batch.length);
         // A trusted peer that confirms the channels of strangers brings nothing new.
         if (clock.now() - run.advancedAtMs > GIVE_UP_MS && light?.isTrusted(peer) !== true)
-          throw new NetworkError('stream_failed', 'sync failed: the peer sends too little of what it lists');
+          throw new NetworkError('stream_failed', 'sync failed: the peer sends too few of the channels that it lists');
       }
       if (deferred.length === 0) return requested;
       left = deferred;

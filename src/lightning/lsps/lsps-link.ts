@@ -82,7 +82,7 @@ export class LspsLink {
     patienceMs: number = ANSWER_MS,
   ): Promise<LspsResult<M>> {
     const { peers, clock, randomBytes, providerTokens } = this.#options;
-    if (!peers.isUp(nodeId)) throw new LspsError('provider_unreachable', 'the provider is not connected');
+    if (!peers.isUp(nodeId)) throw new LspsError('provider_unreachable', 'the LSP is not connected');
     const id = hexOf(randomBytes(16));
     const token = providerTokens?.get(nodeId);
     const request = writeRequest(
@@ -94,7 +94,7 @@ export class LspsLink {
     this.#send(nodeId, request);
     const response = await answerWithin(clock, patienceMs, answer);
     this.#calls.delete(id);
-    if (response === undefined) throw new LspsError('provider_unreachable', `the provider did not answer ${method}`);
+    if (response === undefined) throw new LspsError('provider_unreachable', `the LSP did not answer ${method}`);
     return readResult(method, token === undefined ? response : withoutToken(response, token));
   }
 

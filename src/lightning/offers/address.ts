@@ -47,7 +47,7 @@ export function newAddress(
   if (paths.length > 0) return { key: keyOf(purpose, paths), paths };
   throw new OffersError(
     'cannot_hide',
-    'a code that hides this node needs a peer that has a channel with it and forwards onion messages',
+    'to hide behind a blinded path, this node needs a channel peer that forwards onion messages',
   );
 }
 

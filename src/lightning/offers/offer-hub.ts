@@ -203,7 +203,7 @@ async function fetchInvoice(node: Surroundings, offer: Offer, terms: FetchTerms)
   const { amountMsat, quantity, payerNote, bip353Name, timeoutSeconds, hangup } = terms;
   if (amountMsat !== undefined) checkAmount(amountMsat);
   else if (offer.offerAmount === undefined)
-    throw new PaymentError('amount_missing', 'the offer names no amount, so the payer must');
+    throw new PaymentError('amount_missing', 'the offer has no amount, so the payer must specify one');
   const key = { role: 'payer', metadata: randomBytes(METADATA_BYTES) } as const;
   const payer = { metadata: key.metadata, payerId: signer.publicKey(key), payerNote, bip353Name };
   const request = makeInvoiceRequest(

@@ -117,7 +117,7 @@ export class Payouts {
   cancel(payout: Payout): Promise<Payout> {
     return this.#node.desk.command(() => {
       if (this.actors.get(payout.id)?.state === 'paid')
-        throw new OffersError('payout_paid', 'the payout is paid: only one that is not paid can be canceled');
+        throw new OffersError('payout_paid', 'the payout is already paid, so it cannot be canceled');
       this.#send(payout.id, { type: 'cancel' });
       return this.actors.get(payout.id) ?? payout;
     });

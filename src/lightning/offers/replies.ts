@@ -9,7 +9,7 @@ import type { Surroundings } from './options.ts';
 export function reply({ messenger, logger }: Surroundings, message: Received, content: Content): void {
   if (message.replyPath === undefined) return;
   messenger.reply(message, content).catch((error: unknown) => {
-    logger[error instanceof RunnelError ? 'debug' : 'error']({ err: error }, 'an answer of BOLT 12 was not sent');
+    logger[error instanceof RunnelError ? 'debug' : 'error']({ err: error }, 'could not send a BOLT 12 reply');
   });
 }
 

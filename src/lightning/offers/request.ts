@@ -124,11 +124,11 @@ export class Request<Answer> {
       case 'refused':
         return new OffersError('request_refused', `${receiver} has refused, and says: ${JSON.stringify(problem)}`);
       case 'invalid':
-        return new OffersError('request_invalid_answer', `${receiver} sent a wrong answer: ${problem}`);
+        return new OffersError('request_invalid_answer', `${receiver} sent an invalid response: ${problem}`);
       case 'unreachable':
         return new OffersError('request_unreachable', `${receiver} cannot be reached: ${problem}`);
       case 'abandoned':
-        return new OffersError('request_abandoned', 'the caller has hung up');
+        return new OffersError('request_abandoned', 'the caller has disconnected');
       default:
         return new OffersError('request_unanswered', `${receiver} has not answered within ${timeoutSeconds} s`);
     }

@@ -29,7 +29,7 @@ export class Dialler {
   async connect(nodeId: NodeId): Promise<void> {
     const { peers } = this.#options;
     const refusal = (why: string): OnionMessageError =>
-      new OnionMessageError('message_no_way', `no way for onion messages leads to ${nodeId}, and ${why}`, { nodeId });
+      new OnionMessageError('message_no_way', `no path for onion messages leads to ${nodeId}, and ${why}`, { nodeId });
     if (peers.list().some((peer) => peer.nodeId === nodeId && peer.isApart))
       throw refusal('`runnel disconnect --stay` blocks a connection to it');
     if (!this.#rate.take('all')) throw refusal('this node has made too many connections for messages just now');

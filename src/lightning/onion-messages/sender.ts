@@ -51,7 +51,7 @@ export class Sender {
     const isForPeer = target === hiddenBehind && target !== around.self && (named === target || rest.hops.length === 1);
     if (hiddenBehind !== undefined && !isForPeer) {
       if (!around.graph.hasNode(named)) {
-        const message = 'the reply path begins at a node that is not public: a reply would show which node this is';
+        const message = "the reply path begins at a node that is not public: a reply would reveal this node's identity";
         throw new OnionMessageError('message_no_way', message);
       }
       // A path that begins here is forwarded like anybody's message. A search would get further than others do.
@@ -72,18 +72,20 @@ export class Sender {
       this.#hopsTo(target, { ...options, hide }, before, avoidsDirect) ??
       (hide || !mayConnect ? last?.hops : undefined);
     if (mustHide && (hops === undefined || hops.length === 0)) {
-      const message = `no way for onion messages leads to ${target} through other nodes, so the sender would show`;
+      const message = `no path for onion messages leads to ${target} through other nodes, so the sender would be revealed`;
       throw new OnionMessageError('message_not_hidden', message, { nodeId: target });
     }
     if (hops !== undefined)
       return { named, target, rest, hops, connected: dialler.use(hops[0] ?? target) && hops.length === 0 };
     if (around.demandsChannel(target) && !around.isConnected(target)) {
       if (last !== undefined) return { ...last, named, rest };
-      const message = `no way for onion messages leads to ${target}, which takes them only from peers with a channel`;
+      const message = `no path for onion messages leads to ${target}, which accepts them only from peers with a channel`;
       throw new OnionMessageError('message_no_way', message, { nodeId: target });
     }
     if (!mayConnect)
-      throw new OnionMessageError('message_no_way', `no way for onion messages leads to ${target}`, { nodeId: target });
+      throw new OnionMessageError('message_no_way', `no path for onion messages leads to ${target}`, {
+        nodeId: target,
+      });
     try {
       if (!around.isConnected(target)) await dialler.connect(target);
     } catch (error) {
@@ -101,12 +103,12 @@ export class Sender {
     const first = way.hops[0] ?? way.target;
     if (first === around.self) return toSelf(message);
     if (around.hand(first, message)) return;
-    throw new OnionMessageError('message_peer_busy', `the peer ${first} takes no message now`, { nodeId: first });
+    throw new OnionMessageError('message_peer_busy', `the peer ${first} accepts no messages now`, { nodeId: first });
   }
 
   #requireFeature(nodeId: NodeId): void {
     if (this.#options.around.takesMessages(nodeId) !== false) return;
-    const message = `${nodeId} takes no onion messages: its features lack option_onion_messages`;
+    const message = `${nodeId} does not support onion messages: its features lack option_onion_messages`;
     throw new OnionMessageError('message_unsupported', message, { nodeId });
   }
 

@@ -23,11 +23,11 @@ export function policyChanges(now: ChosenPolicy, choice: PolicyChoice): Partial<
   if (!followBalance) return { feeProportionalMillionths: now.feeProportionalMillionths, ...changes };
   if (minPpm === undefined || maxPpm === undefined) {
     throw new PolicyChoiceError(
-      'expected the lowest and the highest fee, in millionths (--min-ppm and --max-ppm): ' +
-        'the fee follows the balance between them',
+      'expected the minimum and maximum fee in ppm (--min-ppm and --max-ppm): the fee moves between them as the ' +
+        'balance changes',
     );
   }
   if (minPpm > maxPpm)
-    throw new PolicyChoiceError(`expected a highest fee of at least the lowest, ${minPpm} ppm, got ${maxPpm}`);
+    throw new PolicyChoiceError(`expected a maximum fee of at least the minimum, ${minPpm} ppm, got ${maxPpm}`);
   return { ...changes, follow: { minPpm, maxPpm } };
 }

@@ -16,7 +16,7 @@ export function readAnswer(
 ): Pick<ExchangeRate, 'rate' | 'timeMs'> {
   if (rate === undefined || rate === null) throw new Error(`it has no rate for ${currency}`);
   const text = typeof rate === 'object' ? '' : String(rate);
-  if (!/^[0-9]{1,15}(\.[0-9]{1,40})?$/.test(text)) throw new Error('its rate is no number such as 97000.50');
+  if (!/^[0-9]{1,15}(\.[0-9]{1,40})?$/.test(text)) throw new Error('its rate is not a number such as 97000.50');
   if (scaled(text, 0) === 0n) throw new Error(`its rate is below 1: expected what one bitcoin costs in ${currency}`);
   const timeMs = time === undefined ? nowMs : timeMsOf(time);
   if (!Number.isFinite(timeMs)) throw new Error('its time is neither Unix time nor ISO 8601 with a zone');
@@ -63,7 +63,8 @@ export function checkBounds(found: ExchangeRate, { bounds }: RateSettings): void
     if (currency === found.currency && (rate < scaled(lowest) || rate > scaled(highest)))
       throw new RateError(
         'rate_out_of_bounds',
-        `${claimOf(found)}, which is not from ${formatRate({ rate: lowest, currency })} to ${formatRate({ rate: highest, currency })}`,
+        `${claimOf(found)}, which is outside the range ${formatRate({ rate: lowest, currency })} to ` +
+          `${formatRate({ rate: highest, currency })}`,
       );
   }
 }

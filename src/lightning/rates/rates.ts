@@ -80,7 +80,7 @@ export class Rates {
   recall(currency: string, rate: string): ExchangeRate {
     const found = this.#store.find(currency, rate, this.#options.clock.now() - this.settings.maxAgeSeconds * 1_000);
     if (found !== undefined) return found;
-    throw new RateError('rate_unavailable', `${formatRate({ rate, currency })} is no recent rate of this node`);
+    throw new RateError('rate_unavailable', `${formatRate({ rate, currency })} is not a recent rate of this node`);
   }
 
   #begin(currency: string, allowsJump: boolean): Promise<ExchangeRate> {
@@ -104,7 +104,7 @@ export class Rates {
 
   async #find(currency: string, allowsJump: boolean): Promise<ExchangeRate> {
     const answers = await Promise.all(this.settings.sources.map((source) => this.#ask(source, currency)));
-    if (this.#stopping.aborted) throw new RateError('rate_unavailable', 'the node stops');
+    if (this.#stopping.aborted) throw new RateError('rate_unavailable', 'the node is stopping');
     // A rate for trying says nothing about the market.
     const earlier = this.#store.list(currency).filter(({ source }) => source !== FIXED);
     try {

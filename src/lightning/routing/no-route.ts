@@ -104,20 +104,20 @@ export class ConstraintTally {
 
 /** The message has one of these after the number of channels that the constraint rules out. */
 const EXPLANATIONS: Readonly<Record<Constraint, string>> = {
-  local_offline: 'of our own offline or paused',
-  local_balance: 'of our own with too little that can be sent',
-  local_htlc_limits: 'of our own with limits that rule this amount out',
+  local_offline: 'of our own offline or quiescent',
+  local_balance: 'of our own with too little outbound liquidity',
+  local_htlc_limits: 'of our own whose HTLC limits exclude this amount',
   excluded: 'excluded for this amount, by the request or because it failed there earlier in this payment',
   features: 'with features that this node does not know, or closing',
   no_update: 'without a policy',
   contradictory_update: 'with a policy that contradicts itself',
   disabled: 'disabled',
   capacity: 'with too little capacity',
-  htlc_minimum: 'for larger amounts only',
-  htlc_maximum: 'for smaller amounts only',
+  htlc_minimum: 'with an HTLC minimum above the amount',
+  htlc_maximum: 'with an HTLC maximum below the amount',
   fee_limit: 'beyond the fee limit',
-  cltv_limit: 'beyond the limit on the time lock',
-  hop_limit: 'beyond the longest route',
+  cltv_limit: 'beyond the CLTV limit',
+  hop_limit: 'beyond the hop limit',
 };
 
 /** The message begins with one of these. */
@@ -128,7 +128,7 @@ const REASONS: Readonly<Record<NoRouteReason, string>> = {
     '(gossip may still be incomplete, or it has only unannounced channels and its invoice no route hint)',
   payee_features: 'the payee demands a feature that this node does not know',
   no_local_channels: 'this node has no channel to send from (open one first)',
-  expiry_limit: "the payee's own expiry delta is beyond the limit on the time lock",
+  expiry_limit: "the payee's final CLTV delta exceeds the CLTV limit",
   onion_size: 'the data for the payee does not fit into the onion',
   constrained: 'every path has a channel that cannot be used for it',
   limited: 'every path that can carry it breaks a limit on fees, time lock or hops',
@@ -156,7 +156,7 @@ export function noRoute(
     `No route for ${formatMsat(request.amountMsat)}: ${REASONS[reason]}`,
     ...(sendable === undefined ? [] : [couldSend(sendable)]),
     ...(reason === 'limited' && least !== undefined ? [asksFor(least, request)] : []),
-    ...(examined === 0 ? [] : [`Of ${examined} channel directions looked at: ${listed(ruledOut, examined)}`]),
+    ...(examined === 0 ? [] : [`Of ${examined} channel directions examined: ${listed(ruledOut, examined)}`]),
   ];
   return {
     found: false,
@@ -174,9 +174,9 @@ function couldSend({ localMsat, onePartMsat, inPartsMsat }: Sendable): string {
   const local = `Our channels can send ${formatMsat(localMsat)} in total, fees included`;
   if (onePartMsat === 0n) return `${local}, but nothing to this payee`;
   return (
-    `${local}. By what channels announce and what failed before, no more than ${formatMsat(onePartMsat)} can reach ` +
-    `this payee in one part, or ${formatMsat(inPartsMsat)} in parts of at least a twentieth of the amount, and ` +
-    `fees come off that`
+    `${local}. According to gossip and earlier failures, no more than ${formatMsat(onePartMsat)} can reach ` +
+    `this payee in one part, or ${formatMsat(inPartsMsat)} in parts of at least 5 % of the amount, fees ` +
+    'included'
   );
 }
 
@@ -240,13 +240,16 @@ export function causeOf(
       : "this node's channels that lead to the payee have too little balance on our side, above the channel reserve";
   }
   if (isAny('local_offline'))
-    return "the peers of this node's channels that lead to the payee are offline, or the channels are paused";
-  if (isAny('local_htlc_limits')) return "the limits of this node's channels rule this amount out";
-  if (isOnly('disabled')) return 'the payee is offline, or all nodes that lead to it are';
-  if (isOnly('no_update')) return 'gossip has not brought the fees of the channels that lead to the payee';
+    return "the peers of this node's channels that lead to the payee are offline, or the channels are quiescent";
+  if (isAny('local_htlc_limits')) return "the HTLC limits of this node's channels exclude this amount";
+  if (isOnly('disabled')) return 'the payee is offline, or all of its peers are';
+  if (isOnly('no_update')) return 'no channel_update has been received for the channels that lead to the payee';
   if (isOnly('disabled', 'no_update'))
-    return 'of the channels that lead to the payee, some are offline, and gossip has not brought the fees of the others';
+    return (
+      'of the channels that lead to the payee, some are offline, and no channel_update has been received for the ' +
+      'others'
+    );
   if (isOnly('capacity', 'htlc_maximum')) return 'the channels that lead to the payee are too small for this amount';
-  if (isOnly('htlc_minimum')) return 'the channels that lead to the payee take only larger amounts';
+  if (isOnly('htlc_minimum')) return 'the channels that lead to the payee have an HTLC minimum above this amount';
   return CAUSES.constrained;
 }

@@ -190,7 +190,7 @@ const refusal = (status: number, reason: string, headers?: Answer['headers']): A
 const isWithin = ({ minMsat, maxMsat }: Limits, amountMsat: Msat): boolean =>
   amountMsat >= minMsat && amountMsat <= maxMsat;
 const outside = ({ minMsat, maxMsat }: Limits): Answer =>
-  refusal(400, `This address takes ${formatMsat(minMsat)} to ${formatMsat(maxMsat)}.`);
+  refusal(400, `This address accepts ${formatMsat(minMsat)} to ${formatMsat(maxMsat)}.`);
 
 const CANNOT_RECEIVE = refusal(503, 'The payee cannot receive this amount at the moment. Try again later.');
 const NOT_FOUND = refusal(404, 'Not found');

@@ -75,7 +75,7 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
     name,
     show: async (orderId) =>
       seller.noteUnpayable(await seller.call((client, signal) => client.showorder({ orderId }, signal))),
-    onProblem: (error) => seller.report('shows no order', error),
+    onProblem: (error) => seller.report('could not look up an order', error),
   });
   function addressOf(buyer: Buyer | undefined): string | undefined {
     if (typeof buyer !== 'object') return buyer;

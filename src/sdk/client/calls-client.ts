@@ -8,7 +8,7 @@ import { openSocket } from './open-socket.ts';
 import type { Calls } from './streams.ts';
 import type { ClientOptions } from './transport.ts';
 
-const LOST_HINT = 'the node may have carried out calls that got no answer: look before you repeat one';
+const LOST_HINT = 'the node may have executed calls that got no response: check their results before you repeat them';
 
 /** Rejects with `ApiError` if the node refuses the stream, and with `ConnectionError` if no node answers. */
 export async function openCalls(options: ClientOptions): Promise<Calls> {

@@ -78,7 +78,7 @@ export class LeaderCalls {
 
   #noLeader(cause: unknown): ApiError {
     const reasons = [this.watch.reasons, (cause as Error | undefined)?.message].filter(Boolean).join('; ');
-    const message = `no daemon has taken the call within ${this.#takeoverMs / 1_000} s: ${reasons}`;
+    const message = `no daemon has accepted the call within ${this.#takeoverMs / 1_000} s: ${reasons}`;
     const hint = 'nothing was done; `runnel doctor` on each machine says why it does not lead';
     return new ApiError('unavailable', 'no_leader', message, { hint, cause });
   }

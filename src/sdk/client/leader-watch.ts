@@ -9,7 +9,7 @@ const FRESH_MS = 1_000;
 /** A former leader that still answers has this long to end its calls, since it knows best what became of them. */
 const GRACE_MS = 5_000;
 
-const DOUBT_HINT = 'the node may have carried out the call: look before you repeat it';
+const DOUBT_HINT = 'the node may have executed the call: check its result before you repeat it';
 
 /** A daemon, for as long as the client takes it for the leader. */
 export interface Leader {

@@ -106,9 +106,9 @@ export function connectionError(url: string, cause: unknown): ConnectionError {
   const hint = '`runnel getinfo` on the node shows its fingerprint';
   if (cause instanceof WrongKeyError) return new ConnectionError('untrusted', url, message, { hint, cause });
   if (UNTRUSTED.test(code)) {
-    const what = `nobody that this machine trusts vouches for the certificate of ${url}: ${message}`;
+    const what = `this machine does not trust the certificate of ${url}: ${message}`;
     return new ConnectionError('untrusted', url, what, {
-      hint: `name the node's key by --fingerprint; ${hint}`,
+      hint: `pin the node's key with --fingerprint; ${hint}`,
       cause,
     });
   }

@@ -45,7 +45,7 @@ export class CreditBooks {
     const { host, till, reports } = this.#options;
     if (paid !== undefined) {
       const message = `${host} took a payment for this request, and asks for another one`;
-      const hint = 'ask the owner of the server why; `refund()` asks for what is left there';
+      const hint = 'ask the owner of the server why; `refund()` requests the remaining credit';
       throw till.close(new PayError('paid_but_refused', message, { hint, payment: paid, response }));
     }
     const isShort = credit.kind === 'counted' && credit.affords(route, price?.entryMsat ?? 0n);
@@ -55,8 +55,8 @@ export class CreditBooks {
     const isFirst = this.#deniedMsat === 0n;
     this.#deniedMsat += leftMsat;
     if (isFirst) return;
-    const message = `${host} says again and again that a credit is used up which is not`;
-    const hint = 'ask the owner of the server what it counted';
+    const message = `${host} repeatedly claims that the credit is used up, although some remains`;
+    const hint = 'ask the owner of the server what it charged for';
     throw till.close(new PayError('overcharged', message, { hint, response }));
   }
 
@@ -77,14 +77,14 @@ export class CreditBooks {
     }
     const [took, limit] = [formatMsat(spentMsat), formatMsat(limitMsat)];
     if (stated !== undefined) {
-      const message = `${host} said that the request costs ${limit} sat, and took ${took} sat of the credit`;
-      const hint = '`error.response` has the answer. The payer pays this host no more';
+      const message = `${host} said that the request costs ${limit}, but took ${took} of the credit`;
+      const hint = '`error.response` has the response. The payer makes no more payments to this host';
       throw till.close(new PayError('overcharged', message, { hint, payment: paid, response }));
     }
     // The price was unknown when the request was sent. The next one to this route is not sent with a credential.
     credits.notePrice(route, { rateMsat: spentMsat, per: 'request', entryMsat: spentMsat });
-    const message = `the request cost ${took} sat of the credit, and a request may cost ${limit} sat`;
-    const hint = '`error.response` has the answer. Raise `budget.perRequestMsat`, or leave out such requests';
+    const message = `the request cost ${took} of the credit, but the limit per request is ${limit}`;
+    const hint = '`error.response` has the response. Raise `budget.perRequestMsat`, or leave out such requests';
     throw new PayError('overcharged', message, { hint, payment: paid, response });
   }
 
@@ -93,8 +93,8 @@ export class CreditBooks {
     const { host, till } = this.#options;
     this.#deniedMsat += spentMsat;
     if (spentMsat === 0n || this.#deniedMsat <= paymentMsat) return;
-    const message = `${host} takes credit again and again for requests that it answers with an error`;
-    till.close(new PayError('overcharged', message, { hint: 'ask the owner of the server what it counted' }));
+    const message = `${host} repeatedly charges credit for requests that it answers with an error`;
+    till.close(new PayError('overcharged', message, { hint: 'ask the owner of the server what it charged for' }));
   }
 
   /**

@@ -69,7 +69,7 @@ export class DayBudget {
     const amountMsat = minOf(wantedMsat, hadMsat + leftMsat);
     if (amountMsat < leastMsat) {
       const [needed, rest] = [formatMsat(leastMsat - hadMsat), formatMsat(leftMsat)];
-      const message = `${host} wants ${needed} sat more, and the budget of a day has ${rest} sat left for it`;
+      const message = `${host} wants ${needed} more, but the daily budget has only ${rest} left for it`;
       throw new PayError('budget_exceeded', message, { hint: 'raise `budget.perDaySat` or `budget.perHostDaySat`' });
     }
     this.#allowances.set(id, { host, amountMsat, untilMs });

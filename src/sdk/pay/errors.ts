@@ -76,7 +76,11 @@ export class PayError extends RunnelError {
     const { hint, payment, response, details, cause } = more;
     const money = payment === undefined ? 'nothing' : code === 'payment_unknown' ? 'unknown' : 'paid';
     const amount = formatMsat(payment?.amountMsat ?? 0n);
-    const what = { nothing: 'Nothing was paid.', paid: `${amount} was paid.`, unknown: `${amount} may be paid.` };
+    const what = {
+      nothing: 'Nothing was paid.',
+      paid: `${amount} was paid.`,
+      unknown: `${amount} may have been paid.`,
+    };
     super(code, `${reason}. ${what[money]}`, details, { cause });
     this.reason = reason;
     this.money = money;

@@ -7,7 +7,7 @@ import { decodeMacaroon } from '../../../protocols/http402/macaroon.ts';
 import { paymentChallengesOf, type PaymentChallenge, type Receipt } from '../../../protocols/http402/payment-scheme.ts';
 import { readInvoiceTerms } from '../../../protocols/invoice/terms.ts';
 import { toMsat, toSatCeil, type Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { PayError } from './errors.ts';
 
 /** The challenges that one invoice meets. Each becomes a credential with the preimage. */
@@ -57,7 +57,7 @@ export function offerOf({ headers }: Response): Offer | undefined {
   try {
     return readOffer(header);
   } catch (cause) {
-    const message = `what the server asks for cannot be paid: ${(cause as Error).message}`;
+    const message = `the server's challenge cannot be paid: ${(cause as Error).message}`;
     throw new PayError('challenge_unusable', message, { hint: 'tell the owner of the server', cause });
   }
 }
@@ -69,7 +69,7 @@ function readOffer(header: string): Offer | undefined {
   const charge = payments.find(({ intent }) => intent === 'charge');
   const invoice = l402?.invoice ?? (charge && readChargeRequest(charge.request).methodDetails.invoice);
   if (invoice === undefined) return undefined;
-  if (/^ln[io]1/i.test(invoice)) throw new Error('expected an invoice of BOLT 11, got a code of BOLT 12');
+  if (/^ln[io]1/i.test(invoice)) throw new Error('expected a BOLT 11 invoice, got a BOLT 12 string');
   const { amountMsat, paymentHash: hash, expiresAtMs } = readInvoiceTerms(invoice);
   const paymentHash = hexOf(hash);
   if (amountMsat === undefined) throw new Error('the invoice names no amount');
@@ -108,7 +108,9 @@ function expectSame(
     throw new Error(`the challenge names the payment hash ${statedHash}, and its invoice has ${paymentHash}`);
   }
   if (statedSat !== undefined && BigInt(statedSat) !== toSatCeil(amountMsat)) {
-    throw new Error(`the challenge names ${statedSat} sat, and its invoice is for ${formatMsat(amountMsat)}`);
+    throw new Error(
+      `the challenge names ${formatSat(BigInt(statedSat))}, and its invoice is for ${formatMsat(amountMsat)}`,
+    );
   }
 }
 

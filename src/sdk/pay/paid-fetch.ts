@@ -107,7 +107,7 @@ export class PaidFetch {
     }
     const [{ refusal, origin } = { refusal: undefined, origin: 'another server' }] = channels.all;
     if (refusal !== undefined && origin === request.url.origin) throw refusal;
-    const message = `${request.url.host} wants to be paid, and the purse pays only ${origin}`;
+    const message = `${request.url.host} wants to be paid, but the stream channel pays only ${origin}`;
     throw new PayError('host_not_allowed', message, { hint: 'give the payer a node too, which pays other servers' });
   }
 }

@@ -210,9 +210,9 @@ export class PaidStream implements Payment {
     const [cost, limit] = [formatMsat(this.#spentMsat), formatMsat(limits.perRequestMsat)];
     const { paidMsat: amountMsat, paymentHash } = this;
     const source = amountMsat === 0n ? ' of earlier credit' : '';
-    const message = `the answer of ${request.url.host} has cost ${cost} sat${source} so far, and a request may cost ${limit} sat`;
+    const message = `the response of ${request.url.host} has cost ${cost}${source} so far, and the limit per request is ${limit}`;
     return new PayError('too_dear', message, {
-      hint: 'raise `budget.perRequestSat` for longer answers',
+      hint: 'raise `budget.perRequestSat` for longer responses',
       payment: amountMsat === 0n ? undefined : { amountMsat, paymentHash },
     });
   }

@@ -19,7 +19,7 @@ export function checkOffer(
   const { host } = url;
   if (!isAllowed(hosts, url)) {
     const hint = `add '${host}' to \`budget.hosts\` to pay it`;
-    throw new PayError('host_not_allowed', `${host} wants to be paid, and the budget does not name it`, { hint });
+    throw new PayError('host_not_allowed', `${host} wants to be paid, but is not among the budget's hosts`, { hint });
   }
   if (!isPrivate(url)) {
     const message = `${host} wants to be paid over plain HTTP, where others could read the credential`;
@@ -108,7 +108,7 @@ export function largestInvoice({ perRequestMsat, creditMsat }: Terms, { keys }: 
 
 function tooDear(host: string, amountMsat: Msat, largestMsat: Msat, price?: Price, what = 'request'): PayError {
   const [asked, most] = [formatMsat(amountMsat), formatMsat(largestMsat)];
-  return new PayError('too_dear', `${host} asks for ${asked} sat, and a ${what} may cost ${most} sat`, {
+  return new PayError('too_dear', `${host} asks for ${asked}, but the limit per ${what} is ${most}`, {
     hint: `raise ${what === 'second' ? '`maxMsatPerSecond`' : '`budget.perRequestSat`'} if it is worth that`,
     // Errors may be printed as JSON, which has no bigint.
     details: { askedMsat: String(price?.rateMsat ?? amountMsat), per: price?.per ?? 'request' },

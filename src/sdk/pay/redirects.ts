@@ -67,7 +67,7 @@ export function followed(
   if (method === 'GET' || method === 'HEAD') return sentOn(request, url, wasPaid);
   // Nobody knows with which method it arrived. But the first address repeats its redirect for the same key, for free.
   if (wasPaid && url.origin === request.url.origin) return { ...request, url, through: request.url };
-  const message = `the ${method} request was sent on to ${url.href}, which wants to be paid`;
+  const message = `the ${method} request was redirected to ${url.href}, which wants to be paid`;
   const payment = wasPaid ? { paymentHash: paid.paymentHash || undefined, amountMsat: paid.msat } : undefined;
   throw new PayError('redirected', message, { hint: 'send the request to that address', payment });
 }

@@ -61,6 +61,6 @@ function waitAfter({ status, headers }: Response, usualMs: number): number | und
 
 function answerLost({ url: { host } }: RepeatableRequest, payment: PaidInvoice | undefined, cause: unknown): PayError {
   const message = `${host} did not answer a paid request`;
-  const hint = 'try again: what the server did not charge is still credit there';
+  const hint = 'try again: any amount that the server did not charge remains as credit';
   return new PayError('answer_lost', message, { hint, payment, cause });
 }

@@ -58,8 +58,10 @@ export async function settle(order: Order, isDoubtful: boolean, terms: Terms): P
     }
     await sleep(foregroundClock, Math.min(waitMs, leftMs));
   }
-  throw new PayError('payment_unknown', `the payment ${paymentHash} has not ended yet`, {
-    hint: `try again: the payer then asks the node first. \`runnel payment ${paymentHash}\` shows how it ends`,
+  throw new PayError('payment_unknown', `the payment ${paymentHash} is still in flight`, {
+    hint:
+      `try again: the payer first checks this payment with the node. \`runnel payment ${paymentHash}\` shows its ` +
+      'status',
     payment: order,
     cause: lastError,
   });
@@ -116,7 +118,7 @@ export function refusedBy(error: unknown): PayError {
     // The node speaks of its own verbs.
     hint:
       hint?.replace('--max-fee', '`budget.maxFeeSat`') ??
-      '`runnel token show` shows what the token may do, and `runnel overview` how the node is',
+      "`runnel token show` shows what the token may do, and `runnel overview` shows the node's status",
     details: { code },
     cause: error,
   });

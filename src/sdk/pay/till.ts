@@ -40,7 +40,7 @@ export class Till {
   expectOpen(): void {
     if (this.#state.state !== 'closed') return;
     const { because } = this.#state;
-    const message = `the payer pays ${this.#options.host} no more, since ${because.reason}`;
+    const message = `the payer no longer pays ${this.#options.host}, since ${because.reason}`;
     throw new PayError(because.code, message, { hint: 'make a new payer to try again', cause: because });
   }
 

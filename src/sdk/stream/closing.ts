@@ -11,6 +11,7 @@ import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { dustLimit } from '../../bitcoin/wallet/coin-selection.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { StreamError } from './errors.ts';
 
 export interface ClosingOptions {
@@ -35,7 +36,9 @@ export function buildClosing(
   const weight = claimTransactionWeight([claim], [...paired.map((output) => output.script), script]);
   const amountSat = remainderSat(claim) - feeOf(weight, feeratePerKw);
   if (amountSat < dustLimit(script)) {
-    throw worthless(`${remainderSat(claim)} sat were paid, and the fee is ${feeOf(weight, feeratePerKw)} sat`);
+    throw worthless(
+      `${formatSat(remainderSat(claim))} were paid, and the fee is ${formatSat(feeOf(weight, feeratePerKw))}`,
+    );
   }
   const transaction = claimTransaction([claim], [...paired, { script, amountSat }]);
   const signature = secp256k1.sign(claimSighash(transaction, 0, claim), secret);

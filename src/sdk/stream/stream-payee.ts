@@ -1,6 +1,7 @@
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import { isSignedBy } from '../../lightning/streams/voucher-signer.ts';
 import type { ClosingOptions } from './closing.ts';
 import { StreamError } from './errors.ts';
@@ -46,7 +47,7 @@ export class StreamPayee {
   receive(payment: Uint8Array): Received {
     const { kind, ...voucher } = readPayment(payment);
     if (!isSignedBy(this.terms.payerKey, this.#hashes, voucher)) {
-      throw new StreamError('payment_unsigned', `the payer has not signed a total of ${voucher.totalMsat} msat`);
+      throw new StreamError('payment_unsigned', `the payer has not signed a total of ${formatMsat(voucher.totalMsat)}`);
     }
     const beforeMsat = this.totalMsat;
     if (this.#best === undefined || voucher.totalMsat > beforeMsat) this.#best = voucher;

@@ -40,7 +40,7 @@ export class StreamPayer {
     if (amountMsat < 0n) throw new RangeError(`expected an amount of 0 msat or more, got ${amountMsat}`);
     if (amountMsat > this.leftMsat) {
       const [asked, left] = [formatMsat(amountMsat), formatMsat(this.leftMsat)];
-      throw new StreamError('capacity_exceeded', `${asked} sat cannot be paid: the channel has ${left} sat left`);
+      throw new StreamError('capacity_exceeded', `${asked} cannot be paid: the channel has ${left} left`);
     }
     this.#totalMsat += amountMsat;
     return writePayment('payment', this.#signer.sign(this.#totalMsat));

@@ -49,7 +49,7 @@ it('shows a channel as paused while a reorg has its funding out of the chain, an
   await mesh.runFor(1_000);
   expect(await said('channels')).toContain('normal (funding unconfirmed) paused 700000 700000 0 0 0 0');
   expect(await said('channel', bob.nodeId)).toContain('paused until its funding confirms');
-  expect(await said('keysend', bob.nodeId, '5')).toContain('or the channels are paused');
+  expect(await said('keysend', bob.nodeId, '5')).toContain('or the channels are quiescent');
   const pending = await said('pending');
   expect(pending).toContain('What to do: wait: the channel goes on once its funding is in a block again');
   expect(pending).not.toContain('no other channel');

@@ -264,7 +264,7 @@ describe('a channel with a pending splice', () => {
     };
     await mesh.outcome(splice(carol, IN));
     expect(await warning(250_000_000n)).toBeUndefined();
-    expect(await warning(250_000_001n)).toMatch(/until a splice has its confirmations.* only 250000 sat/);
+    expect(await warning(250_000_001n)).toMatch(/until a splice has enough confirmations.* only 250\u202f000 sat/);
     await paid(mesh, bob, carol, 250_001n);
     expect(info).toHaveBeenCalledWith(expect.anything(), expect.stringMatching(/refused an HTLC.* during a splice/));
     await lock(mesh);

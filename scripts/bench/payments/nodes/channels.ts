@@ -25,7 +25,7 @@ export async function openLines(chain: ChainProcess, lines: readonly Members[], 
   for (const node of [...all, ...openers]) addresses.push(await node.newAddress());
   await giveCoins(chain, addresses, chain.kind === 'bitcoind');
   const height = await chain.height();
-  await untilEach(all, 'has its coins', async (node) => {
+  await untilEach(all, 'is funded', async (node) => {
     return (await node.blockHeight()) >= height && (await node.onchain()).confirmedSat > 0n;
   });
   await Promise.all(pairs.map(connect));

@@ -116,7 +116,7 @@ export class Circuit implements Spender {
     // An end that hangs up in order has its last words delivered.
     from.addEventListener('end', () => {
       const signal = AbortSignal.timeout(CLOSE_TIMEOUT_MS);
-      const end = (): void => this.drop('one end has hung up');
+      const end = (): void => this.drop('one end has disconnected');
       signal.addEventListener('abort', end);
       to.close({ signal }).catch(end);
     });

@@ -25,7 +25,7 @@ export function askResolver(resolvers: Resolvers, dialer: Dialer, signal: AbortS
   return async (name, type) => {
     if (!fits(name)) return [];
     if (++questions > MAX_QUESTIONS) {
-      throw new AddressError('address_bad_answer', `the look-up takes more than ${MAX_QUESTIONS} questions to the DNS`);
+      throw new AddressError('address_bad_answer', `the look-up takes more than ${MAX_QUESTIONS} DNS queries`);
     }
     const { code, records } = decodeAnswer(await send(encodeQuestion(name, type)));
     if (code === NO_ERROR || code === NO_SUCH_NAME) return records;
@@ -37,7 +37,7 @@ export function askResolver(resolvers: Resolvers, dialer: Dialer, signal: AbortS
 function withOne(resolver: NodeAddress, dialer: Dialer, signal: AbortSignal): Exchange {
   return (question) =>
     exchange(resolver, dialer, question, signal).catch((cause: Error) => {
-      const reason = signal.aborted ? 'the time is over' : cause.message;
+      const reason = signal.aborted ? 'timed out' : cause.message;
       const text = `the resolver ${toHostPort(resolver)} (addresses.resolver) does not answer over TCP: ${reason}`;
       throw new AddressError('address_unreachable', text, { cause });
     });
@@ -57,7 +57,7 @@ function withAnyOf(resolvers: readonly NodeAddress[], dialer: Dialer, signal: Ab
         order = [...new Set([resolver, ...order])];
         return message;
       } catch (cause) {
-        problem = `${toHostPort(resolver)}: ${signal.aborted ? 'the time is over' : (cause as Error).message}`;
+        problem = `${toHostPort(resolver)}: ${signal.aborted ? 'timed out' : (cause as Error).message}`;
         if (signal.aborted) break;
       }
     }

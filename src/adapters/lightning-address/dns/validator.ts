@@ -34,7 +34,7 @@ export class Validator {
     if (signatures.length === 0) {
       throw unproven(
         type === TYPES.DS
-          ? `the zone above ${showName(name)} vouches for no key of it`
+          ? `the parent zone of ${showName(name)} has no usable DS record for it`
           : `${showName(name)} is not signed`,
       );
     }
@@ -62,7 +62,7 @@ export class Validator {
     this.#count(vouchers.length);
     const vouched = keys.filter((key) => vouchers.some((ds) => isKeyOf(ds, zone, key)));
     if (vouched.length === 0) {
-      const voucher = zone.length === 0 ? 'the trust anchors (addresses.trust_anchors) name' : 'the zone above names';
+      const voucher = zone.length === 0 ? 'the trust anchors (addresses.trust_anchors) name' : 'the parent zone names';
       throw unproven(`${showName(zone)} has no key that ${voucher}`);
     }
     const signatures = signaturesOf(answer, zone, TYPES.DNSKEY).filter(({ signer }) => isSame(signer, zone));

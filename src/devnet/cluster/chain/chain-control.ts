@@ -165,7 +165,7 @@ export class ChainControl {
     else if (minimum > 0 || estimate > 0) {
       const why = 'a bitcoind derives the minimum of its mempool and its estimates from real transactions';
       throw new ApiError('refused', 'not_on_bitcoind', why, {
-        hint: 'set only what miners take, or use the embedded chain',
+        hint: "set only the miners' minimum feerate, or use the embedded chain",
       });
     }
     miner.leastFeeratePerKw = miners;

@@ -10,6 +10,7 @@ import type { Sat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { addressToScript, segwitAddress } from '../../../bitcoin/wallet/address.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import { heightOf, mempoolOf, transactionsAt, waitingTransaction } from './blocks.ts';
 
 /** OP_TRUE. */
@@ -45,7 +46,7 @@ export async function payFromFaucet(
     const spentSat = amountSat + (WEIGHT * BigInt(feeratePerKw)) / 1_000n;
     const coin = await nextUnspent(rpc, coins, spentSat + LEAST_CHANGE_SAT);
     if (coin === undefined) {
-      throw new ApiError('refused', 'faucet_empty', `the faucet has no coin of ${amountSat} sat`, {
+      throw new ApiError('refused', 'faucet_empty', `the faucet has no UTXO of ${formatSat(amountSat)}`, {
         hint: `ask for less, or mine ${COINBASE_MATURITY + 1} blocks, whose rewards are the faucet's`,
       });
     }

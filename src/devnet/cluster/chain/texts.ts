@@ -20,8 +20,8 @@ export function autoMineText({ everySeconds, whenWaiting }: AutoMine): string {
 
 export function feesText({ miners, minimum, estimate }: Spike): string {
   const parts = [
-    miners !== undefined && `miners take ${perVbyte(miners)} or more`,
-    minimum !== undefined && `the mempool takes ${perVbyte(minimum)} or more`,
+    miners !== undefined && `miners accept ${perVbyte(miners)} or more`,
+    minimum !== undefined && `the mempool accepts ${perVbyte(minimum)} or more`,
     estimate !== undefined && `the estimate is ${perVbyte(estimate)}`,
   ];
   return parts.filter(Boolean).join(', ') || 'there is no fee spike';

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Transaction } from 'bitcoinjs-lib';
 import { sumOf, toMsat, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/errors.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import type { Output } from '../../../sdk/client/client.ts';
 import type { Site } from '../../topology/site.ts';
 import type { ChainProcess } from '../chain-process.ts';
@@ -53,7 +54,7 @@ export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: St
   await until(`${tower.name} has the revocation`, async () =>
     towerCanPunish(tower.options.dataDir, victim.id, kept) ? undefined : 'not yet',
   );
-  const paid = `${cheater.name} pays ${victim.name} ${toSatFloor(amountMsat)} sat, which revokes that commitment`;
+  const paid = `${cheater.name} pays ${victim.name} ${formatSat(toSatFloor(amountMsat))}, which revokes that commitment`;
   await done('revoke', `${paid}; ${tower.name} has its secret`);
 
   await Promise.all([victim.kill(), cheater.stop()]);
@@ -62,20 +63,23 @@ export async function playCheat(plan: CheatPlan, { pauseMs, signal, onStep }: St
   await chain.rpc.call('sendrawtransaction', [kept.transaction.toHex()]);
   await chain.mine(1);
   const { blockHeight, amountSat } = await breachWhen(plan, kept, ({ penaltyTxids }) => penaltyTxids.length > 0);
-  const stolen = `it would pay ${cheater.name} ${amountSat} sat`;
-  await done('cheat', `block ${blockHeight} holds the revoked commitment: ${stolen}`);
+  const stolen = `it would pay ${cheater.name} ${formatSat(amountSat)}`;
+  await done('cheat', `the revoked commitment confirms in block ${blockHeight}: ${stolen}`);
 
   const breach = await breachWhen(plan, kept, async ({ state, penaltyTxids }) => {
     if (state === 'punishing') await mineIfWaiting(plan, penaltyTxids);
     return state === 'punished';
   });
-  await done('punish', `a block holds ${tower.name}'s penalty, which pays that to ${victim.name}, less its fee`);
+  await done(
+    'punish',
+    `${tower.name}'s penalty transaction confirms, and pays that amount to ${victim.name}, less its fee`,
+  );
 
   await victim.restart();
   const sweeps = await collect(plan);
   const gained = (ofTower: boolean): Sat =>
     sumOf(sweeps.filter(({ byTower = false }) => byTower === ofTower).map(({ inSat }) => inSat));
-  const money = `${gained(true)} sat from the penalty in its wallet, and takes ${gained(false)} sat more`;
+  const money = `${formatSat(gained(true))} from the penalty in its wallet, and sweeps ${formatSat(gained(false))} more`;
   onStep({ name: 'return', text: `${victim.name} is back, finds ${money}; ${cheater.name} stays down` });
   return { commitment: kept.transaction, breach, sweeps };
 }
@@ -138,7 +142,7 @@ export async function planCheat({ chain, nodes, tower }: Cluster, name: string, 
   assertOfRunnel(cheater);
   const { channelId, nodeId, state, connection, spendableMsat } = await cheater.client.channel({ channel });
   const victim = nodes.find(({ id }) => id === nodeId);
-  if (victim === undefined) throw refusal('the peer of this channel is no node of the cluster');
+  if (victim === undefined) throw refusal('the peer of this channel is not a node of the cluster');
   assertUp(victim);
   assertOfRunnel(victim);
   assertUp(tower);
@@ -146,7 +150,9 @@ export async function planCheat({ chain, nodes, tower }: Cluster, name: string, 
     throw refusal(`this channel cannot carry a payment: it is ${state === 'normal' ? connection : state}`);
   const spendableSat = toSatFloor(spendableMsat);
   if (spendableSat < LEAST_SAT)
-    throw refusal(`${name} can send ${spendableSat} sat over this channel, and a cheat needs ${LEAST_SAT}`);
+    throw refusal(
+      `${name} can send ${formatSat(spendableSat)} over this channel, and a cheat needs ${formatSat(LEAST_SAT)}`,
+    );
   return { chain, tower, cheater, victim, channelId, amountMsat: toMsat(spendableSat / 2n) };
 }
 
@@ -154,7 +160,7 @@ const refusal = (message: string): ApiError =>
   new ApiError('refused', 'cannot_cheat', message, { hint: 'choose another channel or cheater' });
 
 function assertOfRunnel({ name, implementation }: NodeProcess): void {
-  if (implementation !== undefined) throw refusal(`a cheat needs two nodes of Runnel, and ${name} is none`);
+  if (implementation !== undefined) throw refusal(`a cheat needs two Runnel nodes, and ${name} is not one`);
 }
 
 function assertUp({ name, state }: DaemonProcess): void {

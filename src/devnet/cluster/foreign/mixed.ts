@@ -90,7 +90,7 @@ export function assertPrograms(wanted: readonly Implementation[], environment = 
       const { name, variable, source } = programs[implementation];
       const named = environment[variable];
       return named
-        ? `${variable} names ${named}, which is no program that can be run: set it to the path of ${name}`
+        ? `${variable} names ${named}, which is not an executable: set it to the path of ${name}`
         : `there is no ${implementationTitles[implementation]} here: install a release from ${source}, ` +
             `then have ${name} on the PATH, or name it in ${variable}`;
     });

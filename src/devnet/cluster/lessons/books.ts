@@ -63,13 +63,13 @@ export async function closeBooks(
   const shares = [
     ...names.map((owner) => ({ owner, amount: exactSat(gainsSat.get(owner) ?? 0n) })),
     { owner: 'miners', amount: exactSat(feesSat), note: 'all fees together' },
-    { owner: left, amount: exactSat(sumOf(leftSat)), note: 'too small to fetch' },
+    { owner: left, amount: exactSat(sumOf(leftSat)), note: 'too small to sweep' },
   ];
   return {
     title: 'Where the money went',
     text:
-      `${held}. The wallets gained: ${gains}. Miners got ${sat(feesSat)}, and ${sat(sumOf(leftSat))} stay in outputs too ` +
-      'small to fetch, such as anchors. That adds up to the satoshi.',
+      `${held}. The wallets gained: ${gains}. Miners got ${sat(feesSat)}, and ${sat(sumOf(leftSat))} stay in ` +
+      'outputs too small to sweep, such as anchors. That adds up to the satoshi.',
     figure: [{ lines: channels.map((end) => pair(end, CLOSED)), wallets: { title: `${held}. Who got it:`, shares } }],
     look: lookAt({ view: 'overview', node: richest }, `${richest}'s wallet`),
   };
@@ -95,7 +95,7 @@ export function follow(
     for (const outpoint of spent) {
       const coin = before.get(outpoint);
       const amountSat = unspent.get(outpoint) ?? coin?.amountSat;
-      check(amountSat !== undefined, `${txid} spends only the channels' outputs and the wallets' coins`);
+      check(amountSat !== undefined, `${txid} spends only the channels' outputs and the wallets' UTXOs`);
       if (coin !== undefined) credit(coin.owner, -amountSat);
       unspent.delete(outpoint);
       feesSat += amountSat;

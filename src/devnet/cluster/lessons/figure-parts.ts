@@ -65,7 +65,7 @@ export const commitmentOf = (
     {
       owner: 'anchors',
       amount: exact(sumOfKind(commitment, 'local_anchor', 'remote_anchor', 'shared_anchor')),
-      note: `for raising the fee; ${openerOf(end)} pays them too`,
+      note: `for CPFP; ${openerOf(end)} pays them too`,
     },
   ],
 });

@@ -52,7 +52,7 @@ const tidyingBefore = (end: 'done' | 'stopped' | 'failed') =>
         target: '#lesson.failed',
         actions: {
           type: 'noteFailure',
-          params: ({ event }) => `the cluster could not be put in order: ${messageOf(event.error)}`,
+          params: ({ event }) => `the cluster could not be cleaned up: ${messageOf(event.error)}`,
         },
       },
     },
@@ -64,7 +64,7 @@ export const runMachine = chart.createMachine({
   initial: 'idle',
   states: {
     idle: {
-      description: 'The mesh comes to rest. Nothing has been played yet.',
+      description: 'The lesson waits until the mesh is idle. No step has run yet.',
       invoke: { src: 'open', input: ({ context }) => context.session, onDone: 'underWay', onError: 'refused' },
     },
     underWay: {
@@ -116,7 +116,7 @@ export const runMachine = chart.createMachine({
       },
     },
     tidying: {
-      description: 'The cluster is put in order.',
+      description: 'The cluster is cleaned up.',
       initial: 'afterLastStep',
       states: {
         afterLastStep: tidyingBefore('done'),

@@ -80,20 +80,20 @@ async function comeToRest(room: Classroom): Promise<void> {
 
 function unrestOf(end: End): [message: string, hint: string] | undefined {
   const { name, peer, state, closing, limboSat = 0n, numHtlcs } = end;
-  const channel = `a lesson needs a mesh at rest, and ${name}'s channel with ${peer}`;
+  const channel = `a lesson needs an idle mesh, and ${name}'s channel with ${peer}`;
   if (state !== 'normal') {
     const isOver = Boolean(closing?.confirmations) && limboSat < SMALL_SAT;
     return isOver ? undefined : [`${channel} is ${state}`, `mine the blocks that \`${name} pending\` waits for`];
   }
-  if (!isUsable(end)) return [`${channel} is offline`, 'mend their link first'];
+  if (!isUsable(end)) return [`${channel} is offline`, 'restore their link first'];
   return numHtlcs === 0
     ? undefined
-    : [`${channel} has an HTLC under way`, 'settle, cancel or release its payment first'];
+    : [`${channel} has an HTLC in flight`, 'settle, cancel or release its payment first'];
 }
 
 async function putInOrder(room: Classroom, before: Topology): Promise<string> {
   for (const { name } of room.members()) await room.start(name);
-  await room.until('no HTLC is under way', async () => {
+  await room.until('no HTLC is in flight', async () => {
     const busy = (await endsIn(room)).find(({ state, numHtlcs }) => state === 'normal' && numHtlcs > 0);
     return busy && `${busy.name} has one with ${busy.peer}`;
   });

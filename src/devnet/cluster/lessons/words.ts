@@ -1,11 +1,11 @@
 /** Writes the amounts, names and links of a lesson's steps. */
 import type { Msat, Sat } from '../../../../protocols/units.ts';
-import { formatMsat, grouped } from '../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import { formatRoute, type ChannelPart, type Route } from '../dashboard-route.ts';
 import { clientOf, type Classroom } from './classroom.ts';
 import type { Step } from './contract.ts';
 
-export const sat = (amountSat: Sat): string => `${grouped(amountSat)} sat`;
+export const sat = (amountSat: Sat): string => formatSat(amountSat);
 export const msat = (amountMsat: Msat): string => formatMsat(amountMsat);
 
 export const lookAt = (route: Route, text: string): Step['look'] => ({ text, href: formatRoute(route) });

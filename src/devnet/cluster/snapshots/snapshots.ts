@@ -195,7 +195,7 @@ async function imageOfCluster(cluster: Cluster, state: StateFolder, parts: MeshI
   const listed = layoutOf(settings).nodes;
   const other = cluster.tower?.name ?? listed.find(({ implementation }) => implementation !== undefined)?.name;
   if (other !== undefined) {
-    throw new ApiError('refused', 'save_refused', `a file holds only Runnel nodes, and ${other} is none`, {
+    throw new ApiError('refused', 'save_refused', `a file holds only Runnel nodes, and ${other} is not one`, {
       hint: 'take a snapshot, or start the cluster with --keep and copy its folder once it has stopped',
     });
   }

@@ -48,7 +48,10 @@ export class Chronicle {
     }
     if (smallCoins) this.#tell(`${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
     if (isChangeUnconfirmed) this.#tell(`${VICTIM} withdraws a little at the lowest feerate`);
-    this.#tell(`blocks usually ask ${perVbyte(climate.usualPerKw)}; block 0 has the height ${this.#mesh.chain.height}`);
+    this.#tell(
+      `confirmation usually costs ${perVbyte(climate.usualPerKw)}; block 0 has the height ` +
+        `${this.#mesh.chain.height}`,
+    );
     for (const [index, move] of sequence.moves.entries())
       if (!isPossible(sequence, move)) this.#tell(`step ${index + 1} is skipped: its party cannot ${move.kind} here`);
   }
@@ -59,7 +62,7 @@ export class Chronicle {
     if (askedPerKw !== undefined && (change > NOTABLE_CHANGE || change < 1 / NOTABLE_CHANGE)) {
       this.#toldPerKw = askedPerKw;
       const floor = floorPerKw > 0 ? `, and the mempool ${perVbyte(floorPerKw)}` : '';
-      this.#tell(`blocks ask ${perVbyte(askedPerKw)}${floor}`);
+      this.#tell(`confirmation costs ${perVbyte(askedPerKw)}${floor}`);
     }
     for (const each of mined) {
       // The neighbours identify the transaction later, and by then a reorg may have removed its inputs.

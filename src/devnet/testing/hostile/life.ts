@@ -117,7 +117,7 @@ class Life {
       for (const owner of rollback.hasHappened ? [] : this.#world.honest) verdicts.push(await this.#judge(owner));
       deeds.noteAutomatic();
     } catch (error) {
-      faults.push(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
+      faults.push(`the run was aborted: ${error instanceof Error ? error.stack : String(error)}`);
     }
     faults.unshift(...mesh.problems, ...verdicts.flatMap((verdict) => verdict.faults));
     const tolerated = [...new Set(verdicts.flatMap(({ losses }) => losses.flatMap(({ row }) => row ?? [])))];

@@ -197,7 +197,7 @@ export class Neighbour {
     (isIncoming ? this.#incoming : this.#outgoing).stall({ ...stall, only: only && !this.isHonest }, () => {
       this.#note(kind);
       const message = typeof stall.at === 'number' ? `message ${stall.at + 1}` : stall.at;
-      const what = isIncoming ? `ignores ${message}` : `keeps its ${message} back`;
+      const what = isIncoming ? `ignores ${message}` : `withholds its ${message}`;
       this.trace(`${what}${only && !this.isHonest ? '' : ', and all after it'}`);
     });
   }

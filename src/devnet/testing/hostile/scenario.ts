@@ -44,11 +44,11 @@ export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
     ...FEATURES.filter((each) => each !== 'old database'),
   ),
   'hostile-sales': drawn(
-    'The same, with sales of the least and the most that the nodes say they can receive',
+    'The same, with the smallest and largest sales that the nodes say they can receive',
     FEATURES,
     'sales',
   ),
-  'hostile-channels': drawn('One node without features among dishonest peers, with fee spikes and a poor wallet', [
+  'hostile-channels': drawn('One node without features among dishonest peers, with fee spikes and few on-chain funds', [
     'crowd',
     'old database',
   ]),

@@ -168,7 +168,7 @@ export class Splices {
     const transaction = coin && spend({ coin, leastFeeSat: DOUBLE_SPEND_FEE_SAT });
     if (transaction === undefined || !this.#world.blocks.favourIfValid(transaction)) return;
     this.#world.note('doubleSpend');
-    this.#peer.trace('spends its input of the splice otherwise');
+    this.#peer.trace('double-spends its input of the splice');
   }
 
   #bringing(input: Input, wantedSat: Sat, others: readonly Output[], feeratePerKw: number): SpliceRequest | undefined {

@@ -272,7 +272,7 @@ export function siteOf(host: MeshHost): Site {
       for (let waitedMs = 0; ; waitedMs += STEP_MS) {
         const lack = await missing();
         if (lack === undefined) return;
-        if (waitedMs >= PATIENCE_MS) throw new MeshError('timeout', `waited in vain until ${what}: ${lack}`);
+        if (waitedMs >= PATIENCE_MS) throw new MeshError('timeout', `timed out waiting until ${what}: ${lack}`);
         await host.simulation.runFor(STEP_MS);
         await spreadGossip(host);
       }

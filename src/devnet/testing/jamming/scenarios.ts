@@ -40,7 +40,7 @@ export const jammingScenarios: Readonly<Record<string, ScenarioInput>> = {
     length: 40,
   },
   'jam-liquidity': {
-    description: 'Slow jamming: ever more HTLCs stay, until they have all that a channel can send',
+    description: "Slow jamming: more and more HTLCs are held, until they lock all of a channel's outbound liquidity",
     topology: behindCarol(483),
     steps: [{ hold }],
     workload: { pay: { ...honest('carol', 1), amountMsat: '5000 sat' } },

@@ -194,7 +194,7 @@ class MemoryNetwork implements Network, LinkOwner {
 
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {
     const end = this.ends.get(nodeId);
-    if (end?.state === 'up' && this.alive) await this.#hangUp(end, reason, 'the peer hung up');
+    if (end?.state === 'up' && this.alive) await this.#hangUp(end, reason, 'the peer disconnected');
   }
 
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void {
@@ -239,7 +239,7 @@ class MemoryNetwork implements Network, LinkOwner {
 
   async *requestSync(nodeId: NodeId, request: Uint8Array): AsyncIterable<Uint8Array> {
     const end = this.ends.get(nodeId);
-    if (end === undefined || !end.usable) throw new NetworkError('not_connected', `no link to ${nodeId}`);
+    if (end === undefined || !end.usable) throw new NetworkError('not_connected', `no connection to ${nodeId}`);
     const copy = request.slice();
     const pass = async (course: Course, bytes: number, sentMs?: number): Promise<void> => {
       await new Promise<void>((resolve) => {
@@ -248,7 +248,7 @@ class MemoryNetwork implements Network, LinkOwner {
       // A crashed node runs no more code, so whatever awaits this promise never continues.
       if (this.crashed) await new Promise<never>(() => {});
       if (!end.usable || course.isMuted)
-        throw new NetworkError('stream_failed', `lost the link to ${nodeId} while syncing`);
+        throw new NetworkError('stream_failed', `lost the connection to ${nodeId} while syncing`);
     };
     await pass(this.#hub.course(this.nodeId, nodeId), copy.length);
     // The peer sends all answers at once, so a shaped link delays them together.

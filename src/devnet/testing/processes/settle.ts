@@ -64,7 +64,7 @@ async function waitForEnabling({ nodes }: Cluster, open: readonly Channel[]): Pr
 /** Returns the channels of all nodes that are not closed, and a line for each thing that is not at rest. */
 export async function underWay({ chain, nodes }: Cluster): Promise<{ channels: Channel[]; unsettled: string[] }> {
   const channels: Channel[] = [];
-  const unsettled = (await chain.mempool()).map((txid) => `${txid} waits for a block`);
+  const unsettled = (await chain.mempool()).map((txid) => `${txid} is unconfirmed`);
   for (const { name, state, client } of nodes) {
     if (state !== 'up') {
       unsettled.push(`${name} is ${state}`);

@@ -37,7 +37,7 @@ export async function loadScenario(name: string): Promise<Scenario> {
   if (Object.hasOwn(shippedScenarios, name)) return scenarioOf(shippedScenarios[name], name);
   const path = userPath(name);
   if (!existsSync(path))
-    throw refusal(`${name} is no file, and none of the scenarios ${Object.keys(shippedScenarios).join(', ')}`);
+    throw refusal(`${name} is neither a file nor one of the scenarios ${Object.keys(shippedScenarios).join(', ')}`);
   if (!/\.[cm]?[jt]s$/.test(path)) return readScenario(path);
   const module = (await import(pathToFileURL(resolve(path)).href).catch((error: NodeJS.ErrnoException) => {
     const isTypeScript = error.code === 'ERR_UNKNOWN_FILE_EXTENSION';

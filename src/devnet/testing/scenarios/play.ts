@@ -108,7 +108,7 @@ class Run {
         await inspect?.(stage);
       }
     } catch (error) {
-      this.#faults.push(...(stage.host?.simulation.problems ?? []), `the run broke off: ${messageOf(error)}`);
+      this.#faults.push(...(stage.host?.simulation.problems ?? []), `the run was aborted: ${messageOf(error)}`);
     }
     this.#isOver = true;
     return {

@@ -13,7 +13,7 @@ export function failureText(failure: Failure, replay: string): string {
   const lines = story.split('\n').filter((line) => !ROUTINE.test(line));
   const indented = (each: readonly string[]): string[] => each.map((line) => `  ${line}`);
   return [
-    `The story of seed ${seed} ends so:`,
+    `The story of seed ${seed} ends with:`,
     ...indented(lines.slice(-SHOWN_LINES).map((line) => line.slice(0, 200))),
     '',
     `Seed ${seed} fails with ${steps.length} of its ${numPlanned} steps:`,

@@ -41,7 +41,7 @@ const range = (most: number) =>
     (input) => !Array.isArray(input),
     integer(0, most).transform((only): [number, number] => [only, only]),
     z
-      .tuple([integer(0, most), integer(0, most)], { error: 'expected a number, or [least, most]' })
+      .tuple([integer(0, most), integer(0, most)], { error: 'expected a number, or [min, max]' })
       .refine(([least, greatest]) => least <= greatest, { error: 'expected the smaller number first' }),
   );
 

@@ -81,7 +81,8 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     expect: { calm: true },
   },
   sweeps: {
-    description: 'One force close whose fees are raised, amid reorgs, with a peer that may stay away until it is over',
+    description:
+      'One force close whose fees are bumped, amid reorgs, with a peer that may stay offline until it is resolved',
     topology: { ...pair, channels: [['alice', 'bob']] },
     steps: [
       { payHeld: { amountMsat: { oneOf: ['5000 sat', '50000 sat'] }, pauseMs: 1_000 } },
@@ -132,7 +133,7 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     finalityBlocks: 6,
   },
   splices: {
-    description: 'Splices and their replacements under traffic, amid cuts, kills at any effect, reorgs and closes',
+    description: 'Splices and their RBF attempts under traffic, amid cuts, kills at any effect, reorgs and closes',
     topology: line,
     steps: ['splice'],
     workload: {

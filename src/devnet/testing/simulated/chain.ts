@@ -240,7 +240,7 @@ export class MeshChain {
     const waiting = this.#chain.dumpMempool().map((raw) => decodeTransaction(raw));
     const isChange = ({ script }: { script: Uint8Array }): boolean => equals(script, faucetOutput);
     const last = [...spendable, ...waiting].findLast(({ transaction }) => transaction.outs.some(isChange));
-    if (last === undefined) throw new RunnelError('faucet_empty', 'this chain has no coin of the faucet');
+    if (last === undefined) throw new RunnelError('faucet_empty', 'this chain has no UTXO of the faucet');
     const { transaction } = last;
     const index = transaction.outs.findIndex(isChange);
     return { hash: transaction.getHash(), index, valueSat: transaction.outs[index]?.value ?? 0n };
@@ -249,7 +249,7 @@ export class MeshChain {
   #output(txid: string, index: number) {
     const place = this.#chain.state.locate(txid);
     const output = place?.node.block.transactions[place.index]?.transaction.outs[index];
-    if (output === undefined) throw new Error(`no block has the output ${txid}:${index}`);
+    if (output === undefined) throw new Error(`the output ${txid}:${index} is not confirmed`);
     return output;
   }
 }

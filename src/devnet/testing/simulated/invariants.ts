@@ -38,5 +38,5 @@ function unrest(mesh: Mesh): string[] {
       ...actors.map(([kind, count]) => `${node.name} has ${count} ${kind} under way`),
     ];
   });
-  return mesh.chain.hasUnconfirmed ? [...waiting, 'a transaction waits for a block'] : waiting;
+  return mesh.chain.hasUnconfirmed ? [...waiting, 'a transaction is unconfirmed'] : waiting;
 }

@@ -16,7 +16,7 @@ export const RELAY_MS = 10;
 
 const HONEST_PEERS = 3;
 const LOOK_INTERVAL_MS = 1_000;
-const AWAY = 'the chain was made to be away';
+const AWAY = 'the chain backend was taken offline';
 
 /** The first peer serves filters that hide every spend. */
 export function bitcoinPeersOf({ embedded }: MeshChain, clock: Clock): BitcoinPeers {

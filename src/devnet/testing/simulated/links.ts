@@ -55,7 +55,7 @@ export class MeshLinks {
   }
 
   cut(a: string, b: string, isOneWay = false): void {
-    const line = isOneWay ? `nothing of ${a} reaches ${b}` : `the link between ${a} and ${b} is cut`;
+    const line = isOneWay ? `nothing from ${a} reaches ${b}` : `the link between ${a} and ${b} is cut`;
     this.#change([a, b], line, () => {
       this.#plan.cut(a, b, isOneWay);
       if (!isOneWay) this.#break(this.#mesh.named(a).nodeId, this.#mesh.named(b).nodeId);

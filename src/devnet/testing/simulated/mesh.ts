@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { AlarmCode } from '../../../features/all/contract.ts';
 import type { HoldTerms } from '../../../lightning/payments/invoice-maker.ts';
 import type { StreamMargins } from '../../../lightning/streams/margins.ts';
@@ -276,7 +277,7 @@ export class Mesh {
     amountSat: bigint,
     { pushMsat = 0n, announce = true, isZeroConf = false }: OpenOptions = {},
   ): Promise<void> {
-    this.trace(() => `${a.name} opens a channel of ${amountSat} sat with ${b.name}`);
+    this.trace(() => `${a.name} opens a channel of ${formatSat(amountSat)} with ${b.name}`);
     await this.connect(a, b);
     const feerates = { fundingFeeratePerKw: FEERATE_PER_KW, feeratePerKw: FEERATE_PER_KW };
     await a.node.opener.open([{ nodeId: b.nodeId, amountSat, pushMsat, announce, isZeroConf, ...feerates }]);
@@ -284,7 +285,9 @@ export class Mesh {
 
   /** Resolves with the payment hash once the payer begins. With `hold`, the payee's owner decides about the payment. */
   async pay(payer: MeshNode, payee: MeshNode, amountMsat: bigint, hold?: HoldTerms): Promise<Uint8Array> {
-    this.trace(() => `${payer.name} is to pay ${amountMsat} msat to ${payee.name}${hold ? ', who holds it' : ''}`);
+    this.trace(
+      () => `${payer.name} is to pay ${formatMsat(amountMsat)} to ${payee.name}${hold ? ', who holds it' : ''}`,
+    );
     const terms = { amountMsat, description: 'a payment', ...(hold && { hold }) };
     const { invoice } = await payee.node.payments.createInvoice(terms);
     const { paymentHash } = await payer.node.payments.pay({ invoice: invoice ?? '' });
@@ -292,14 +295,14 @@ export class Mesh {
   }
 
   async keysend(payer: MeshNode, payee: MeshNode, amountMsat: bigint): Promise<Uint8Array> {
-    this.trace(() => `${payer.name} sends ${amountMsat} msat to ${payee.name} unasked`);
+    this.trace(() => `${payer.name} sends ${formatMsat(amountMsat)} to ${payee.name} by keysend`);
     const { paymentHash } = await payer.node.payments.keysend({ nodeId: payee.nodeId, amountMsat });
     return paymentHash;
   }
 
   /** Resolves with the random payment hash once the probe begins: of an invoice, which nobody pays, or to a node. */
   async probe(prober: MeshNode, payee: MeshNode, amountMsat: bigint, isOfInvoice: boolean): Promise<Uint8Array> {
-    this.trace(() => `${prober.name} tries whether ${amountMsat} msat would come to ${payee.name}`);
+    this.trace(() => `${prober.name} probes whether ${formatMsat(amountMsat)} would reach ${payee.name}`);
     const made = isOfInvoice
       ? await payee.node.payments.createInvoice({ amountMsat, description: 'never paid' })
       : undefined;

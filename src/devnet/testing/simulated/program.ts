@@ -297,7 +297,7 @@ export abstract class MeshProgram<Running> {
   #noted(rpc: ChainRpc): ChainRpc {
     return {
       call: async (method, parameters) => {
-        if (this.isChainAway) throw new ChainUnavailableError('the chain was made to be away');
+        if (this.isChainAway) throw new ChainUnavailableError('the chain backend was taken offline');
         const raw = method === 'sendrawtransaction' || method === 'submitpackage' ? [parameters].flat(2) : [];
         const transactions = raw.flatMap((hex) => (typeof hex === 'string' ? [Transaction.fromHex(hex)] : []));
         for (const transaction of transactions) this.broadcasts.add(transaction.getId());

@@ -54,7 +54,7 @@ class End implements TowerConnection {
     this.#shut();
     this.#tell((handlers) => {
       this.other.#shut();
-      handlers.onEnd('it hung up');
+      handlers.onEnd('it disconnected');
     });
     return Promise.resolve();
   }
@@ -129,7 +129,7 @@ export class TowerHub {
     const server = this.#servers.get(where);
     if (server?.process.isAlive !== true) throw new Error(`nothing answers at ${where}`);
     const dialled = server.options.keys().find(({ publicKey }) => equals(publicKey, towerKey));
-    if (dialled === undefined) throw new Error(`what answers at ${where} is no tower with this key`);
+    if (dialled === undefined) throw new Error(`the server at ${where} is not a tower with this key`);
     const near = new End(this, process, where);
     const far = new End(this, server.process, where);
     [near.other, far.other] = [far, near];

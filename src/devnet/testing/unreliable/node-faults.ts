@@ -122,11 +122,11 @@ export class NodeFaults extends EventEmitter<{ hangUp: [] }> {
       return 0;
     }
     if (fault === 'repeatedEvent') {
-      this.#tell(`tells the event \`${name}\` twice`);
+      this.#tell(`sends the event \`${name}\` twice`);
       return 2;
     }
     if (fault === 'lateEvent') {
-      this.#tell(`tells the event \`${name}\` late`);
+      this.#tell(`sends the event \`${name}\` late`);
       this.#delayEvents();
     }
     return 1;

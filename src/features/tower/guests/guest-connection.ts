@@ -130,7 +130,10 @@ export class GuestConnection implements ConnectionHandlers {
 
   /** Hangs up once the requests before have their replies. */
   #refuse(reason: string): void {
-    this.#options.logger.debug({ invitation: this.caller.invitation.name }, `the tower hangs up on a guest: ${reason}`);
+    this.#options.logger.debug(
+      { invitation: this.caller.invitation.name },
+      `the tower disconnects a client: ${reason}`,
+    );
     this.#state = 'draining';
     if (this.#unanswered === 0) this.close();
   }

@@ -78,8 +78,8 @@ export class GuestDoor implements Door {
     if (invitation?.isOwn === false) return invitation;
     const message =
       invitation === undefined
-        ? `no invitation is called "${name}"`
-        : `the invitation "${name}" is for your own nodes, and has no quota or end`;
+        ? `no tower URI is called "${name}"`
+        : `the tower URI "${name}" is for your own nodes, and has no quota or expiry`;
     throw new TowerError('invitation_unknown', message);
   }
 

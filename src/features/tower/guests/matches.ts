@@ -118,7 +118,7 @@ export class Matches {
       };
     } catch (error) {
       const fields = { invitationId: candidate.invitationId, reason: messageOf(error) };
-      this.#options.logger.debug(fields, "a guest's blob gives no justice transaction");
+      this.#options.logger.debug(fields, "a client's blob contains no valid justice transaction");
       return undefined;
     }
   }

@@ -115,7 +115,7 @@ export class Punisher {
   #alarmMessage(match: Match): string {
     const { state, txid } = breachOf(match);
     const name = this.#options.invitations.byUse.find(({ id }) => id === match.invitationId)?.name;
-    return `commitment ${txid} of a channel of guest ${name}: ${breachMessage(state)}`;
+    return `commitment ${txid} of a channel of client ${name}: ${breachMessage(state)}`;
   }
 }
 

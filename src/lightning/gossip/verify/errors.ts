@@ -10,6 +10,6 @@ export class CheckerStoppedError extends RunnelError {
 /** Reported when a thread that checks signatures broke down. */
 export class SignatureThreadError extends RunnelError {
   constructor(cause: Error) {
-    super('signature_thread', `a thread that checks signatures broke down: ${cause.message}`, {}, { cause });
+    super('signature_thread', `a thread that checks signatures crashed: ${cause.message}`, {}, { cause });
   }
 }

@@ -46,7 +46,7 @@ export class MediaFeed {
       readonly ManagedMediaSource?: SourceClass;
       readonly MediaSource?: SourceClass;
     };
-    if (MediaSource === undefined) throw new TypeError('this browser cannot play media while it comes');
+    if (MediaSource === undefined) throw new TypeError('this browser cannot play streamed media');
     this.#audio = audio;
     this.#source = new MediaSource();
     this.#url = URL.createObjectURL(this.#source as never);

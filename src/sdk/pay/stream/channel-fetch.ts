@@ -84,7 +84,7 @@ export class ChannelFetch {
       }
       const offer = streamOfferOf(unpaid);
       if (offer === undefined) {
-        const message = `${request.url.host} takes no payments through the stream channel`;
+        const message = `${request.url.host} accepts no payments through the stream channel`;
         const because = new PayError('channel_unusable', message, { hint: 'ask the owner of the server' });
         return { response: unpaid, because };
       }
@@ -95,8 +95,8 @@ export class ChannelFetch {
       void unpaid.body?.cancel();
       unpaid = undefined;
     }
-    const message = `${channel.origin} wants a higher total again and again`;
-    const hint = 'give each program a purse of its own, or try again';
+    const message = `${channel.origin} repeatedly demands a higher total`;
+    const hint = 'give each program its own stream channel, or try again';
     return { response: undefined, because: new PayError('channel_unusable', message, { hint }) };
   }
 
@@ -211,8 +211,8 @@ export class ChannelFetch {
     const channel = this.#channel;
     channel.meter.settle(entryMsat, entryMsat);
     const [took, limit] = [formatMsat(tookMsat), formatMsat(entryMsat)];
-    const message = `${channel.origin} said that the request costs ${limit} sat, and took ${took} sat`;
-    const hint = '`error.response` has the answer. The channel pays no more';
+    const message = `${channel.origin} said that the request costs ${limit}, but took ${took}`;
+    const hint = '`error.response` has the response. The channel makes no more payments';
     const payment = { paymentHash: undefined, amountMsat: entryMsat };
     return channel.stop(new PayError('overcharged', message, { hint, payment, response }));
   }

@@ -145,7 +145,11 @@ export class Channel {
   refused({ problem, state, retryAfterMs }: Refusal, sentMsat: Msat, priceMsat: Msat): void {
     switch (problem) {
       case 'session/unconfirmed':
-        return this.#refuse('waits for a block', 'try again after the next block', Date.now() + retryAfterMs);
+        return this.#refuse(
+          'is waiting for confirmations',
+          'try again after the next block',
+          Date.now() + retryAfterMs,
+        );
       case 'session/channel-not-found':
         // A server that has lost its memory takes the channel's terms again.
         if (this.#isOpen) this.#isOpen = false;
@@ -159,7 +163,7 @@ export class Channel {
         return;
       default:
         if (state !== undefined) return this.meter.learn(this.checked(state), sentMsat, priceMsat);
-        this.#refuse(`is not taken by the server (${problem ?? 'it gives no reason'})`, 'ask the owner of the server');
+        this.#refuse(`is rejected by the server (${problem ?? 'it gives no reason'})`, 'ask the owner of the server');
     }
   }
 
@@ -174,14 +178,15 @@ export class Channel {
     const said = { totalMsat: BigInt(totalMsat), spentMsat: BigInt(spentMsat) };
     if (channel === this.name && this.#signer.hasSigned({ totalMsat: said.totalMsat, signature: bytesOf(signature) }))
       return said;
-    const message = `${this.origin} says that the stream channel has paid ${totalMsat} msat, which nobody has signed`;
-    throw this.stop(new PayError('overcharged', message, { hint: 'ask the owner of the server what it counted' }));
+    const message = `${this.origin} says that the stream channel has paid ${formatMsat(totalMsat)}, which nobody has signed`;
+    throw this.stop(new PayError('overcharged', message, { hint: 'ask the owner of the server what it charged for' }));
   }
 
   #cheated(): PayError {
     const unserved = formatMsat(this.meter.unservedMsat);
-    const message = `${this.origin} has taken ${unserved} sat of the stream channel for answers that did not come`;
-    const hint = 'give each program a purse of its own; if only one uses this purse, ask the owner of the server';
+    const message = `${this.origin} has charged the stream channel ${unserved} for responses that never arrived`;
+    const hint =
+      'give each program its own stream channel; if only one program uses this channel, ask the owner of the server';
     // The node must know at once, since a program may end with this error.
     void this.close().catch(() => undefined);
     return this.stop(new PayError('overcharged', message, { hint }));
@@ -189,7 +194,7 @@ export class Channel {
 
   #usedUp(amountMsat: Msat): PayError {
     const [left, price] = [formatMsat(this.meter.leftMsat), formatMsat(amountMsat)];
-    const message = `the stream channel to ${this.origin} has ${left} sat left, and the request costs ${price} sat`;
+    const message = `the stream channel to ${this.origin} has ${left} left, and the request costs ${price}`;
     return new PayError('budget_exceeded', message, { hint: 'open another one with `runnel stream open`' });
   }
 

@@ -134,7 +134,7 @@ function channelOf(purse: string, budget: DayBudget): Channel {
     throw wrongOption(
       'purse',
       'the text from `runnel stream purse`',
-      `a text that is none: ${(error as Error).message}`,
+      `an invalid spending key: ${(error as Error).message}`,
     );
   }
 }

@@ -41,7 +41,7 @@ export async function closeChannel(
   }
   const offer = unpaid.status === 402 ? streamOfferOf(unpaid) : undefined;
   void unpaid.body?.cancel();
-  if (offer === undefined) throw unusable(host, 'takes no stream channels any more', 'ask its owner to close it');
+  if (offer === undefined) throw unusable(host, 'no longer accepts stream channels', 'ask its owner to close it');
   channel.note(payee, offer.challenge, offer.price);
   let spentMsat: Msat = 0n;
   for (let sends = 0; sends < MOST_SENDS; sends++) {
@@ -51,7 +51,11 @@ export async function closeChannel(
       return { spentMsat };
     }
     if (response.status === 409) {
-      throw unusable(host, 'still serves an answer that the channel pays for', 'end the program that uses the purse');
+      throw unusable(
+        host,
+        'is still sending a response that the channel pays for',
+        "stop the program that uses the channel's spending key",
+      );
     }
     const refusal = await refusalOf(response);
     if (refusal.problem === 'session/channel-not-found') {
@@ -63,7 +67,7 @@ export async function closeChannel(
     const said = refusal.state && channel.checked(refusal.state);
     if (said !== undefined) spentMsat = minOf(said.spentMsat, said.totalMsat);
   }
-  throw unusable(host, 'asks for another signature again and again', 'ask its owner to close it');
+  throw unusable(host, 'repeatedly asks for another signature', 'ask its owner to close it');
 }
 
 const unusable = (host: string, why: string, hint: string, cause?: unknown): PayError =>

@@ -94,8 +94,8 @@ export class VoucherFlow implements Flow {
         this.#heldMsat += amountMsat;
         return amountMsat;
       }
-      const message = `${origin} takes no more payments for the answer: it answered with status ${response.status}`;
-      throw new PayError('channel_unusable', message, { hint: 'ask for it again' });
+      const message = `${origin} accepts no more payments for this response: it answered with status ${response.status}`;
+      throw new PayError('channel_unusable', message, { hint: 'repeat the request' });
     } finally {
       // The signature is there, and the next payment needs no more than that.
       if (!isTaken) meter.settle(amountMsat, 0n);

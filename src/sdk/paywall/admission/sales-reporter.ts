@@ -42,7 +42,7 @@ export class SalesReporter {
     for (let isFirst = true; ; isFirst = false) {
       const report = await sales.nextReport();
       if (report === undefined) return;
-      const answer = await seller.ask('does not count sales', (client, signal) =>
+      const answer = await seller.ask('could not record sales', (client, signal) =>
         client.reportsales({ shop, source, ...report }, signal),
       );
       if (answer === undefined) return;

@@ -53,16 +53,18 @@ export class Seller {
 
   /** Tells the developer at the start, rather than at the first customer, if the node or the token is of no use. */
   async check(): Promise<void> {
-    await this.ask('makes no invoice', async (client, signal) => {
+    await this.ask('could not create an invoice', async (client, signal) => {
       const { all, token } = await client.showtoken({}, signal);
       if (all || token?.can.includes('invoice') === true) return;
-      throw new Error('the token may make no invoices: make one with `runnel token create --can invoice,refund`');
+      throw new Error(
+        'the token lacks the invoice permission: create a token with `runnel token create --can invoice,refund`',
+      );
     });
   }
 
   /** Returns undefined if the node makes no invoice now. */
   async invoice(amountMsat: Msat, description: string, convertedAt?: ConvertedAt): Promise<SellerInvoice | undefined> {
-    const made = await this.ask('makes no invoice', (client, signal) =>
+    const made = await this.ask('could not create an invoice', (client, signal) =>
       client.invoice({ amountMsat, description, expirySeconds: INVOICE_SECONDS, temporary: true, convertedAt }, signal),
     );
     if (made?.invoice === undefined) return undefined;
@@ -108,7 +110,7 @@ export class Seller {
         costMsat: payment.amountMsat + payment.feeMsat,
       };
     } catch (error) {
-      if (!signal.aborted) this.report('does not pay back', error);
+      if (!signal.aborted) this.report('could not pay a refund', error);
       const kind = error instanceof ApiError ? error.kind : 'unavailable';
       if (kind === 'unauthorized' || kind === 'forbidden') return { status: 'forbidden' };
       return { status: kind === 'unavailable' || kind === 'internal' ? 'unknown' : 'failed' };

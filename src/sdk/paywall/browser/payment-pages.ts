@@ -1,7 +1,7 @@
 /** Asks a person for a payment, and adds it to the browser's credit once the node says that it has arrived. */
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
-import { formatMsat } from '../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
@@ -145,7 +145,7 @@ export class PaymentPages {
     const { ledger, seller, rate } = this.#options;
     if ((await ledger.ownerOf(paymentHash)) !== undefined) return { status: 'paid', paymentHash };
     if (!this.#lookups.admits(address, undefined)) return 429;
-    const invoice = await seller.ask<Invoice | undefined>('shows no invoice', async (client, signal) => {
+    const invoice = await seller.ask<Invoice | undefined>('could not look up an invoice', async (client, signal) => {
       try {
         return (await client.invoices({ paymentHash }, signal)).invoices[0];
       } catch (error) {
@@ -174,7 +174,7 @@ function termsOf(tariff: Tariff, amountMsat: Msat): Pick<PaymentView, 'price' | 
   const { unit, price, rateMsat } = tariff;
   const isExact = price === undefined ? rateMsat === amountMsat : toSatCeil(rateMsat) === toSatCeil(amountMsat);
   if (unit === 'request' && isExact) return { price };
-  const cost = price === undefined ? costText(tariff) : `${toSatCeil(rateMsat)} sat (${costText(tariff)})`;
+  const cost = price === undefined ? costText(tariff) : `${formatSat(toSatCeil(rateMsat))} (${costText(tariff)})`;
   return { note: `You buy credit, which stays in this browser. This page costs ${cost}.` };
 }
 

@@ -1,3 +1,4 @@
+import { formatMsat } from '../../../common/amounts.ts';
 /** Remembers on a request that it is being paid for. So its handler finds the meter, and no second price charges it. */
 import { formatPrice } from '../../../common/currencies.ts';
 import { PaywallError } from '../errors.ts';
@@ -30,7 +31,8 @@ export function meterOf(request: object): Meter {
   if (admitted !== undefined) return admitted.meter;
   throw new PaywallError(
     'paywall_charge',
-    "this request has passed no price: put the paywall's middleware before the handler, and give `meter` the request (in Hono, the context)",
+    "no price was applied to this request: put the paywall's middleware before the handler, and give `meter` " +
+      'the request (in Hono, the context)',
   );
 }
 
@@ -52,4 +54,6 @@ export function admittedBefore(request: object, later: Tariff): Admitted | undef
 }
 
 const textOf = ({ unit, rateMsat, price }: Tariff): string =>
-  unit === 'maximum' ? `at most ${rateMsat} msat` : `${price ? formatPrice(price) : `${rateMsat} msat`} a ${unit}`;
+  unit === 'maximum'
+    ? `at most ${formatMsat(rateMsat)}`
+    : `${price ? formatPrice(price) : formatMsat(rateMsat)} a ${unit}`;

@@ -11,7 +11,7 @@ export function showCuts(response: ServerResponse): void {
   const { destroy } = response;
   response.destroy = (error) => {
     // Without an error, node:http2 ends the stream with the code NO_ERROR.
-    if (httpVersion === '2.0') return destroy.call(response, error ?? new Error('the answer was cut'));
+    if (httpVersion === '2.0') return destroy.call(response, error ?? new Error('the response was cut off'));
     // nginx speaks HTTP/1.0 by default, where closing the connection is how a whole body ends (RFC 9112, section 6.3).
     try {
       if (!response.writableEnded) socket.resetAndDestroy();

@@ -276,6 +276,7 @@ function hear(stake: Stake, { debits, wants, claims, reads }: Questions, outcome
 const overtaken = (): PaywallError =>
   new PaywallError(
     'paywall_store',
-    'an answer was withheld and not charged, because another instance took its credit or its key meanwhile. ' +
-      `That happens when this one is frozen or without PostgreSQL for ${LEASE_MS / 1_000} seconds`,
+    'a response was withheld and not charged, because another instance took over its credit or its idempotency ' +
+      `key meanwhile. That happens when this instance stalls or cannot reach PostgreSQL for ${LEASE_MS / 1_000} ` +
+      'seconds',
   );

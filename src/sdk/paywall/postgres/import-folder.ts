@@ -51,7 +51,7 @@ export async function importFolder(options: ImportOptions): Promise<Imported> {
   let folder: PaywallFolder | undefined;
   try {
     folder = openPaywallFolder(path, randomBytes, true);
-    if (folder === undefined) throw new PaywallError('paywall_in_use', `a paywall uses ${path}: end its app first`);
+    if (folder === undefined) throw new PaywallError('paywall_in_use', `a paywall uses ${path}: stop its app first`);
     const { database } = folder;
     const tables = [...tablesOf(database)];
     await prepareSchema(connection);
@@ -131,8 +131,11 @@ function* tablesOf(database: Database): Generator<Table> {
     if (refund === undefined) return [];
     const { returnInvoice, paymentHash, amountMsat } = refund;
     if (invoices.has(returnInvoice)) {
-      const message = `the credit ${row.id} waits for a refund to an invoice that another one has used`;
-      throw new PaywallError('paywall_store', `${message}: let the app run with its node until that has ended`);
+      const message = `the credit ${row.id} waits for a refund to an invoice that another credit has used`;
+      throw new PaywallError(
+        'paywall_store',
+        `${message}: let the app run with its node until the refund has finished`,
+      );
     }
     invoices.add(returnInvoice);
     const names = { invoice_hash: hashOf(returnInvoice), return_invoice: returnInvoice, credit_id: row.id };

@@ -81,7 +81,8 @@ async function loadKeys(connection: Connection, name: string): Promise<Pick<Stor
       name,
     );
   }
-  if (row?.is_importing !== false) throw refuse('the import of a folder has not ended. If it broke off, run it again');
+  if (row?.is_importing !== false)
+    throw refuse('the import of a folder has not finished. If it was interrupted, run it again');
   // Two shops would take each other's credit.
   if (row.name !== name) {
     throw refuse(`it keeps the credit of the shop "${row.name}", and this is "${name}". Give each shop a database`);

@@ -118,7 +118,7 @@ export class SharedCashier {
   #tell(): undefined {
     if (this.#told === this.#obstacle) return;
     this.#told = this.#obstacle;
-    const message = `nothing is sold here while another process keeps ${this.#options.folder}: ${this.#obstacle}`;
+    const message = `nothing is sold here while another process has locked ${this.#options.folder}: ${this.#obstacle}`;
     this.#options.onProblem(new PaywallError('paywall_in_use', message));
   }
 }

@@ -138,7 +138,8 @@ export class PaidProxy {
     const text = headers.get(CHARGE_HEADER) ?? String(rateMsat);
     if (!/^\d{1,20}$/.test(text)) throw new Error('expected a whole number in its header Runnel-Charge-Msat');
     const askedMsat: Msat = BigInt(text);
-    if (askedMsat > rateMsat) this.#report(`the server asks more than the price of ${path} allows, and gets that`);
+    if (askedMsat > rateMsat)
+      this.#report(`the server charges more than the maximum price of ${path}, so only the maximum is charged`);
     meter.charge(minOf(askedMsat, rateMsat));
   }
 

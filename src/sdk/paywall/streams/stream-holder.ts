@@ -120,6 +120,9 @@ function looksAhead(request: PaidRequest, { unit }: Tariff, { keyProof }: Stream
 
 const busy = problemAnswer(
   409,
-  { title: 'Requests are under way', detail: 'The channel pays for an answer that has not ended. End it first.' },
+  {
+    title: 'Requests are under way',
+    detail: 'The channel is paying for a response that is still being sent. Finish or cancel that request first.',
+  },
   { 'retry-after': '1' },
 );

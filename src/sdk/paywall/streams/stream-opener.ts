@@ -48,7 +48,7 @@ export class StreamOpener {
     const { rootKey, terms } = this.#options;
     await terms.ready;
     const offer = terms.latest;
-    if (offer === undefined) throw new Refusal('method-unsupported', 'This server takes no stream channels.');
+    if (offer === undefined) throw new Refusal('method-unsupported', 'This server accepts no stream channels.');
     if (!isPayeeSaltOf(rootKey, bytesOf(opening.payeeSalt))) throw unknownChannel();
     const record = recordOf(opening, voucher, offer);
     if (!isSigned(record.terms, voucher)) throw wrongSignature();
@@ -68,7 +68,7 @@ export class StreamOpener {
     if (stream instanceof ApiError) {
       // A new transaction takes some seconds from node to node.
       if (stream.code === UNFUNDED) throw unconfirmed(offer);
-      throw new Refusal('verification-failed', `This server does not take the channel: ${stream.message}`);
+      throw new Refusal('verification-failed', `This server does not accept the channel: ${stream.message}`);
     }
     // While the node is away, nobody knows.
     if (stream === undefined) throw unconfirmed(offer);

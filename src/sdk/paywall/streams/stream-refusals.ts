@@ -12,7 +12,7 @@ export const unknownChannel = (): Refusal =>
 export const wrongSignature = (): Refusal =>
   new Refusal(
     'verification-failed',
-    'This is no signature of the channel’s payer over this total, or the channel has less money.',
+    'The payer’s signature is not valid for this total, or the total exceeds the channel’s funds.',
   );
 
 export const notThePayer = (): Refusal =>
@@ -25,7 +25,7 @@ export const notThePayer = (): Refusal =>
 export const unconfirmed = (offer: StreamOffer | undefined): Refusal =>
   new Refusal(
     'session/unconfirmed',
-    'The channel does not pay yet. It needs more blocks, or this server has to ask its node.',
+    'The channel cannot pay yet. It needs more confirmations, or this server must first check it with its node.',
     {
       retrySeconds: offer?.network === 'regtest' ? 1 : 30,
     },
@@ -35,12 +35,18 @@ export const closes = (account: StreamAccount): Refusal =>
   new Refusal('session/closing', 'This channel is closing, and pays for nothing more.', { more: standingOf(account) });
 
 export const insufficient = (account: StreamAccount): Refusal =>
-  new Refusal('payment-insufficient', 'You have signed too little for this request.', { more: standingOf(account) });
-
-export const notWhatWasSpent = (account: StreamAccount): Refusal =>
-  new Refusal('verification-failed', `A channel closes with what was spent: sign ${account.spentMsat} msat.`, {
+  new Refusal('payment-insufficient', 'The total that you signed does not cover this request.', {
     more: standingOf(account),
   });
+
+export const notWhatWasSpent = (account: StreamAccount): Refusal =>
+  new Refusal(
+    'verification-failed',
+    `A channel must close with the total that was spent: sign ${account.spentMsat} msat.`,
+    {
+      more: standingOf(account),
+    },
+  );
 
 /**
  * Says how far the channel is, so that a client that lost its memory can go on. Only the payer may see this: who has the

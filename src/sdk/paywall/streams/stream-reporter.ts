@@ -126,7 +126,7 @@ export class StreamReporter {
     const done: Reported[] = [];
     // An instance may be frozen for hours before it reads the answer, so the node's word is as old as the question.
     const askedMs = clock.now();
-    const answer = await seller.ask('does not take what stream channels have paid', (client, signal) =>
+    const answer = await seller.ask('could not record the payments of stream channels', (client, signal) =>
       client.reportstreams({ streams: reports.map((report) => reportOf(report, this.#keepsSpent)) }, signal),
     );
     if (answer === undefined) return false;
@@ -165,7 +165,7 @@ export class StreamReporter {
     await this.#recall(account, stream);
     const state = stateOf(stream);
     if (state === 'open' && stream.paidMsat < totalMsat) {
-      seller.report(`does not believe what ${account.channel} has paid`, 'it may be a bug: please report it');
+      seller.report(`rejects the total that ${account.channel} has paid`, 'it may be a bug: please report it');
       await accounts.note(account, 'closing');
     } else if (state === ENDED) await accounts.forget(account);
     else if (account.state !== 'asked' || state === 'closing') await accounts.note(account, state);
@@ -237,7 +237,7 @@ export function offerStream(
     shop,
     ...(served && { served }),
   };
-  return seller.ask('takes no stream channel', (client, signal) =>
+  return seller.ask('accepts no stream channel', (client, signal) =>
     client.acceptstream(input, signal).catch((error: unknown) => {
       if (error instanceof ApiError && VERDICTS.includes(error.code)) return error;
       // The node hears of a new block right now.

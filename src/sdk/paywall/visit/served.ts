@@ -34,6 +34,6 @@ export abstract class Served {
 
 export const outOfOrder = problemAnswer(
   503,
-  { title: 'Out of order', detail: 'This server cannot write down payments, so it sells nothing.' },
+  { title: 'Out of order', detail: 'This server cannot record payments, so it sells nothing.' },
   { 'retry-after': '60' },
 );

@@ -66,9 +66,13 @@ describe("a ZeroMQ publisher's bytes", () => {
     ['another signature', /did not greet/, [changed(0, 0xfe)]],
     ['HTTP', /did not greet/, [ascii(`HTTP/1.1 400 Bad Request\r\n${'x'.repeat(64)}`)]],
     ['an old version', /version 1/, [changed(10, 1)]],
-    ['another mechanism', /another mechanism/, [concat([greeting.subarray(0, 12), ascii('CURVE'.padEnd(52, '\0'))])]],
+    [
+      'another mechanism',
+      /mechanism other than NULL/,
+      [concat([greeting.subarray(0, 12), ascii('CURVE'.padEnd(52, '\0'))])],
+    ],
     ['a message before READY', /before it was ready/, [greeting, notice]],
-    ['another command first', /another command/, [greeting, frame(4, ascii('\x05HELLO'))]],
+    ['another command first', /command other than READY/, [greeting, frame(4, ascii('\x05HELLO'))]],
     ['an error', /refused/, [greeting, frame(4, ascii('\x05ERROR\x02no'))]],
     ['an error later', /refused/, [greeting, ready, frame(4, ascii('\x05ERROR\x02no'))]],
     [

@@ -66,11 +66,11 @@ describe('a seed that was encrypted with a misread passphrase', () => {
     ['saved by PowerShell', saved('secret\r\n').powershell, misreadSeeds.powershell],
   ])('opens with the same file (%s), with advice to choose another', (_, passphrase, seed) => {
     expect(open(passphrase, seed)).toMatch(/^area pilot .* extend$/);
-    expect(log).toContain('choose another one with `runnel passphrase`');
+    expect(log).toContain('choose a new passphrase with `runnel passphrase`');
   });
 
   it('does not open with another passphrase', () => {
-    expect(() => open(Buffer.from('\ufeffother'), misreadSeeds.notepad)).toThrow(/does not open/);
+    expect(() => open(Buffer.from('\ufeffother'), misreadSeeds.notepad)).toThrow(/does not decrypt/);
     expect(() => open(Buffer.from('Käse', 'latin1'), misreadSeeds.notepad)).toThrow(/the passphrase is not UTF-8/);
   });
 });

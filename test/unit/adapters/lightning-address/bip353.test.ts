@@ -115,7 +115,7 @@ describe('a record is not proven, and no web server is asked in its place,', () 
       () => [...chain, ...neighbour.keys(top), ...neighbour.signed(BOB, 'TXT', [FORGED])],
       'are wrong',
     ],
-    ['if the zone above vouches for nothing', () => [...above, ...thief.keys(), ...stolen], 'vouches for no key'],
+    ['if the zone above vouches for nothing', () => [...above, ...thief.keys(), ...stolen], 'has no usable DS record'],
     ['if the zone vouches for itself', () => [...above, ...thief.keys(thief), ...stolen], 'are wrong'],
     ['with a key that is not vouched for', () => [...above, ...vouching, ...thief.keys(), ...stolen], 'has no key'],
     [
@@ -199,7 +199,7 @@ describe('a look-up', () => {
   });
 
   it('says that a name has no record', async () => {
-    expect(await lookUp(chain)).toContain('address_unknown: shop.test has no record of BIP 353 for bob');
+    expect(await lookUp(chain)).toContain('address_unknown: shop.test has no BIP 353 record for bob');
   });
 
   it('ends at a circle of aliases or of pointers, and at an error of the resolver', async () => {
@@ -219,7 +219,7 @@ describe('a look-up', () => {
     const waiting = Array.from({ length: MAX_LOOK_UPS }, () => outcome(resolver));
     expect(await outcome(resolver)).toContain('are being looked up already');
     for (const timer of timers) timer();
-    for (const each of waiting) expect(await each).toContain('the time is over');
+    for (const each of waiting) expect(await each).toContain('timed out');
   });
 
   it('gives the signed offer or a typed error, whichever byte of an answer is damaged', { tags: 'long' }, async () => {

@@ -164,8 +164,8 @@ it.each<[string, unknown, string]>([
 
 it.each<[string, Answer, string]>([
   ['a withdrawal', () => ({ ...TERMS, tag: 'withdrawRequest' }), 'not for paying'],
-  ['no limits', () => ({ ...TERMS, maxSendable: null }), 'not one of LNURL-pay'],
-  ['a list', () => [], 'not one of LNURL-pay'],
+  ['no limits', () => ({ ...TERMS, maxSendable: null }), 'not an LNURL-pay response'],
+  ['a list', () => [], 'not an LNURL-pay response'],
   [
     'a page that is not found',
     (_, response) => void response.writeHead(404).end('<html>'),
@@ -193,7 +193,7 @@ it('the look-up ends when an answer stalls', async () => {
   let timeUp = (): void => {};
   first = (_, response) => void response.write('{', () => timeUp());
   const clock = { now: Date.now, setTimer: (_: number, callback: () => void) => ((timeUp = callback), () => {}) };
-  expect(await outcome(undefined, undefined, { clock })).toContain('shop.test does not answer: the time is over');
+  expect(await outcome(undefined, undefined, { clock })).toContain('shop.test does not answer: timed out');
 });
 
 describe('no request is made', () => {
@@ -202,7 +202,7 @@ describe('no request is made', () => {
     ['lnurlp://127.0.0.1/', 'address_forbidden'],
     ['lnurlp://2130706433/', 'address_forbidden'],
     ['lnurlp://[::ffff:127.0.0.1]/', 'address_forbidden'],
-    ['₿bob@shop.test', 'has no record of BIP 353'],
+    ['₿bob@shop.test', 'has no BIP 353 record'],
     ['bob@nowhere.test', 'the DNS knows no host nowhere.test'],
     ['bob@shop.onion', 'start this node with --tor-mode onion'],
     ['bob@nameless.test', "does not match certificate's altnames"],

@@ -57,7 +57,7 @@ describe('towers over TCP', () => {
     const refused = dial(keyOf(999)).catch((error: Error) => error.message);
     await Promise.all([dial(keys[0]!), once(stranger, 'close').catch(() => {})]);
     expect(stranger.bytesRead).toBe(0);
-    expect(await refused).toContain('is no tower with this key, or has withdrawn the invitation');
+    expect(await refused).toContain('is not a tower with this key, or has withdrawn this tower URI');
   });
 
   it('keep a connection when the signal of its dial ends, and tell the client when the tower stops', async () => {
@@ -68,7 +68,7 @@ describe('towers over TCP', () => {
     connection.send([Uint8Array.of(0, 1)]);
     await expect.poll(() => heard).toHaveLength(2);
     await listener.close();
-    await expect.poll(() => heard.at(-1)).toBe('it hung up');
+    await expect.poll(() => heard.at(-1)).toBe('it disconnected');
     await expect(dial(keys[0]!)).rejects.toThrow(/^nothing answers at 127.0.0.1:\d+: connect ECONNREFUSED/);
   });
 });

@@ -70,7 +70,7 @@ it.each<[string, Partial<TorWatchOptions>, string]>([
   ['COOKIE', {}, 'it wants a cookie without SAFECOOKIE: set tor.cookie_file'],
   ['NULL', { cookieFile: 'other' }, 'leave out tor.cookie_file'],
   ['SAFECOOKIE', { cookieFile: 'missing' }, "cannot be read (ENOENT): add this user to Tor's group"],
-  ['SAFECOOKIE', { cookieFile: 'long' }, 'is no cookie of Tor'],
+  ['SAFECOOKIE', { cookieFile: 'long' }, 'is not a Tor cookie'],
   ['SAFECOOKIE', { cookieFile: 'other' }, 'it does not know the cookie'],
 ])('keeps its key from a port with %s, given %o', async (methods, { cookieFile, ...options }, reason) => {
   writeFileSync(join(folder, 'other'), Buffer.alloc(32));
@@ -90,7 +90,7 @@ it('says so if the two ports are mixed up', async () => {
     control: `127.0.0.1:${tor.socks.port}`,
     clock: { ...clock, setTimer: (_, run) => systemClock.setTimer(200, run) },
   });
-  await expect.poll(alarm).toMatch(/does not answer as a SOCKS5 proxy.*what answers there is no control port/);
+  await expect.poll(alarm).toMatch(/is not a SOCKS5 proxy.*is not a Tor control port/);
 });
 
 it('waits for the first circuit before it raises the alarm', async () => {

@@ -86,16 +86,16 @@ describe('the check', () => {
   it('finds a msat that a forwarder does not have', () => {
     const short = snapshot([598_990n, 401_010n], [498_999n, 501_001n]);
     expect(findProblems(before, short, [paid])).toEqual([
-      "bob's channels gained 9 msat, expected 10",
-      "carol's channels gained 1001 msat, expected 1000",
+      "bob's channels gained 0.009 sat, expected 0.01 sat",
+      "carol's channels gained 1\u202f001 msat, expected 1 sat",
     ]);
   });
 
   it('finds money that came from nowhere', () => {
     const more = snapshot([598_990n, 401_010n], [499_000n, 501_002n]);
     expect(findProblems(before, more, [paid])).toEqual([
-      "carol's channels gained 1002 msat, expected 1000",
-      'all channels together gained 2 msat: nothing must come from nowhere, or be lost',
+      "carol's channels gained 1\u202f002 msat, expected 1 sat",
+      'all channels together gained 0.002 sat, but payments must not change their total',
       'the channel 103x2x0 of bob and carol holds 1000002 of 1000000 msat',
     ]);
   });
@@ -103,11 +103,11 @@ describe('the check', () => {
   it('finds a payment that failed, and one that the payee knows nothing of', () => {
     const failed: PaymentOutcome = { ...paid, status: 'failed', failure: 'no route', parts: [], feeMsat: 0n };
     expect(findProblems(before, before, [failed])).toEqual([
-      'the payment of 1000 msat from alice to carol is failed: no route',
+      'the payment of 1 sat from alice to carol is failed: no route',
     ]);
     const { receivedMsat: _, ...unknown } = paid;
     expect(findProblems(before, after, [unknown])).toEqual([
-      'the payment of 1000 msat from alice to carol succeeded, but carol received nothing',
+      'the payment of 1 sat from alice to carol succeeded, but carol received nothing',
     ]);
   });
 
@@ -115,15 +115,15 @@ describe('the check', () => {
     expect(
       findProblems(before, snapshot([598_989n, 401_011n], [499_000n, 501_000n]), [{ ...paid, feeMsat: 11n }]),
     ).toEqual([
-      'the routes of the payment of 1000 msat from alice to carol cost 10 msat in fees, but alice paid 11',
-      "bob's channels gained 11 msat, expected 10",
+      'the routes of the payment of 1 sat from alice to carol cost 0.01 sat in fees, but alice paid 0.011 sat',
+      "bob's channels gained 0.011 sat, expected 0.01 sat",
     ]);
   });
 
   it('finds coins that moved on chain, and a channel that is gone', () => {
     const moved = after.map((node) => (node.name === 'carol' ? { ...node, onchainSat: 8n } : node));
     expect(findProblems(before, moved, [paid])).toEqual([
-      'carol had 7 sat on chain and now has 8 by paying in channels',
+      "carol's on-chain balance changed from 7 sat to 8 sat during off-chain payments",
     ]);
     const gone = after.map((node) => ({
       ...node,
@@ -154,7 +154,7 @@ describe('the report', () => {
   });
 
   it('tells each payment as it goes', () => {
-    expect(renderOutcome(paid)).toBe('alice → carol  1 sat by invoice  2 hops, fee 0.010 sat, 80 ms');
+    expect(renderOutcome(paid)).toBe('alice → carol  1 sat by invoice  2 hops, fee 0.01 sat, 80 ms');
     expect(renderOutcome({ ...paid, status: 'failed', failure: 'no route' })).toBe(
       'alice → carol  1 sat by invoice: failed: no route',
     );
@@ -172,6 +172,8 @@ it('checks a payment that buys a channel against its price and its funding', () 
   const problems = (other: object) =>
     findProblems(unsold, sold, [{ ...paid, receivedMsat: 700n }], { ...sale, ...other });
   expect(problems({})).toEqual([]);
-  expect(problems({ priceMsat: 299n })).toContain("carol's channels gained 700 msat, expected 701");
-  expect(problems({ fundingFeeSat: 4n })).toEqual([expect.stringContaining('bob had 1012 sat on chain')]);
+  expect(problems({ priceMsat: 299n })).toContain("carol's channels gained 0.7 sat, expected 0.701 sat");
+  expect(problems({ fundingFeeSat: 4n })).toEqual([
+    expect.stringContaining("bob's on-chain balance changed from 1\u202f012 sat"),
+  ]);
 });

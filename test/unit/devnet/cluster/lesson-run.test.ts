@@ -64,7 +64,7 @@ describe('a run', () => {
     const after = await startRun({ step });
     expect(await after(0)).toBe('failed, 0, in order, no route');
     const afterBoth = await startRun({ step, tidy: () => Promise.reject(new Error('no chain')) });
-    expect(await afterBoth(0)).toBe('failed, 0, no route; the cluster could not be put in order: no chain');
+    expect(await afterBoth(0)).toBe('failed, 0, no route; the cluster could not be cleaned up: no chain');
   });
 });
 
@@ -95,6 +95,6 @@ describe("a lesson's books", () => {
   });
 
   it('refuse money of unknown origin', () => {
-    expect(() => follow(fundings, [commitment, child], new Map(), new Map())).toThrow("the wallets' coins");
+    expect(() => follow(fundings, [commitment, child], new Map(), new Map())).toThrow("the wallets' UTXOs");
   });
 });

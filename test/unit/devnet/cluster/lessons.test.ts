@@ -14,8 +14,8 @@ const SLOW = { timeout: 240_000 };
 const NEVER_MS = 600_000;
 
 const amountsIn = (text: string): bigint[] =>
-  [...text.matchAll(/([\d\u202f]+)(?:\.(\d+))? sat/g)].map(([, whole, decimals = '']) =>
-    BigInt(whole!.replaceAll('\u202f', '') + decimals.padEnd(3, '0').slice(0, 3)),
+  [...text.matchAll(/([\d\u202f]+)(?:\.(\d+))? (m?)sat/g)].map(([, whole, decimals = '', milli]) =>
+    BigInt(whole!.replaceAll('\u202f', '') + (milli ? '' : decimals.padEnd(3, '0'))),
   );
 
 async function expectInOrder({ mesh, hushes }: TestClassroom, numChannels: number): Promise<void> {
@@ -145,7 +145,7 @@ describe('on two nodes', () => {
     await mesh.fees({});
     await mesh.hold('bob');
     const held = mesh.node('alice').keysend({ nodeId: mesh.node('bob').nodeId, amountMsat: 1_000_000n });
-    await expectRefusal('cheat', /alice's channel with bob has an HTLC under way/);
+    await expectRefusal('cheat', /alice's channel with bob has an HTLC in flight/);
     await mesh.release('bob');
     await held;
     await mesh.kill('bob');

@@ -79,7 +79,7 @@ describe('links in memory', () => {
   };
   const hub = createMemoryHub({ clock, random: () => 0, minDelayMs: 0, maxDelayMs: 0 });
   let made = 0;
-  networkCompliance(() => hub.network(`node${made++}`), 'the peer hung up');
+  networkCompliance(() => hub.network(`node${made++}`), 'the peer disconnected');
 
   it('tells both ends of a link once and keeps the order of messages, as copies', async () => {
     const mesh = new Mesh();
@@ -213,7 +213,7 @@ describe('links in memory', () => {
     alice.send('b', [bytes(0, 3)]);
     await mesh.clock.run();
     expect(mesh.of('a')).toEqual(['+b out', '-b enough']);
-    expect(mesh.of('b')).toEqual(['+a in', '<a 0.1', '<a 0.2', '-a the peer hung up']);
+    expect(mesh.of('b')).toEqual(['+a in', '<a 0.1', '<a 0.2', '-a the peer disconnected']);
     void alice.connect('b');
     await mesh.clock.run();
     await bob.stop();

@@ -110,7 +110,7 @@ describe('the topology of a mesh in one process', { timeout: 120_000 }, () => {
     await expect(mesh.addChannel(['alice', 'dave'])).rejects.toThrow('no node dave');
     await expect(mesh.addChannel(['alice', 'carol', '1 btc'])).rejects.toThrow('channel.maxFundingSat');
     await expect(mesh.addChannel({ from: 'alice', to: 'carol', pushMsat: '99.99%' })).rejects.toThrow(
-      'alice could not open a channel of 1000000 sat with carol',
+      'alice could not open a channel of 1\u202f000\u202f000 sat with carol',
     );
     await expect(mesh.removeChannel('alice', 'carol')).rejects.toMatchObject({ code: 'unknown_channel' });
     await mesh.kill('bob');

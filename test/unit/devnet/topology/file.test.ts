@@ -53,9 +53,9 @@ describe('a topology file', () => {
   );
 
   it.each([
-    [channel('contributionSat: 40%\n    pushMsat: 10%'), 'a dual funding has no push'],
+    [channel('contributionSat: 40%\n    pushMsat: 10%'), 'a dual-funded channel has no push'],
     [channel('contributionSat: 40%\n    zeroConf: true'), 'has no field zeroConf'],
-    [channel('contributionSat: 1M'), 'expected at most 980000 sat'],
+    [channel('contributionSat: 1M'), 'expected at most 980\u202f000 sat'],
     [channel('contributionSat: 0'), 'expected at least 354 sat'],
     [`nodes: [{ name: a, implementation: lnd }, b]\n${channel('contributionSat: 40%')}`, 'a is lnd'],
     [`nodes: [a, { name: b, implementation: eclair }]\n${channel('contributionSat: 40%')}`, 'only a node of Runnel'],
@@ -137,7 +137,7 @@ channels:
     ],
     [channel('capacitySat: 250,000'), 'line 4: channels[0].capacitySat: expected digits without a comma'],
     [channel('capacitySat: 1 btc'), 'line 4: channels[0].capacitySat: a takes at most 16777215 sat'],
-    [channel('capacitySat: 5000'), 'b takes at least 20000 sat'],
+    [channel('capacitySat: 5000'), 'b accepts at least 20\u202f000 sat'],
     [channel('pushMsat: 100%'), 'line 4: channels[0].pushMsat: expected less than the capacity'],
     [channel('private: maybe'), 'line 4: channels[0].private: expected true or false'],
     [

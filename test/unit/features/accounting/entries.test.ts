@@ -45,7 +45,7 @@ describe('the books', () => {
     await mesh.mine(6);
     await alice.close({ channel: channels[0]!.channelId, address: OUTSIDE });
     const sent = await alice.withdraw({ address: OUTSIDE, amountSat: 50_000n });
-    expect((await alice.books({})).accounts[0]!.notes).toEqual([expect.stringContaining('1 of them still waits')]);
+    expect((await alice.books({})).accounts[0]!.notes).toEqual([expect.stringContaining('1 is still unconfirmed')]);
     await mesh.mine(1);
     const books = await alice.books({});
     const { feeSat } = (await alice.transactions()).transactions.find(({ txid }) => txid === fundingTxid)!;
@@ -71,9 +71,7 @@ describe('the books', () => {
     await paying;
     const before = await alice.books({ until: edgeMs });
     expect([before.isBalanced, netsOf(before).payment]).toEqual([true, undefined]);
-    expect(before.accounts[1]!.notes).toEqual([
-      'The closing balance includes 5000.123 sat that were on their way out.',
-    ]);
+    expect(before.accounts[1]!.notes).toEqual(['The closing balance includes 5\u202f000.123 sat in outgoing HTLCs.']);
     const after = await alice.books({ since: edgeMs + 1 });
     expect([after.isBalanced, netsOf(after).payment]).toEqual([true, -5_000_123n]);
   });

@@ -68,7 +68,7 @@ it('books the balance of a channel whose funding never came as a loss, when the 
   expect(await street.pay(sale)).toEqual(['succeeded']);
   const [{ priceMsat }, receivedMsat] = [sale.jit!, street.receivedMsat(sale)!];
   const unfunded = (await summaryOf(mesh, provider)).accounts.find(({ counterparty }) => counterparty === shop.nodeId);
-  expect(unfunded?.notes).toEqual([expect.stringContaining('has paid before a block held its funding')]);
+  expect(unfunded?.notes).toEqual([expect.stringContaining('sent payments before its funding transaction confirmed')]);
   for (const node of mesh.nodes) if (node !== shop) node.crash();
   await mesh.outcome(street.api.close({ channel: provider.nodeId, force: true }));
   const until = mesh.clock.now();

@@ -44,7 +44,7 @@ describe('a provider that never funds', () => {
       [],
       ['provider_cheated'],
     ]);
-    expect((await street.invoice(50_001n)).inboundWarning).toContain('allows only 50000 sat more');
+    expect((await street.invoice(50_001n)).inboundWarning).toContain('allows only 50\u202f000 sat more');
     shop.clockSkewMs = 30 * 86_400_000;
     expect(shop.node.features.buying.buyer.trust.trustedMsat()).toBe(0n);
   });
@@ -205,7 +205,9 @@ it('blames a provider that splices the capacity out within the lease, and not fo
   await mesh.outcome(nodeApi(provider.node).spliceOut({ channel: shop.nodeId, all: true, breakLease: true }));
   await street.mine(3);
   expect([street.states, street.alarms.includes('provider_cheated')]).toEqual([['cheated'], true]);
-  expect(await street.quotes()).toMatchObject([{ cheated: expect.stringMatching(/took \d+ sat out of the channel/) }]);
+  expect(await street.quotes()).toMatchObject([
+    { cheated: expect.stringMatching(/spliced \d+ sat out of the channel/) },
+  ]);
 });
 
 describe('a provider that lies or stalls', () => {
@@ -217,9 +219,9 @@ describe('a provider that lies or stalls', () => {
       [/"channel_expiry_blocks":\d+/, '"channel_expiry_blocks":1', 'another channel_expiry_blocks'],
       [/_total_sat":"\d+"/g, '_total_sat":"1"', 'not for the price of 1 sat'],
       [/"fee_total_sat":"\d+"/, '"fee_total_sat":"-1"', 'bad payment.bolt11.fee_total_sat'],
-      [/"invoice":"\w+"/, '"invoice":"lnbc1"', 'no provider sells'],
+      [/"invoice":"\w+"/, '"invoice":"lnbc1"', 'no LSP sells'],
       [/"expires_at":"\d+/, '"expires_at":"2001', 'has expired'],
-      [/EXPECT_PAYMENT/, 'PAID', 'expects no payment'],
+      [/EXPECT_PAYMENT/, 'PAID', 'cannot be paid over Lightning'],
     ] as const) {
       const repent = lie(street.provider, from, to);
       await expect(street.buy()).rejects.toThrow(words);

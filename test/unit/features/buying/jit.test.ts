@@ -70,7 +70,9 @@ describe('an invoice that the node could not receive', () => {
   it('names the smallest payment that buys a channel, and that payment does', async () => {
     const street = await Street.create();
     const smallestSat = BigInt(
-      /smallest payment that buys one is (\d+) sat/.exec((await street.invoice(10n)).inboundWarning!)![1]!,
+      /smallest payment that buys a channel is ([\d\u202f]+) sat/
+        .exec((await street.invoice(10n)).inboundWarning!)![1]!
+        .replaceAll('\u202f', ''),
     );
     expect(await street.invoice(smallestSat - 1n)).not.toHaveProperty('jit');
     expect(await street.pay(await street.invoice(smallestSat))).toEqual(['succeeded']);
@@ -132,6 +134,6 @@ it('blames a provider that promises no lease and closes before its funding confi
   await mesh.outcome(nodeApi(provider.node).close({ channel: shop.nodeId, force: true, breakLease: true }));
   await mesh.runFor(2_000);
   expect(shop.node.features.buying.buyer.purchases.all()).toMatchObject([
-    { state: 'cheated', problem: 'it closed the channel before its funding confirmed' },
+    { state: 'cheated', problem: 'it closed the channel before its funding transaction confirmed' },
   ]);
 });

@@ -135,7 +135,7 @@ describe('a token that may pay one satoshi a day', () => {
       const asking = street.api.liquidityQuotes({ amountSat: 100_000n + step }, tokenOf(street, `app${step}`));
       refusals.push(...(await mesh.outcome(asking)).quotes.flatMap(({ refusal }) => refusal ?? []));
     }
-    expect(refusals).toEqual(Array(13).fill(expect.stringContaining('too many prices')));
+    expect(refusals).toEqual(Array(13).fill(expect.stringContaining('too many quotes')));
     await street.configure({ keepInboundSat: 200_000n });
     await street.reaches('confirming');
     expect(street.states).toEqual(['ordered', 'confirming']);

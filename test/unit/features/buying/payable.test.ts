@@ -39,7 +39,7 @@ describe('an order that cannot be paid', { timeout: 120_000 }, () => {
     const first = await order(2_500n, 'cart');
     expect(first).toMatchObject({ unpayable: true, inboundWarning: expect.stringMatching(/^\D+$/) });
     expect(lowAlarm(street)?.message).toMatch(
-      /2500 sat cannot be paid.* the smallest payment that buys one is \d+ sat/,
+      /2\u202f500 sat cannot be paid.* the smallest payment that buys a channel is [\d\u202f]+ sat/,
     );
     expect(await street.pay(await order(5_000n))).toEqual(['succeeded']);
 
@@ -145,7 +145,9 @@ describe('an invoice for which the channels have room', { timeout: 120_000 }, ()
     lie(street.provider, /"client_trusts_lsp":false/, '"client_trusts_lsp":true');
     expect(await street.pay(await street.invoice(50_000n))).toEqual(['succeeded']);
     await street.mine(1);
-    expect((await street.invoice(5_000n)).inboundWarning).toMatch(/may fail if .* funding is neither in a block/);
+    expect((await street.invoice(5_000n)).inboundWarning).toMatch(
+      /may fail if .* funding transaction is neither confirmed/,
+    );
   });
 
   it('has a warning while a provider has a channel that nobody has paid for', async () => {
@@ -154,7 +156,7 @@ describe('an invoice for which the channels have room', { timeout: 120_000 }, ()
     const { invoice: target = '' } = await street.invoice(100_000n);
     await street.mesh.outcome(nodeApi(street.customer.node).probe({ target }));
     await street.mesh.runFor(2_000);
-    expect((await street.invoice(1_000n)).inboundWarning).toMatch(/may fail if .* nobody has paid for/);
+    expect((await street.invoice(1_000n)).inboundWarning).toMatch(/may fail if .* an unpaid just-in-time channel/);
   });
 });
 
@@ -208,7 +210,7 @@ describe('a channel that carries nothing', { timeout: 120_000 }, () => {
   /** The owner has the alarm until the rule's channel confirms, and a sale goes over it. */
   async function expectSale(street: Street): Promise<void> {
     await street.mesh.runFor(2 * MINUTE_MS);
-    expect(lowAlarm(street)?.message).toContain('another one takes no payments');
+    expect(lowAlarm(street)?.message).toContain('an existing channel is unusable');
     await street.mine(3);
     await street.mesh.runFor(15_000);
     expect(lowAlarm(street)).toBeUndefined();

@@ -35,7 +35,7 @@ async function setUp(seed: string, coinSat: bigint, pushSat: bigint, rule: Parti
 describe('the rule for cold storage', () => {
   it('splices out what a shop earns, each time to a fresh address, and books no expense but the fees', async () => {
     const { mesh, alice, shop, status, mine } = await setUp('cold shop', 25_000n, 0n);
-    expect((await status()).waitsFor).toEqual(['more than 500000 sat to be hot']);
+    expect((await status()).waitsFor).toEqual(['hot funds to exceed 500\u202f000 sat']);
     for (const saleSat of [250_000n, 200_000n, 30_000n, 250_000n, 240_000n]) {
       expect(await pays(mesh, alice, shop, saleSat * 1_000n)).toBe('succeeded');
       await mesh.runFor(MINUTE_MS);
@@ -110,7 +110,7 @@ describe('the rule for cold storage', () => {
       await mine(12, 5_000);
     }
     expect(feerates).toEqual([500, 750, 1_100, 1_100, 1_100]);
-    expect((await status()).waitsFor).toEqual([expect.stringMatching(/the fee limit allows no replacement$/)]);
+    expect((await status()).waitsFor).toEqual([expect.stringMatching(/the fee limit allows no RBF attempt$/)]);
     await mine(1);
     expect([coldPayments(mesh), await bookFaults(mesh, 1)]).toEqual([[[0, 500_000n]], []]);
   });

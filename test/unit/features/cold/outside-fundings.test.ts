@@ -125,7 +125,7 @@ describe('an opening by PSBT', () => {
   it('refuses a second opening with the same coin, and a fee that would not be relayed', async () => {
     const { open } = await setUp('psbt twice');
     await open();
-    await expect(open()).rejects.toThrow(/another opening spends a coin/);
+    await expect(open()).rejects.toThrow(/another channel open spends an input/);
     await expect((await setUp('psbt cheap', 173n)).open()).rejects.toThrow(/expected a fee of at least 19\d sat/);
   });
 
@@ -150,7 +150,7 @@ describe('an opening by PSBT', () => {
     await broadcast(finished(draft));
     await mine(mesh, 1);
     expect(await list()).toMatchObject([
-      { state: 'cancelled', reason: expect.stringContaining('has spent its coins') },
+      { state: 'cancelled', reason: expect.stringContaining('has double-spent its inputs') },
     ]);
     await mine(mesh, 2);
     expect([await list(), states(), walletSat(alice), alarmsOf(alice)]).toEqual([[], [], beforeSat + 1_600_000n, []]);

@@ -72,7 +72,7 @@ it("shows a relay's reason for ending the subscription as short and harmless tex
   const { say, accept, status } = linked();
   accept();
   say('CLOSED', 'nwc', `auth-required: \u001b[2J${'x'.repeat(9_000)}`);
-  expect(status().problem).toMatch(/^it ended the subscription: auth-required: \ufffd\[2Jx{1,200}$/);
+  expect(status().problem).toMatch(/^it closed the subscription: auth-required: \ufffd\[2Jx{1,200}$/);
 });
 
 it('offers a refused info event again', () => {

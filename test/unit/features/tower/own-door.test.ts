@@ -137,7 +137,7 @@ describe('what an own node leaves at a tower', () => {
     bare.tower.withdraw('OWN');
     expect(client.isClosed).toBe(true);
     expect(bare.database.all('SELECT * FROM watched_channels')).toEqual([]);
-    expect(() => bare.tower.withdraw('own')).toThrow('no invitation is called "own"');
+    expect(() => bare.tower.withdraw('own')).toThrow('no tower URI is called "own"');
   });
 });
 
@@ -196,6 +196,6 @@ describe('a tower', () => {
   it('names the limit of its invitations', async () => {
     const { invitations } = (await BareTower.start()).tower;
     for (let count = 1; count < MAX_INVITATIONS; count++) invitations.add(`node ${count}`, true);
-    expect(() => invitations.add('one more', true)).toThrow(`at most ${MAX_INVITATIONS} invitations`);
+    expect(() => invitations.add('one more', true)).toThrow(`at most ${MAX_INVITATIONS} tower URIs`);
   });
 });

@@ -186,7 +186,7 @@ describe('peers that have no graph to give', () => {
     await pass(node, 3 * 60_000);
     expect([graphSyncOf({ gossip: node.service }), node.service.progress.isLoading]).toEqual([{}, false]);
     await pass(node, 10 * 60_000);
-    expect(node.problems.map(({ message }) => message)).toEqual([expect.stringContaining('too little')]);
+    expect(node.problems.map(({ message }) => message)).toEqual([expect.stringContaining('too few of the channels')]);
     expect(node.service.isOfNoUse('boaster')).toBe(true);
   });
 

@@ -60,7 +60,7 @@ it('bounds hold for the first rate, and against acceptrate', async () => {
     bounds: ['50000-200000usd', '1..2eur'],
   });
   expect(await after(0)).toBe('rate_out_of_bounds');
-  await expect(rates.accept('USD')).rejects.toThrow('not from 50\u202f000.00 USD to 200\u202f000.00 USD');
+  await expect(rates.accept('USD')).rejects.toThrow('outside the range 50\u202f000.00 USD to 200\u202f000.00 USD');
   expect(await after(1)).toBe('50000.00');
 });
 
@@ -117,11 +117,11 @@ describe('a server', () => {
     ['nothing at at', json({ price: 97_000 })],
     ['nothing at price', json(null)],
     ['below 1', json({ price: 0.000_01, at: NOW })],
-    ['no number', json({ price: -97_000, at: NOW })],
-    ['no number', json({ price: [97_000], at: NOW })],
-    ['no number', json({ price: '97,000', at: NOW })],
+    ['not a number', json({ price: -97_000, at: NOW })],
+    ['not a number', json({ price: [97_000], at: NOW })],
+    ['not a number', json({ price: '97,000', at: NOW })],
     ['more than 1048576 bytes', json('x'.repeat(MAX_ANSWER_BYTES))],
-    ['no JSON', (_, response) => response.end('<html>')],
+    ['not JSON', (_, response) => response.end('<html>')],
     ['status 302', (_, response) => response.writeHead(302, { location: '/' }).end()],
     ['hang up', (_, response) => response.destroy()],
   ])('is refused with "%s", and the key in its URL stays secret', async (reason, listener) => {

@@ -26,7 +26,7 @@ describe('an invoice', () => {
     await expect(shop.invoice({ price: '1eur' })).rejects.toThrow('fixed: it has no rate for EUR');
     await expect(shop.invoice({ price: '999999999999999usd' })).rejects.toMatchObject({ code: 'amount_invalid' });
     const convertedAt = { currency: 'USD', rate: '5.00' };
-    await expect(shop.invoice({ amountMsat: 1n, convertedAt })).rejects.toThrow('no recent rate of this node');
+    await expect(shop.invoice({ amountMsat: 1n, convertedAt })).rejects.toThrow('not a recent rate of this node');
     expect((await shop.invoices({})).total).toBe(0);
   });
 

@@ -20,8 +20,10 @@ describe('the cause of a missing route', () => {
 
   it('is named only where one thing explains it all', () => {
     expect(cause('constrained', 'disabled')).toContain('the payee is offline');
-    expect(cause('constrained', 'no_update')).toMatch(/^gossip has not brought the fees/);
-    expect(cause('constrained', 'disabled', 'no_update')).toContain('some are offline, and gossip has not brought');
+    expect(cause('constrained', 'no_update')).toMatch(/^no channel_update has been received/);
+    expect(cause('constrained', 'disabled', 'no_update')).toContain(
+      'some are offline, and no channel_update has been received',
+    );
     expect(cause('constrained', 'capacity')).toContain('too small');
     expect(cause('constrained', 'capacity', 'disabled')).toBe('no path to the payee can carry this amount now');
   });

@@ -65,7 +65,7 @@ describe('receive', () => {
   it('works on a node without channels, and says what is missing', async () => {
     expect(await mesh.lonely.receive({ amountMsat: 1_000_000n })).toMatchObject({
       uri: expect.not.stringContaining('lno='),
-      offerProblem: expect.stringContaining('needs a peer'),
+      offerProblem: expect.stringContaining('needs a channel peer'),
       inboundWarning: expect.any(String),
     });
   });

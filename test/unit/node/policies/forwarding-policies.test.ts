@@ -121,10 +121,10 @@ describe('what the operator chooses', () => {
 
   it('is refused if it is invalid', () => {
     expect(() => policyChanges(STANDARD, { followBalance: true, minPpm: 1 })).toThrow(
-      'expected the lowest and the highest fee',
+      'expected the minimum and maximum fee',
     );
     expect(() => policyChanges(following, { followBalance: true, minPpm: 411 })).toThrow(
-      'expected a highest fee of at least the lowest, 411 ppm, got 410',
+      'expected a maximum fee of at least the minimum, 411 ppm, got 410',
     );
   });
 });

@@ -59,6 +59,8 @@ describe('an invoice above the limit of a channel that the peer splices', { time
     const warning = async (amountMsat: bigint) =>
       (await mesh.outcome(apiOf(owner).invoice({ amountMsat }))).inboundWarning;
     expect(await warning(250_000_000n)).toBeUndefined();
-    expect(await warning(1_000_000_000n)).toMatch(/may fail until a splice has its confirmations.* only 250000 sat/);
+    expect(await warning(1_000_000_000n)).toMatch(
+      /may fail until a splice has enough confirmations.* only 250\u202f000 sat/,
+    );
   });
 });

@@ -67,7 +67,7 @@ it('shows no code that cannot be paid, tells the app, and recovers once another 
   const { minSendable, maxSendable } = await lnurl();
   expect([minSendable, maxSendable]).toEqual([Number((await shop.receivable({})).purchase!.minMsat), 250_000_000]);
   expect((await lnurl(`/callback?amount=${minSendable - 1_000}`)).reason).toMatch(
-    /^This address takes \d+ to 250000 sat/,
+    /^This address accepts [\d\u202f]+ sat to 250\u202f000 sat/,
   );
   expect(problems).toEqual([1, 2, 3].map(() => expect.stringContaining('cannot be paid yet')));
   expect((await shop.getinfo({})).alarms).toContainEqual(expect.objectContaining({ code: 'inbound_low' }));

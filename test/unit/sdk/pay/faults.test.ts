@@ -81,7 +81,7 @@ describe('a payment whose end is unknown', () => {
     };
     const error = await errorOf(fetch(QUOTE));
     expect(error).toMatchObject({ code: 'payment_unknown', money: 'unknown', paidMsat: 1_000n });
-    expect(error.message).toMatch(/1 sat may be paid\.$/);
+    expect(error.message).toMatch(/1 sat may have been paid\.$/);
     expect(await errorOf(fetch(QUOTE))).toMatchObject({ code: 'payment_unknown' });
     for (const bought of wallet.bought.values()) bought.status = 'succeeded';
     expect((await fetch(QUOTE)).payment).toMatchObject({ paidMsat: 0n });

@@ -79,7 +79,7 @@ describe('nothing is paid', () => {
     const { wallet, fetch } = market({ priceMsat: 12_000n });
     const error = await errorOf(fetch(QUOTE));
     expect(error).toMatchObject({ code: 'too_dear', money: 'nothing' });
-    expect(error.message).toBe('api.example asks for 12 sat, and a request may cost 10 sat. Nothing was paid.');
+    expect(error.message).toBe('api.example asks for 12 sat, but the limit per request is 10 sat. Nothing was paid.');
     expect(wallet.calls).toEqual([]);
   });
 

@@ -28,7 +28,7 @@ describe('an answer that costs by the byte', () => {
     const { wallet, server, fetch, close } = market({ priceMsat: 5n, bytes: 20_000, creditMsat: 10_000n });
     const response = await fetch(FILE, {});
     await expect(response.arrayBuffer()).rejects.toThrow(
-      /has cost .* sat so far, and a request may cost 10 sat. 10 sat was paid./,
+      /has cost .* sat so far, and the limit per request is 10 sat. 10 sat was paid./,
     );
     await close();
     expect(wallet.paidMsat).toBe(10_000n);

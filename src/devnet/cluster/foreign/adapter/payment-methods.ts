@@ -114,9 +114,14 @@ async function keysend(adapter: Adapter, input: Input<'keysend'>): Promise<Outpu
   const nodeId = await names.node(input.nodeId);
   const payment = await endOf(adapter, driver.keysend(nodeId, input.amountMsat, limits), limits);
   if (payment !== undefined) return viewOf({ ...payment, invoice: undefined }, await names.aliases([nodeId]));
-  throw new ApiError('unavailable', 'payment_in_doubt', `${title} is still paying, and has not told the payment hash`, {
-    hint: '`runnel payments` shows how it ends',
-  });
+  throw new ApiError(
+    'unavailable',
+    'payment_in_doubt',
+    `${title} is still paying, and has not reported the payment hash`,
+    {
+      hint: '`runnel payments` shows how it ends',
+    },
+  );
 }
 
 const limitsOf = ({ maxFeeMsat, timeoutSeconds }: Input<'pay' | 'keysend'>, amountMsat: Msat): PaymentLimits => ({

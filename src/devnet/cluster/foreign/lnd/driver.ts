@@ -81,7 +81,7 @@ export class LndDriver implements Driver {
   }
 
   async open({ nodeId, fundingSat, pushMsat, isPrivate = false }: Opening) {
-    if (pushMsat % 1_000n !== 0n) throw new ForeignRefusal('lnd', 'it gives a peer whole satoshis only');
+    if (pushMsat % 1_000n !== 0n) throw new ForeignRefusal('lnd', 'it can push only whole satoshis');
     const asked = {
       node_pubkey: base64(nodeId),
       local_funding_amount: `${fundingSat}`,

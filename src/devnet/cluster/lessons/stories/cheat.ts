@@ -13,7 +13,9 @@ import { lookAtChannel, sat } from '../words.ts';
 export const cheat: Lesson = {
   name: 'cheat',
   title: 'Someone cheats with an old state',
-  summary: 'A node pays, and broadcasts the commitment from before the payment. Its peer takes all that it has.',
+  summary:
+    "A node pays, and broadcasts the commitment from before the payment. Its peer claims the cheater's whole " +
+    'balance.',
   numSteps: 5,
   cast: async (room) => play(room, await channelToSend(room, LEAST_SAT)),
 };
@@ -71,13 +73,13 @@ async function* play(room: Classroom, end: End): Script {
     `the payment replaces commitment ${kept.number}`,
   );
   const [paid, left] = [round(amountMsat), round(now.localMsat)];
-  const knowing = { secret: 'secret to punish a cheat' };
+  const knowing = { secret: 'revocation secret' };
   yield {
     title: 'A payment revokes it',
     text:
-      `${cheater} pays ${victim} ${paid.text}, and has ${left.text} left. To get commitment ${latest.commitmentNumber}, ` +
-      `${cheater} had to give ${victim} the secret of commitment ${kept.number}. The copy is still a valid ` +
-      'transaction, but a revoked one.',
+      `${cheater} pays ${victim} ${paid.text}, and has ${left.text} left. To get commitment ` +
+      `${latest.commitmentNumber}, ${cheater} had to give ${victim} the revocation secret of commitment ` +
+      `${kept.number}. The copy is still a valid transaction, but a revoked one.`,
     figure: [
       {
         lines: [
@@ -111,9 +113,10 @@ async function* play(room: Classroom, end: End): Script {
   yield {
     title: `${cheater} broadcasts the old commitment`,
     text:
-      `${cheater} turns its node off and broadcasts the copy. Miners know nothing of revocations, so block ` +
-      `${cheatedAt} holds it. It would pay ${cheater} ${loot.amount.text}, but only from block ` +
-      `${stolen.deadline} on. ${victim} can spend that output at once, with the secret and a key of its own.`,
+      `${cheater} turns its node off and broadcasts the copy. Miners know nothing of revocations, so it confirms ` +
+      `in block ${cheatedAt}. It would pay ${cheater} ${loot.amount.text}, but only from block ` +
+      `${stolen.deadline} on. ${victim} can spend that output at once, with the revocation secret and a key of ` +
+      'its own.',
     figure: [
       {
         lines: [
@@ -140,9 +143,9 @@ async function* play(room: Classroom, end: End): Script {
   yield {
     title: `${punisher} punishes`,
     text:
-      `With the secret, ${punisher} has signed a penalty that takes ${cheater}'s whole output, ${loot.amount.text}. ` +
-      `By block ${punishedAt}, ${victim}'s wallet has that and its own balance, less fees. ${cheater} tried to win ` +
-      `${paid.text}, and has lost what was rightly its own: ${left.text}.`,
+      `With the secret, ${punisher} has signed a penalty transaction that claims ${cheater}'s whole output, ` +
+      `${loot.amount.text}. By block ${punishedAt}, ${victim}'s wallet has that amount and its own balance, less ` +
+      `fees. ${cheater} tried to win ${paid.text}, and has lost what was rightly its own: ${left.text}.`,
     figure: [
       {
         lines: [

@@ -95,20 +95,20 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
   const txids: string[] = [];
   for (const end of ends) {
     const { state } = await channelAt(room, loser, end.channelId);
-    check(state === 'fallenBehind', `${loser}'s channel with ${end.peer} has fallen behind`);
+    check(state === 'fallenBehind', `${loser}'s channel with ${end.peer} reports data loss`);
     txids.push(await foundInChannel(room, otherEnd(end), `${end.peer} closes`, ({ closing }) => closing?.txid));
   }
   const refound = await coinsIn(room);
   check(
     coins.every(([outpoint]) => refound.has(outpoint)),
-    `${loser} finds all coins of its wallet`,
+    `${loser} finds all UTXOs of its wallet`,
   );
   yield {
     title: `${loser} restores, and asks for a close`,
     text:
-      `With the seed, ${loser} finds its wallet's coins, ${inWallet.amount.text}, on the ` +
-      `chain. With the backup it finds ${channels}, but no commitment that it could broadcast. So it asks ${peers} ` +
-      'to close, and must trust that the latest commitment is used.',
+      `With the seed, ${loser} finds its wallet's UTXOs, ${inWallet.amount.text}, on the chain. With the backup ` +
+      `it finds ${channels}, but no commitment that it could broadcast. So it asks ${peers} to force close, and ` +
+      'must trust that the latest commitment is used.',
     figure: [
       {
         lines: ends.map((end) =>
@@ -117,7 +117,7 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
         wallets: { title: 'Found with the seed:', shares: [inWallet] },
       },
     ],
-    look: await lookAtChannel(room, loser, first.channelId, `${loser}'s channel: fallen behind`),
+    look: await lookAtChannel(room, loser, first.channelId, `${loser}'s channel: data loss`),
   };
 
   const closedAt = await confirm(room, txids);
@@ -134,21 +134,22 @@ async function* play(room: Classroom, ends: readonly [End, ...End[]]): Script {
       return { ...commitmentOf(end, `${peer}'s latest commitment`, commitment, shares), block: `block ${closedAt}` };
     });
   yield {
-    title: `${loser} takes its balance`,
+    title: `${loser} sweeps its balance`,
     text:
-      `Block ${closedAt} holds what ${peers} broadcast. A commitment pays the other side to a key that never changes, ` +
-      `so the seed is enough to spend that output. By block ${sweptAt}, ${loser} has its balance in its wallet.`,
+      `The force close by ${peers} confirms in block ${closedAt}. A commitment pays the other side to a static ` +
+      `key, so the seed is enough to spend that output. By block ${sweptAt}, ${loser} has its balance in its ` +
+      'wallet.',
     figure: [{ lines, transactions: closings('must wait for a delay') }],
-    look: await lookAtChannel(room, loser, first.channelId, `The output that ${loser} has taken`, 'chain'),
+    look: await lookAtChannel(room, loser, first.channelId, `The output that ${loser} has swept`, 'chain'),
   };
 
   const endedAt = await sweep(room, ends.map(otherEnd));
   yield {
-    title: 'Whoever closed must wait',
+    title: 'The node that force closes must wait',
     text:
-      `A node that broadcasts its commitment gets its own balance only after a delay, even if it was asked to. So for ` +
-      `${peers} it takes until block ${endedAt}. ${loser} has its money, but has lost ${channels} and all records of ` +
-      'its payments.',
+      'A node that broadcasts its commitment gets its own balance only after a delay, even if its peer asked for ' +
+      `the close. So ${peers} must wait until block ${endedAt}. ${loser} has its money, but has lost ${channels} ` +
+      'and all records of its payments.',
     figure: [{ lines, transactions: closings(`in its wallet by block ${endedAt}`) }],
     look: await lookAtChannel(room, first.peer, first.channelId, `Why ${first.peer} closed the channel`),
   };

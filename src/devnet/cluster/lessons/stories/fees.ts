@@ -17,7 +17,7 @@ const LEAST_SAT = 100_000n;
 export const fees: Lesson = {
   name: 'fees',
   title: 'Fees rise tenfold',
-  summary: 'Payments cost what they did. A commitment pays too little for a block, and its anchor makes up for it.',
+  summary: 'Payments cost the same as before. A commitment pays too little to confirm, so it is fee-bumped by CPFP.',
   numSteps: 6,
   async cast(room) {
     if ((await room.chain()).kind !== 'embedded') {
@@ -42,7 +42,7 @@ async function* play(room: Classroom, end: End): Script {
   yield {
     title: 'A commitment has its fee built in',
     text:
-      `The commitment of ${name} and ${peer} is signed now, for a block that may be months away. At today's ` +
+      `The commitment of ${name} and ${peer} is signed now, but may be broadcast months later. At today's ` +
       `${perVbyte(usual.feeratePerKw)} it pays miners ${sat(usual.feeSat)}, out of the balance of ${opener}, who ` +
       'opened the channel. Each side that has money in it also gets a small output, its anchor.',
     figure: [{ lines: [pair(end, balances(end))], transactions: [drawn(usual)] }],
@@ -59,12 +59,12 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: 'Fees rise tenfold',
       text:
-        `A place in a block now costs ${perVbyte(spike)}. ${opener} sends update_fee, and both sign commitments that pay ` +
+        `Confirmation now costs ${perVbyte(spike)}. ${opener} sends update_fee, and both sign commitments that pay ` +
         `${sat(raised.feeSat)}. That is only ${perVbyte(raised.feeratePerKw)}, on purpose: it is enough for the ` +
         'mempool, and more would lock up money that is seldom needed.',
       figure: [
         {
-          lines: [pair(end, { ...balances(end), note: `a place in a block now costs ${perVbyte(spike)}` })],
+          lines: [pair(end, { ...balances(end), note: `confirmation now costs ${perVbyte(spike)}` })],
           transactions: [{ ...drawn(usual), isRevoked: true }, drawn(raised)],
         },
       ],
@@ -76,10 +76,11 @@ async function* play(room: Classroom, end: End): Script {
     const settled = await foundInChannel(room, end, 'the payment is settled', (own) => own.numHtlcs === 0 && own);
     await foundInChannel(room, otherEnd(end), 'the payment is settled', ({ numHtlcs }) => numHtlcs === 0);
     yield {
-      title: 'Payments do not notice',
+      title: 'Payments are not affected',
       text:
-        `${name} pays ${peer} ${msat(paid.amountMsat)}, for a fee of ${msat(paid.feeMsat)}. A payment only replaces ` +
-        "commitments and needs no block, so miners' prices do not touch it. They count when a channel opens or closes.",
+        `${name} pays ${peer} ${msat(paid.amountMsat)}, for a fee of ${msat(paid.feeMsat)}. A payment only ` +
+        'replaces commitments and stays off chain, so on-chain fees do not affect it. They matter when a channel ' +
+        'opens or closes.',
       figure: [
         {
           lines: [
@@ -103,7 +104,7 @@ async function* play(room: Classroom, end: End): Script {
       breakLease: true,
     });
     const child = await foundInChannel(room, end, `${name} spends its anchor`, ({ closing }) => closing?.bump);
-    await room.until('miners would take the commitment with its child', async () => {
+    await room.until('miners would accept the commitment with its CPFP transaction', async () => {
       const { mempool } = await room.chain();
       const isTaken = mempool.some(({ txid, isInNextBlock }) => txid === closingTxid && isInNextBlock);
       return isTaken ? undefined : `the mempool has ${mempool.map((each) => perVbyte(each.feeratePerKw)).join(', ')}`;
@@ -113,16 +114,17 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: 'The anchor pays for a force close',
       text:
-        `${name} loses touch with ${peer}, and force closes. No miner would take the commitment alone, and its fee ` +
-        `cannot change without ${peer}. So ${name} spends its anchor, with a coin of its wallet, in a child (CPFP) that pays ` +
-        `${sat(child.feeSat)}. Miners get that only with the parent: block ${closedAt} holds both.`,
+        `${name} loses its connection to ${peer}, and force closes. No miner would include the commitment alone, ` +
+        `and its fee cannot change without ${peer}. So ${name} spends its anchor, with a UTXO of its wallet, in a ` +
+        `CPFP transaction that pays ${sat(child.feeSat)}. Miners earn that fee only by including the commitment ` +
+        `too, so both confirm in block ${closedAt}.`,
       figure: [
         {
           lines: [pair(end, CLOSED)],
           transactions: [
             { ...drawn(last), block: `block ${closedAt}` },
             {
-              title: `Child, which spends ${name}'s anchor`,
+              title: `CPFP, which spends ${name}'s anchor`,
               block: `block ${closedAt}`,
               isChild: true,
               outputs: [{ owner: 'miners', amount: exactSat(child.feeSat), note: `from ${name}'s wallet` }],
@@ -130,7 +132,7 @@ async function* play(room: Classroom, end: End): Script {
           ],
         },
       ],
-      look: await look('The commitment in its block', 'chain'),
+      look: await look('The confirmed commitment', 'chain'),
     };
 
     const sweptAt = await sweep(room, [end, otherEnd(end)]);
@@ -139,9 +141,9 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: 'Each sweep pays the high price too',
       text:
-        `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ${name} ` +
-        `${sat(pending.totals.feesSat)} in fees. This is why a node keeps coins in its wallet, and force closes ` +
-        'only when it must.',
+        `By block ${sweptAt} each balance that is worth the fee is swept into its wallet. The close has cost ` +
+        `${name} ${sat(pending.totals.feesSat)} in fees. This is why a node keeps UTXOs in its wallet, and force ` +
+        'closes only when it must.',
       figure: [
         {
           lines: [pair(end, CLOSED)],

@@ -15,7 +15,7 @@ const AMOUNT_MSAT = toMsat(50_000n);
 export const liquidity: Lesson = {
   name: 'liquidity',
   title: 'A new shop is paid',
-  summary: 'A shop without coins or channels finds a provider by gossip, and its first payment buys its first channel.',
+  summary: 'A shop without funds or channels finds an LSP by gossip, and its first payment buys its first channel.',
   numSteps: 6,
   async cast(room) {
     const members = room.members();
@@ -25,7 +25,7 @@ export const liquidity: Lesson = {
       .find(({ name, peer }) => !providers.includes(name) && members.some((member) => member.name === peer));
     if (end !== undefined) return play(room, end.name, providers.length === 0 ? end.peer : undefined);
     throw refusal(
-      `this lesson needs a node that is no provider, and can send ${msat(2n * AMOUNT_MSAT)} over a public channel`,
+      `this lesson needs a node that is not an LSP, and can send ${msat(2n * AMOUNT_MSAT)} over a public channel`,
       'add such a channel with `runnel cluster add-channel`',
     );
   },
@@ -49,9 +49,9 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
   yield {
     title: 'An invoice that nobody can pay',
     text:
-      `${shop} is a new node without coins, channels or peers. It asks for ${msat(AMOUNT_MSAT)}, and ${payer} finds no ` +
-      "route. To receive, a node needs a channel with money on the peer's side: inbound liquidity. A channel that " +
-      `${shop} funded itself would have none.`,
+      `${shop} is a new node without funds, channels or peers. It asks for ${msat(AMOUNT_MSAT)}, and ${payer} ` +
+      "finds no route. To receive, a node needs a channel with money on the peer's side: inbound liquidity. A " +
+      `channel that ${shop} funded itself would have none.`,
     figure: [
       {
         lines: [
@@ -69,7 +69,7 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
 
   await meetPeers(room, [{ name: shop, peers: [payer] }]);
   const { invoice, paymentHash, jit, inboundWarning } = await bill();
-  check(jit !== undefined, `${shop} finds a provider, but it says: ${inboundWarning}`);
+  check(jit !== undefined, `${shop} finds an LSP, but it says: ${inboundWarning}`);
   const provider = room.members().find(({ id }) => id === jit.provider)?.name ?? jit.provider;
   const lineOf = (way: Link, channel: Link, own: Omit<FigureNode, 'name'> = {}): Line => ({
     nodes: [
@@ -80,7 +80,7 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
     links: [{ note: 'through the mesh', ...way }, channel],
   });
   yield {
-    title: `${shop} finds a provider`,
+    title: `${shop} finds an LSP`,
     text:
       `${shop} connects to ${payer}, and learns from gossip that ${provider} sells channels. The price is ` +
       `${msat(jit.priceMsat)}, within the limit of ${sat(SHOP.liquidity.maxPriceSat)} that the shop's owner has set. ` +
@@ -115,7 +115,7 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
   );
   const bought: Link = { balances: [round(toMsat(capacitySat) - keptMsat), exact(keptMsat)] };
   const funding = {
-    title: `Funding, with ${provider}'s coins`,
+    title: `Funding transaction, paid by ${provider}`,
     outputs: [{ owner: 'channel', amount: exactSat(capacitySat) }],
   };
   const waiting = [{ ...funding, note: 'waits in the mempool' }];
@@ -123,9 +123,9 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
     yield {
       title: 'The first payment buys the channel',
       text:
-        `${payer} pays as usual. ${provider} holds the payment, opens a channel of ${sat(capacitySat)} with its own ` +
-        `coins, and forwards ${msat(keptMsat)}: the amount less the price. ${shop} checks the deduction, sees the ` +
-        'funding transaction in its mempool, and reveals the preimage.',
+        `${payer} pays as usual. ${provider} holds the payment, opens a channel of ${sat(capacitySat)} with its ` +
+        `own funds, and forwards ${msat(keptMsat)}: the amount less the price. ${shop} checks the deduction, sees ` +
+        'the funding transaction in its mempool, and reveals the preimage.',
       figure: [
         {
           lines: [lineOf({ arrow: `pays ${msat(AMOUNT_MSAT)}` }, { ...bought, arrow: `forwards ${msat(keptMsat)}` })],
@@ -138,9 +138,9 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
     const { limits } = await purchases();
     check(limits !== undefined && limits.trustedMsat >= keptMsat, `${shop} counts its balance as trusted`);
     yield {
-      title: `Until the blocks come, ${shop} trusts ${provider}`,
+      title: `Until the channel confirms, ${shop} trusts ${provider}`,
       text:
-        `No block holds the funding transaction yet. If ${provider} double-spent it, ${shop} would lose its ` +
+        `The funding transaction is still unconfirmed. If ${provider} double-spent it, ${shop} would lose its ` +
         `${msat(keptMsat)}. So ${shop} trusts only this one channel, and receives at most ` +
         `${sat(limits.maxTrustedSat)} over all channels that it has bought and that are not confirmed.`,
       figure: [
@@ -168,9 +168,9 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
   yield {
     title: 'The channel is confirmed and leased',
     text:
-      `At block ${height} the balance is as safe as in any channel. ${shop} can receive ` +
-      `${receivable.text} more without buying anything. ${provider} has promised to keep the channel open until block ` +
-      `${leaseEndHeight}. Nothing enforces this lease, but ${shop} would remember a broken one.`,
+      `At block ${height} the balance is as safe as in any channel. ${shop} can receive ${receivable.text} more ` +
+      `without buying anything. ${provider} has promised to keep the channel open until block ${leaseEndHeight}. ` +
+      `Nothing enforces this lease, but ${shop} would remember an early close.`,
     figure: [
       {
         lines: [
@@ -188,13 +188,13 @@ async function* play(room: Classroom, payer: string, hub: string | undefined): S
 
   check(feePaidMsat === jit.priceMsat, `${shop} has paid the price that it was shown`);
   for (const name of [shop, provider])
-    check((await clientOf(room, name).books()).isBalanced, `${name}'s books balance`);
+    check((await clientOf(room, name).books()).isBalanced, `${name}'s ledger balances`);
   return {
     title: 'Where the money went',
     text:
-      `${payer} paid ${msat(AMOUNT_MSAT + paid.feeMsat)}. Routing fees took ${msat(paid.feeMsat)}, and ${shop} has ` +
-      `${msat(keptMsat)}. The other ${msat(jit.priceMsat)} are ${shop}'s cost and ${provider}'s income, ` +
-      'out of which it pays the miners. The books of both balance to the millisatoshi.',
+      `${payer} paid ${msat(AMOUNT_MSAT + paid.feeMsat)}. Routing fees took ${msat(paid.feeMsat)}, and ${shop} ` +
+      `has ${msat(keptMsat)}. The other ${msat(jit.priceMsat)} are ${shop}'s cost and ${provider}'s income, out ` +
+      'of which it pays the miners. The ledgers of both balance to the millisatoshi.',
     figure: [
       {
         lines: [lineOf({}, bought)],

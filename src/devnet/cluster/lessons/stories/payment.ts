@@ -120,10 +120,11 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
   const { paymentHash } = invoice;
   try {
     yield {
-      title: `${payee} writes an invoice`,
+      title: `${payee} creates an invoice`,
       text:
-        `${payee} asks for ${msat(amountMsat)}, but has no channel with ${payer}. It draws a secret, the preimage, and puts ` +
-        'only its hash into the invoice. Each bar is a channel, and its colours say whose the money in it is.',
+        `${payee} asks for ${msat(amountMsat)}, but has no channel with ${payer}. It generates a secret, the ` +
+        'preimage, and puts only its hash into the invoice. Each bar is a channel, and its colours show the ' +
+        'balance of each side.',
       figure: [
         frameOf(resting, balances, (place) =>
           place === HOPS ? { secret: 'preimage', note: `asks for ${msat(amountMsat)}` } : {},
@@ -167,9 +168,9 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
     yield {
       title: 'Three HTLCs lock the money',
       text:
-        `${payer} puts ${msat(amountMsat + feeMsat)} under a lock, an HTLC, which only the preimage opens. Each node locks ` +
-        `the same for the next, less its fee. The deadlines shrink from ${blocksLeft[0]} to ${blocksLeft.at(-1)} blocks, so a node that ` +
-        'has paid out still has time to collect.',
+        `${payer} locks ${msat(amountMsat + feeMsat)} in an HTLC, which only the preimage can claim. Each node ` +
+        `offers the next an HTLC for the same amount, less its fee. The CLTV expiries shrink from ${blocksLeft[0]} ` +
+        `to ${blocksLeft.at(-1)} blocks, so a node that has paid out still has time to collect.`,
       figure: hops.map((_, place) => underWay(senders, height, place + 1, 0)),
       look: await lookAtChannel(
         room,
@@ -189,8 +190,9 @@ async function* play(room: Classroom, { payer, payee, route: planned }: Cast): S
     yield {
       title: 'The preimage travels back',
       text:
-        `${payee} opens the last lock with the preimage, and takes ${msat(amountMsat)}. So the node before it learns the ` +
-        `preimage and opens its own lock, until ${payer} holds it as proof of payment. Nobody had to trust anybody.`,
+        `${payee} settles the last HTLC with the preimage, and receives ${msat(amountMsat)}. So the node before it ` +
+        `learns the preimage and settles its own incoming HTLC, until ${payer} has the preimage as proof of ` +
+        'payment. Nobody had to trust anybody.',
       figure: hops.map((_, place) => underWay(senders, height, HOPS, place + 1)),
       look: lookAt({ view: 'sequence', id: paymentHash }, 'Each message of the payment, there and back'),
     };

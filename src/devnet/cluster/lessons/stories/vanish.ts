@@ -25,7 +25,9 @@ const HOLD_BLOCKS = 6;
 export const vanish: Lesson = {
   name: 'vanish',
   title: 'A peer vanishes with an HTLC pending',
-  summary: 'The payment can neither succeed nor fail. Its deadline takes the channel to the chain, and the money back.',
+  summary:
+    'The payment can neither succeed nor fail. When the HTLC expires, the payer force closes and recovers the ' +
+    'money.',
   numSteps: 7,
   cast: async (room) => play(room, await channelToSend(room, 2n * AMOUNT_SAT)),
 };
@@ -51,8 +53,8 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: `${payer} offers an HTLC`,
       text:
-        `${payer} pays ${peer} ${msat(htlc.amountMsat)}. The money is under a lock, an HTLC: it is ${peer}'s ` +
-        `against the preimage, and after block ${htlc.cltvExpiry} ${payer} may take it back. ${peer} has not answered yet.`,
+        `${payer} pays ${peer} ${msat(htlc.amountMsat)}. The money is locked in an HTLC: ${peer} can claim it with ` +
+        `the preimage, and after block ${htlc.cltvExpiry} ${payer} may take it back. ${peer} has not answered yet.`,
       figure: [{ lines: [pair(end, locked)] }],
       look: await look('The HTLC in both commitments', 'htlcs'),
     };
@@ -88,11 +90,11 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: `The HTLC expires, and ${payer} closes`,
       text:
-        `Block ${deadline} comes, ${GRACE_BLOCKS} after the expiry, and ${peer} is still away. So ${payer} ` +
-        `broadcasts its latest commitment, which ${peer} signed earlier. Block ${closedAt} holds it, with an output ` +
-        'of its own for the HTLC.',
+        `At block ${deadline}, ${GRACE_BLOCKS} after the expiry, ${peer} is still offline. So ${payer} broadcasts ` +
+        `its latest commitment, which ${peer} signed earlier. It confirms in block ${closedAt}, with a separate ` +
+        'output for the HTLC.',
       figure: [{ lines, transactions: [closingWith(false)] }],
-      look: await look('Why the channel ended, and its outputs'),
+      look: await look('Why the channel closed, and its outputs'),
     };
 
     const timeout = await foundInChannel(
@@ -105,9 +107,9 @@ async function* play(room: Classroom, end: End): Script {
     yield {
       title: `${payer} times the HTLC out`,
       text:
-        `Block ${timedOutAt} holds ${payer}'s HTLC-timeout transaction, for a fee of ${sat(timeout.feeSat)}. The ` +
-        `preimage is now worth nothing. But ${payer} must wait ${limits.remote?.toSelfDelay} blocks for its money: ` +
-        `the time in which ${peer} could punish an old commitment.`,
+        `${payer}'s HTLC-timeout transaction confirms in block ${timedOutAt}, for a fee of ${sat(timeout.feeSat)}. ` +
+        `The preimage is now worth nothing. But ${payer} must wait ${limits.remote?.toSelfDelay} blocks for its ` +
+        `money: the time in which ${peer} could punish an old commitment.`,
       figure: [
         {
           lines,
@@ -151,7 +153,7 @@ async function* play(room: Classroom, end: End): Script {
       title: `${peer} returns`,
       text:
         `${peer} starts again, reads the blocks that it missed, and finds the channel closed. Its own balance of ` +
-        `${theirs.amount.text} has waited for it on the chain, and by block ${returnedAt} it has taken what is there.`,
+        `${theirs.amount.text} has waited for it on the chain, and by block ${returnedAt} it has swept that output.`,
       figure: [
         {
           lines: [pair(end, CLOSED, {}, { note: 'is back' })],

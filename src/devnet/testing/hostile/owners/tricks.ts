@@ -140,7 +140,7 @@ export class Tricks {
     }
     if (type === this.#silentAt && !this.#isSilent) {
       this.#isSilent = true;
-      this.#tell(`keeps its ${type} back, and falls silent`);
+      this.#tell(`withholds its ${type}, and stops responding`);
       note('fallSilent');
     }
     return this.#isSilent || this.downMinutes > 0 || (type === this.#abortsAt && this.#abortFunding(type));
@@ -181,7 +181,7 @@ export class Tricks {
   #releaseFunding(): void {
     const funding = this.#fundingTransactions.find((each) => this.#world.blocks.favourIfValid(each));
     if (funding === undefined) return;
-    this.#tell(`gives its funding ${funding.getId()} to a miner`);
+    this.#tell(`gives its funding transaction ${funding.getId()} to a miner`);
     this.#world.note('releaseFunding');
   }
 
@@ -227,7 +227,7 @@ export class Tricks {
     const transaction = unsignedTransaction(inputs, [{ script: wallet.newAddress().script, amountSat }], 0);
     wallet.signInputs(transaction);
     if (!blocks.favourIfValid(transaction)) return;
-    this.#tell(`spends the coins of its funding ${funding.getId()} otherwise`);
+    this.#tell(`double-spends its funding transaction ${funding.getId()}`);
     note('spendFunding');
   }
 

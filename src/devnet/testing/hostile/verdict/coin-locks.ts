@@ -43,7 +43,7 @@ export class CoinLocks {
       const key = `${what} ${mishaps.crashes}`;
       const since = before.get(key) ?? now;
       this.#since.set(key, since);
-      if (now - since > patience) this.faults.add(`${name} leaves its coins locked ${what}`);
+      if (now - since > patience) this.faults.add(`${name} leaves its UTXOs locked ${what}`);
     };
     [this.#since, this.dueHeights] = [new Map(), []];
     const reserved = node.wallet.reservations().flatMap((each) => RESERVATION.exec(each)?.[1] ?? []);

@@ -121,7 +121,7 @@ export class NeighbourLosses {
     const isStuck = isPlayedOut && peer.splices.size > 0 && !isClosed && splices.lost.length === 0 && !mayWait;
     return [
       ...(dearest > agreedSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${agreedSat}`] : []),
-      ...(isFooled ? [`${VICTIM}'s wallet takes a coin for spent that only ${peer.name} has put into a splice`] : []),
+      ...(isFooled ? [`${VICTIM}'s wallet marks a UTXO as spent that only ${peer.name} has put into a splice`] : []),
       ...(isForbidden ? [`${VICTIM} signed a splice that his setting forbids, of ${peer.name}`] : []),
       ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),
     ];

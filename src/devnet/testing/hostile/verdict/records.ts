@@ -28,10 +28,10 @@ export function recordFaults(evidence: Evidence): string[] {
   );
   const comparisons: Comparison[] = [
     coinsComparison(evidence),
-    ["the books' balance of the wallet", closingMsat(WALLET), walletMsat],
-    ["the books' withdrawals", -netMsat(ofLife, 'withdrawal', 'coldStorage'), toMsat(holdings.withdrawnSat)],
+    ["the ledger's balance of the wallet", closingMsat(WALLET), walletMsat],
+    ["the ledger's withdrawals", -netMsat(ofLife, 'withdrawal', 'coldStorage'), toMsat(holdings.withdrawnSat)],
     ...books.accounts.map(({ type, remainderMsat }): Comparison => [
-      `the books' remainder of a ${type}`,
+      `the ledger's remainder of a ${type}`,
       remainderMsat,
       0n,
     ]),
@@ -40,7 +40,7 @@ export function recordFaults(evidence: Evidence): string[] {
       return range
         ? [
             [
-              `the books' balance of a channel, number ${channel.data.channelIndex},`,
+              `the ledger's balance of a channel, number ${channel.data.channelIndex},`,
               closingMsat(accountOf(channel.data)),
               ...range,
             ],
@@ -48,14 +48,14 @@ export function recordFaults(evidence: Evidence): string[] {
         : [];
     }),
     [
-      "the feed's sum of transactions",
+      "the event log's sum of transactions",
       sumOfEvents(({ type, data }) =>
         'inSat' in data ? toMsat(data.inSat - data.outSat) * (type === 'onchain.reversed' ? -1n : 1n) : 0n,
       ),
       walletMsat,
     ],
     [
-      "the feed's sum of payments",
+      "the event log's sum of payments",
       sumOfEvents(({ type, data }) => (type === 'payment.succeeded' ? data.amountMsat + data.feeMsat : 0n)),
       -netMsat(
         lightning.filter(({ reference }) => paidOrders.has(reference)),
@@ -86,7 +86,7 @@ export function recordFaults(evidence: Evidence): string[] {
         : `${owner.name}: ${what} is ${gotMsat} msat, expected ${expected}`;
     }),
     ...statement.channels.flatMap(({ data }) => zeroFeeFaults(owner.name, data)),
-    ...untold.map((hash) => `${owner.name}: the feed lacks a payment, ${hash.slice(0, 8)}`),
+    ...untold.map((hash) => `${owner.name}: the event log lacks a payment, ${hash.slice(0, 8)}`),
     ...paidTwice.map(([label]) => `${owner.name} was paid twice for its ${label}`),
   ];
 }
@@ -115,7 +115,7 @@ function coinsComparison({ owner, holdings, statement }: Evidence): Comparison {
   const free = holdings.coins.filter((coin) => !spent.has(keyOf(coin)) && !isInSweep(coin));
   const totalMsat = (coins: readonly { readonly amountSat: Sat }[]): Msat =>
     toMsat(sumOf(coins.map(({ amountSat }) => amountSat)));
-  return ["the sum of the wallet's coins", totalMsat(confirmed), totalMsat(free), totalMsat(holdings.coins)];
+  return ["the sum of the wallet's UTXOs", totalMsat(confirmed), totalMsat(free), totalMsat(holdings.coins)];
 }
 
 /** Returns the least and the most that a channel can hold for the node, by the chain and by the peer's end. */

@@ -47,8 +47,9 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
     // A replacement begins a new wait.
     const openings = signedOpenings(data);
     const isLocking = holdsCoins(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
-    if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding`);
-    if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'waits for its funding') : [];
+    if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding transaction`);
+    if (!isConfirmed)
+      return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'waits for its funding transaction') : [];
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
     const splices = (data.splices ?? []).map(({ funding }) => displayTxid(funding.txid));
     const isWaiting = splices.length > 0 && splices.every((txid) => !blocks.find(txid));
@@ -63,7 +64,7 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
       const txid = transaction.getId();
       return {
         owner,
-        what: `the transaction ${txid.slice(0, 8)} waits for a block`,
+        what: `the transaction ${txid.slice(0, 8)} is unconfirmed`,
         isNamedBy: ({ message }) => message.includes(txid),
       };
     });

@@ -37,7 +37,7 @@ export const spliceSteps = {
       splice(stage, a, b, (channel, node) => spliceOrder(node, channel, way, amountSat, perKw)),
   }),
   bumpSplice: stepKind({
-    schema: fields('a replacement of a splice', { ...peers, byPerKw: integer(0, 100_000) }),
+    schema: fields('an RBF attempt of a splice', { ...peers, byPerKw: integer(0, 100_000) }),
     draw: (dice) => {
       const { a, b } = anyEarlier(dice, 'splice') ?? anyPeers(dice);
       return { a: String(a), b: String(b), byPerKw: dice.random.pick([0, 100, 2_000]) };

@@ -35,7 +35,7 @@ export function channelFaults(channel: MeshChannel, allowsForcedClose: boolean):
     ),
     ...[a, b].flatMap(({ data }) => expect(isExcused(data), `it failed: ${data.failure?.reason}`)),
     ...expect(spends[0] === spends[1], 'the ends saw different closing transactions'),
-    ...expect(lineOf(a.data, 'local') === lineOf(b.data, 'remote'), 'the ends tell of different splices'),
+    ...expect(lineOf(a.data, 'local') === lineOf(b.data, 'remote'), 'the ends report different splices'),
     ...(isForced(opener) ? shareFaults(channel) : commitmentFaults(channel)),
   ].map((what) => `${name}: ${what}`);
 }

@@ -43,7 +43,7 @@ function rowFaults(end: ChannelEnd, from: number): string[] {
   if (!replayed.ok) return [`${nameOf(end)} breaks at entry ${replayed.sequence}, from ${from} on: ${replayed.reason}`];
   const isSame =
     rowText(replayed.snapshot) === rowText(snapshot) && replayed.snapshot.htlcs.length === snapshot.htlcs.length;
-  return isSame ? [] : [`${nameOf(end)} tells of another state than the one on disk`];
+  return isSame ? [] : [`${nameOf(end)} replays to a different state than the one on disk`];
 }
 
 /**

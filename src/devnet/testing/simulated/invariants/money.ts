@@ -43,7 +43,8 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
     ...channels.pairs.flatMap((channel) => {
       const line = fundingCoins(channel.opener, ledger);
       const [first, last] = [line[0], line.at(-1)];
-      if (first === undefined || last === undefined) return [`no block has the funding of ${endName(channel.opener)}`];
+      if (first === undefined || last === undefined)
+        return [`the funding transaction of ${endName(channel.opener)} is unconfirmed`];
       return [
         ...(channel.opener.snapshot.data.dualFunding
           ? dualFundingFaults(channel, first)
@@ -218,7 +219,8 @@ function spliceFaults({ opener, accepter }: MeshChannel, line: readonly (Coin | 
   return formerFundings.flatMap((former, place) => {
     const [spent, made] = [line[place], line[place + 1]];
     const name = `splice ${place + 1} of ${endName(opener)}`;
-    if (made === undefined || spent?.spentBy !== made.madeBy) return [`no block has ${name} on the funding before it`];
+    if (made === undefined || spent?.spentBy !== made.madeBy)
+      return [`no confirmed ${name} spends the previous funding output`];
     const { inputs, outputs } = made.madeBy;
     const feeSat = sumOf(inputs.map(({ amountSat }) => amountSat)) - sumOf(outputs.map(({ amountSat }) => amountSat));
     const [payer, other] = former.localFeeSat > 0n ? [opener, accepter] : [accepter, opener];

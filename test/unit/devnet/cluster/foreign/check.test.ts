@@ -46,14 +46,14 @@ describe('the check of a mixed cluster', () => {
   it('holds lnd to the msat by what its peers tell', () => {
     expect(problems(['cln', 'lnd', undefined], [51_405n, 50_400n], 1_005n)).toEqual([]);
     expect(problems(['cln', 'lnd', undefined], [51_405n, 50_401n], 1_005n)).toEqual([
-      "b's channels gained 1004 msat, expected 1005",
-      "c's channels gained 50401 msat, expected 50400",
+      "b's channels gained 1\u202f004 msat, expected 1\u202f005 msat",
+      "c's channels gained 50\u202f401 msat, expected 50.4 sat",
     ]);
   });
 
   it('finds a forwarder that claims more than the payer paid', () => {
     expect(problems(['eclair', undefined, undefined], [51_405n, 50_400n], 1_006n)).toEqual([
-      "b's channels gained 1005 msat, expected 1006",
+      "b's channels gained 1\u202f005 msat, expected 1\u202f006 msat",
     ]);
   });
 

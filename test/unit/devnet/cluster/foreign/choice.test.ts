@@ -63,7 +63,7 @@ describe('the programs of other implementations', () => {
     const RUNNEL_LND = program('own', 'notes', 0o644);
     expect(() => assertPrograms(['lnd', 'eclair', 'eclair'], { PATH, RUNNEL_LND })).toThrow(
       new RegExp(
-        '^RUNNEL_LND names .*notes, which is no program .*\\n' +
+        '^RUNNEL_LND names .*notes, which is not an executable: .*\\n' +
           'there is no eclair here: .* eclair-node.sh on the PATH, or name it in RUNNEL_ECLAIR$',
       ),
     );

@@ -160,7 +160,7 @@ describe('a route to blinded paths', () => {
   });
 
   it.each<[string, Partial<EdgePolicy>, Partial<RouteRequest>, RegExp]>([
-    ['minimum', { htlcMinimumMsat: AMOUNT + 1n }, {}, /only larger amounts/],
+    ['minimum', { htlcMinimumMsat: AMOUNT + 1n }, {}, /HTLC minimum above/],
     ['maximum', { htlcMaximumMsat: AMOUNT - 1n }, {}, /too small/],
     ['fee', { feeBaseMsat: 50_001 }, {}, /fee limit/],
     ['blocks', { cltvExpiryDelta: 500 }, { maxTotalCltvDelta: 502 }, /502 blocks/],

@@ -386,10 +386,10 @@ describe('no route', () => {
     expect(result.message).toBe(
       'No route for 100 sat: every path has a channel that cannot be used for it. ' +
         'Our channels can send 1000000 sat in total, fees included, but nothing to this payee. ' +
-        'Of 2 channel directions looked at: 1 without a policy, 1 disabled.',
+        'Of 2 channel directions examined: 1 without a policy, 1 disabled.',
     );
     expect(result.cause).toBe(
-      'of the channels that lead to the payee, some are offline, and gossip has not brought the fees of the others',
+      'of the channels that lead to the payee, some are offline, and no channel_update has been received for the others',
     );
     const limited = refusal(ask(graph, local, 'erin'));
     expect(limited.cause).toBe('every route costs more than the fee limit, 50 sat');

@@ -114,7 +114,7 @@ describe.skipIf(!hasPostgres)('the import of a folder', () => {
     await expect(importFolder({ folder, store })).rejects.toThrow('power failure');
     breaking.mockRestore();
     expect(() => instances.start({ folder })).toThrow('was imported');
-    await expect(instances.start({ store }).ready()).rejects.toThrow('the import of a folder has not ended');
+    await expect(instances.start({ store }).ready()).rejects.toThrow('the import of a folder has not finished');
     expect(await importFolder({ folder, store })).toMatchObject({ isNew: true });
     expect(receiptOf(await sellAt(instances.start({ store }), PRICE)(authorization)).leftMsat).toBe('4500');
   });

@@ -45,7 +45,7 @@ describe('a new stream channel', () => {
     const payer = new StreamPayer(await ask(), 500n);
     expect(await problemOf(await ask(payer.open(PRICE)))).toMatchObject({
       name: 'verification-failed',
-      detail: 'This server does not take the channel: too few coins',
+      detail: 'This server does not accept the channel: too few coins',
     });
   });
 });
