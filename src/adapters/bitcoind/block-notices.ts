@@ -67,7 +67,7 @@ class Listener {
   begin(): void {
     this.#findEndpoint().then(
       (endpoint) => this.#listen(endpoint),
-      // The follower reports a backend that is away.
+      // The follower reports a backend that is unreachable.
       () => this.#end(undefined),
     );
   }

@@ -105,7 +105,7 @@ export class LightningLinks {
     this.#links.get(nodeId)?.link.send(messages);
   }
 
-  /** Hangs up after everything that was sent has left, and reports the end with the given reason. */
+  /** Flushes all queued messages, disconnects, and reports the disconnection with the given reason. */
   async close(nodeId: NodeId, reason: string): Promise<void> {
     const standing = this.#links.get(nodeId);
     if (standing === undefined) return;

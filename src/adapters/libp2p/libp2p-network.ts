@@ -237,7 +237,7 @@ class Libp2pNetwork implements Network {
         try {
           return await links.open(nodeId, connection, signal);
         } catch (error) {
-          // A connection that existed before may have been about to end, for example because the peer had just hung up.
+          // An existing connection may have been about to close, for example because the peer had just disconnected.
           // Then a new one is dialled. If a new connection was lost, the peer refused it.
           const lost = error instanceof NetworkError && error.details['lost'] === true && standing.includes(connection);
           if (!lost || signal.aborted || attempt === MAX_LINK_ATTEMPTS) throw error;

@@ -116,7 +116,7 @@ export class LinkTable {
     }
   }
 
-  /** Hangs up after everything that was sent has left, and reports the end with the given reason. */
+  /** Flushes all queued messages, disconnects, and reports the disconnection with the given reason. */
   async close(nodeId: NodeId, reason: string): Promise<void> {
     const peer = this.#peers.get(nodeId);
     const up = peer?.up;

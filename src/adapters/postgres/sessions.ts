@@ -97,7 +97,7 @@ function clientClass(settings: TlsSettings, way: 'tls' | 'plain', bound: WeakSet
 const isWrongWay = (error: unknown): boolean =>
   error instanceof pg.DatabaseError && WRONG_WAY.includes(error.code ?? '');
 
-/** The other way does not help with a server that is away, and must not get round a certificate that fails its check. */
+/** The fallback does not help with an unreachable server, and must not bypass a failed certificate check. */
 function mayTryOtherWay(error: NodeJS.ErrnoException): boolean {
   if (error instanceof pg.DatabaseError) return isWrongWay(error);
   const isAway = error.syscall === 'connect' || error.syscall === 'getaddrinfo' || error.message.includes('timeout');

@@ -12,7 +12,7 @@ type RateLimits = Pick<NetworkLimits, 'maxInboundPerSecond' | 'inboundPerNeighbo
 /**
  * Limits how many connections each host may make.
  *
- * A handshake takes some 7 ms, and only its end shows whether a peer is a refused liar. So one host may ask for little.
+ * A handshake takes some 7 ms, and only then do we know whether the peer is banned. So each host has a low rate limit.
  * But a cluster on this machine has a single host too, and all peers behind a proxy, a router or a container bridge
  * come from one neighbour.
  */

@@ -12,7 +12,7 @@ import type { MessageCodec } from './message-codec.ts';
 export const MAX_UNREAD_BYTES = 512 * 1024;
 /** So many waiting writes are joined into one, since each takes more memory than a short message has bytes. */
 const MAX_WAITING_WRITES = 256;
-/** The time that a peer has to accept everything that was sent to it when we hang up. */
+/** The time that a peer has to accept everything that was sent to it when we disconnect. */
 const CLOSE_TIMEOUT_MS = 2_000;
 
 /**
@@ -139,7 +139,7 @@ export class PeerLink {
   }
 
   /**
-   * Hangs up. It delivers nothing more and reports no end.
+   * Disconnects. No more messages are delivered, and the disconnection is not reported.
    *
    * It resolves once the peer has taken everything and closed its side too, or after a while. If one side closes a TCP
    * connection while the other still writes, the other side loses what it has not read yet.

@@ -22,7 +22,7 @@ export interface LinkCommands {
   mend(a: NodeName, b: NodeName): Promise<void>;
   /** Cuts all links between nodes of different groups. The nodes that no group names are one more group. */
   partition(...groups: readonly (readonly NodeName[])[]): Promise<void>;
-  /** Mends all links. */
+  /** Restores all links. */
   heal(): Promise<void>;
   /** Returns the links that are cut or have a shape. */
   links(): Promise<LinkView[]>;

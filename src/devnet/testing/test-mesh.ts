@@ -49,7 +49,7 @@ export interface TestMesh
   readonly dashboard?: string;
   /** Lets the mesh run for this time. Virtual time passes as fast as the nodes can work. */
   wait(durationMs: number): Promise<void>;
-  /** Mends links, ends a fee spike, starts the nodes that are down, and mines until nothing is under way. */
+  /** Restores links, ends a fee spike, starts the nodes that are down, and mines until nothing is under way. */
   settle(): Promise<void>;
   /** Returns what is wrong with a settled mesh, such as a millisatoshi that is missing. */
   faults(): Promise<string[]>;

@@ -21,7 +21,7 @@ export interface BookedChannel extends ChannelSnapshot {
   readonly firstMsat: Msat;
   /** If this is false, `firstMsat` assumes that nothing was pushed. */
   readonly isPushKnown: boolean;
-  /** Undefined while no block holds the funding that opened the channel. */
+  /** Undefined while the channel's first funding transaction is unconfirmed. */
   readonly funded: Confirmed | undefined;
   readonly splices: readonly BookedSplice[];
 }

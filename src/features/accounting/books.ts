@@ -66,7 +66,7 @@ export class Books {
   readonly archivedMs: number;
   readonly channels = new Map<number, BookedChannel>();
   readonly endings = new Map<number, Ending>();
-  /** These fundings count before their blocks, by the accounts of their channels. */
+  /** Funding transactions that count before they confirm, keyed by the channel's account. */
   readonly earlyFundings = new Map<string, BookEntry>();
   readonly streams: readonly Stream[];
   readonly transactions: WalletTransactions;
@@ -290,7 +290,7 @@ function withColdEntries(entries: readonly ChainEntry[], paid: ReadonlyMap<Displ
 }
 
 // Books the funding of a zero-conf channel from its opening, if the wallet has paid it. Such a channel may pay at once,
-// and would be below zero until a block holds the funding.
+// and would be below zero until the funding transaction confirms.
 
 /** Returns the entry that gives such a channel our first share. The fee and a push count with the block, as ever. */
 function earlyFunding(

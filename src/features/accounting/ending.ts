@@ -49,7 +49,7 @@ export class Ending {
   readonly #booked: ReadonlySet<string>;
   readonly #outputs: readonly OutputRow[];
 
-  /** Returns undefined while no block holds a transaction that ends the channel. */
+  /** Returns undefined until a transaction that closes the channel has confirmed. */
   static of(channel: BookedChannel, facts: EndingFacts): Ending | undefined {
     const spend = channel.data.fundingSpend;
     return spend && new Ending(channel, Transaction.fromBuffer(spend.transaction), spend.blockHeight, facts);

@@ -1,4 +1,4 @@
-/** Books stream channels. Their single payments leave no row, so the total counts when a block holds the close. */
+/** Books stream channels. Their single payments leave no row, so the total counts when the close confirms. */
 import { displayTxid } from '../../../protocols/hex.ts';
 import { toMsat, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';

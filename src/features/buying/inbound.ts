@@ -169,7 +169,7 @@ export class Inbound {
     if (strangersMsat > 0n && strangersMsat >= lackMsat())
       throw unavailable('a channel with enough inbound liquidity is about to confirm');
     const reserved = await this.#jit.reserve(request);
-    // To ask a provider that was away connects the node to it, and so brings its channel back.
+    // Querying a disconnected LSP reconnects to it, which makes its channel usable again.
     if (lackMsat() <= 0n) throw unavailable(NOT_NEEDED);
     return reserved;
   }

@@ -25,7 +25,7 @@ export interface OrderRequest {
   /** The token with limits whose budget pays. */
   readonly tokenId?: number | undefined;
   readonly isAutomatic?: boolean;
-  /** Is asked once more before the payment. To ask a provider that was away brings its channel back. */
+  /** Called again before the payment. Querying a disconnected LSP makes its channel usable again. */
   readonly isNeeded?: () => boolean;
 }
 
@@ -122,7 +122,7 @@ export class Orders {
     // Nobody else sees the invoice of an order that the node placed by itself.
     if (!isAutomatic && said === 'PAID') return { type: 'paid', feePaidMsat: 0n, nowMs, height };
     if (!isAutomatic && said === 'HOLD') return { type: 'paymentSent', height };
-    // A provider that is away gets a day to say that another wallet has paid meanwhile.
+    // An offline LSP gets a day to report that another wallet has paid meanwhile.
     const graceMs = this.#parts.peers.isUp(provider) ? 0 : DAY_MS;
     if (state === 'ordered') return nowMs >= expiresMs + graceMs ? { type: 'lapsed' } : undefined;
     if (payments.desk.payments.stateOf(paymentHash) !== 'failed') return undefined;

@@ -59,7 +59,7 @@ export class ColdMover {
     if (!follower.isCurrent || this.#round !== undefined) return;
     this.#round = this.#follow(planner)
       .catch((error: unknown) => {
-        // A chain that is away has an alarm of its own. Any other error is a fault of this program.
+        // An unreachable chain backend has an alarm of its own. Any other error is a bug.
         const level = error instanceof RunnelError ? 'debug' : 'error';
         options.logger[level]({ err: error }, 'could not check whether to move funds to cold storage');
       })

@@ -18,7 +18,7 @@ export interface HotMoney {
   readonly channelsSat: Sat;
 }
 
-/** A transaction to cold storage that no block holds yet. */
+/** An unconfirmed transaction to cold storage. */
 export interface Move {
   readonly txid: DisplayTxid;
   /** Undefined for coins of the wallet. */

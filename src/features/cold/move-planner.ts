@@ -149,7 +149,7 @@ export class MovePlanner {
     const { wallet, splicer, reserve, channels, leaseOf } = this.#parts;
     if (channel !== undefined)
       return leaseOf(channel) ?? refusalOf(() => splicer.preview(channel, { kind: 'out', output, feeratePerKw }));
-    // Change pays for no anchor before a block holds it, and a move may wait long for one.
+    // Unconfirmed change cannot fund an anchor's CPFP transaction, and a move may take long to confirm.
     const isForced = [...channels.all()].some(({ awaitsCommitment }) => awaitsCommitment);
     if (!isForced && reserve.inFlightSat() === 0n) return undefined;
     return refusalOf(() =>

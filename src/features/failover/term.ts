@@ -107,7 +107,7 @@ export class Term {
       await unlessAborted(this.#appender.gate.passed(), signal);
       const digest = await digestByLog(this.#host, former, mark, signal).catch((error: unknown) => {
         if (!isLogDamaged(error) || error instanceof TablesDifferError) throw error;
-        // Only a new snapshot mends a log that cannot be read.
+        // Only a new snapshot repairs a log that cannot be read.
         logger.error(`the new snapshot cannot be checked, since PostgreSQL has damaged the log: ${error.message}`);
       });
       const isChecked = digest !== undefined;

@@ -39,7 +39,7 @@ export const history = feature({
         alarms.clear('archive_failed', 'history');
         if (records > 0) logger.info({ records }, `history before ${new Date(cutMs).toISOString()} is archived`);
       } catch (error) {
-        // A chain that is away has an alarm of its own.
+        // An unreachable chain backend has an alarm of its own.
         if (node.tasks.isStopped || error instanceof ChainUnavailableError || error instanceof ChainRpcError) return;
         const message = `old history cannot be archived: ${error instanceof Error ? error.message : String(error)}`;
         alarms.raise('archive_failed', 'history', { message });

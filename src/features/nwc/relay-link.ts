@@ -75,7 +75,7 @@ export class RelayLink {
     });
   }
 
-  /** Stops listening for the connections that match. The link hangs up after the last one. */
+  /** Stops listening for the connections that match. Disconnects from the relay after the last one. */
   remove(matches: (listener: Listener) => boolean): void {
     const leaving = [...this.#listeners.values()].filter(matches);
     for (const { walletKey } of leaving) this.#listeners.delete(walletKey);
@@ -92,7 +92,7 @@ export class RelayLink {
     this.#send('EVENT', event);
   }
 
-  /** Hangs up, and tries again later. */
+  /** Disconnects, and tries again later. */
   drop(reason: string): void {
     this.#step({ type: 'lost', reason: quoted(reason) });
   }

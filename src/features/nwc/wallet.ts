@@ -36,7 +36,7 @@ export class Wallet {
   readonly node: Node;
   readonly store: NwcStore;
   readonly #answerer: Answerer<Pick<CoreContract, Change>>;
-  /** A caller that has hung up gets a payment as soon as it has begun. */
+  /** For a disconnected caller, a call returns the payment as soon as the payment has started. */
   readonly #hangup = new Hangup();
 
   constructor(node: Node, store: NwcStore) {
@@ -57,7 +57,7 @@ export class Wallet {
     return (await this.#answerer.answer({ name, json, caller, hangup: this.#hangup })) as Changed;
   }
 
-  /** Channels count also while their peer is away, so that a balance does not flicker. */
+  /** Channels count even while their peer is offline, so that a balance does not flicker. */
   spendableMsat(): Msat {
     return localChannels(this.node.channels).reduce((sum, { spendableMsat }) => sum + spendableMsat, 0n);
   }

@@ -3,7 +3,7 @@ import type { SaleCosts } from '../../../machines/liquidity/sale.ts';
 import { maxOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { Sale } from './sale-store.ts';
 
-/** Returns a sale's on-chain fees. The fee of the close is an estimate until a block holds it. */
+/** Returns a sale's on-chain fees. The fee of the close is an estimate until the close confirms. */
 export function chainFeesSat({ costSat, fundingFeeSat = costSat }: Sale, costs: SaleCosts | undefined): Sat {
   const { childFeeSat = 0n, closeFeesSat } = costs ?? {};
   return childFeeSat + (closeFeesSat === undefined ? costSat : fundingFeeSat + closeFeesSat);

@@ -18,7 +18,7 @@ export interface Door {
   punish(height: number): void;
   /** Returns the breaches that the tower follows for the clients of an invitation. */
   breachesOf(invitation: Invitation): Breach[];
-  /** Hangs up on the clients of an invitation, whose rows are deleted already. */
+  /** Disconnects the clients of a tower URI, whose rows are deleted already. */
   withdrawn(invitation: Invitation): void;
   /** Resolves once nothing more will be written or broadcast. */
   stop(): Promise<void>;

@@ -6,7 +6,7 @@ export type TowerErrorCode =
   | 'invitation_has_breach'
   | 'too_many_invitations'
   | 'tower_takes_no_payments'
-  /** The tower refuses what a client has sent, and hangs up. The message is for the client's owner. */
+  /** The tower refuses what a client has sent, and disconnects. The message is for the client's owner. */
   | 'client_refused';
 
 const KINDS: Partial<Record<TowerErrorCode, ErrorKind>> = {

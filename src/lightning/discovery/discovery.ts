@@ -28,7 +28,7 @@ export interface DiscoveryOptions extends CandidatesOptions {
 
 /** A node that did not answer rests this long. The fault may have been with this machine's network. */
 const UNREACHED_REST_MS = 60_000;
-/** A peer that has gone rests as long as a liar goes unheard. */
+/** A lost peer is not redialled for as long as a misbehaving peer's gossip is ignored. */
 const GONE_REST_MS = 600_000;
 
 interface Found {

@@ -1,11 +1,11 @@
 /** Says how long the announcer waits before it publishes a change, and before it repeats a message. */
 export interface AnnouncerTimes {
-  /** If a peer comes back within this time, the network never hears that it was away. */
+  /** If a peer reconnects within this time, the network never learns that it was offline. */
   readonly disableDelayMs: number;
   /** A peer that came back must stay this long before the network hears of it. The peer itself hears at once. */
   readonly enableDelayMs: number;
   /**
-   * The shortest time between two updates that report at once that a channel's peer is away, because an HTLC was
+   * The shortest time between two updates that report at once that a channel's peer is offline, because an HTLC was
    * refused. Together with the update that enables the channel again, this is as much as lnd passes on
    * (`DefaultChannelUpdateInterval`, one a minute).
    */

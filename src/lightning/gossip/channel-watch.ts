@@ -97,7 +97,7 @@ export class ChannelWatch {
       if (height >= spentHeight + this.#limits.forgetSpentAfterBlocks) this.#store.removeChannel(scid);
   }
 
-  /** A channel is not silent just because this node was away. So its age is counted only up to the last sync. */
+  /** A channel is not silent just because this node was offline. So its age is counted only up to the last sync. */
   #forgetStale(): void {
     const { heardUntilMs } = this.#progress;
     if (heardUntilMs === undefined) return;

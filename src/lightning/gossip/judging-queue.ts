@@ -12,7 +12,7 @@ const CONCURRENCY = 128;
 /** The answers to one query may lead to this many disputes. */
 const MAX_DISPUTED = 4;
 /**
- * A sync that finds more messages passes on none: this node was away then, and its peers have them. A peer of the mesh
+ * A sync that finds more messages relays none: this node was offline then, and its peers have them. A peer of the mesh
  * lets 512 messages of one sender wait.
  */
 const MAX_PASSED_ON = 500;

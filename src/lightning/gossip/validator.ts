@@ -192,7 +192,7 @@ export class GossipValidator {
 
   /**
    * Tells whether an announcement may wait for another one of the same channel. Each peer has one place in the queue,
-   * so no liar can fill the queue or make others wait without end.
+   * so no misbehaving peer can fill the queue or make others wait indefinitely.
    */
   #mayWait({ waiting }: Checking, { from }: Provenance): boolean {
     if (waiting.has(from) || waiting.size >= this.#options.limits.maxWaitingForChannel) return false;

@@ -4,7 +4,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 
 export interface LiarsOptions {
   readonly clock: Clock;
-  /** Called once for each peer that is no longer heard, within `lied`. */
+  /** Called once when a peer's gossip starts to be ignored, within `lied`. */
   onDistrusted(nodeId: NodeId): void;
 }
 
@@ -17,20 +17,20 @@ interface Liar {
 }
 
 /**
- * The number of peers that are remembered. A liar may have any number of keys, and the ones that it no longer uses are
+ * The number of peers that are remembered. An attacker may have any number of keys, and those that it no longer uses are
  * forgotten first.
  */
 const MAX_LIARS = 10_000;
-/** The time after which a lie counts half. */
+/** The time after which an invalid message counts half. */
 const HALF_LIFE_MS = 60_000;
-/** The limit is reached by three lies within half a minute, or by a few more over a longer time. */
+/** The limit is reached by three invalid messages within half a minute, or by a few more over a longer time. */
 const TOO_MANY_LIES = 2.6;
 const DEAF_MS = 10 * 60_000;
 
 /**
- * Remembers which peers sent false gossip, and ignores their gossip for ten minutes.
+ * Remembers which peers sent invalid gossip, and ignores their gossip for ten minutes.
  *
- * The memory outlasts connections. gossipsub gives a peer that comes back a clean score, so a liar would only have to
+ * The memory outlasts connections. gossipsub gives a reconnecting peer a clean score, so an attacker would only have to
  * dial again.
  */
 export class Liars {
@@ -44,7 +44,7 @@ export class Liars {
   lied(nodeId: NodeId): void {
     const now = this.#options.clock.now();
     const known = this.#liars.get(nodeId);
-    // If the clock was set back, the last lie is in the future. Its distance counts all the same.
+    // If the clock was set back, the last invalid message is in the future. Its distance counts all the same.
     const lies = (known === undefined ? 0 : known.lies * 0.5 ** (Math.abs(now - known.toldAtMs) / HALF_LIFE_MS)) + 1;
     const wasDistrusted = this.isDistrusted(nodeId);
     const isDistrusted = wasDistrusted || lies > TOO_MANY_LIES;

@@ -6,7 +6,7 @@ import type { TowerAddress } from '../../../protocols/watchtower/tower-address.t
 export interface TowerConnection {
   /** Does nothing after the end. */
   send(messages: readonly Uint8Array[]): void;
-  /** Hangs up once everything that was sent has left. Nothing more is delivered, and no end is reported. */
+  /** Flushes all queued messages and disconnects. No more messages are delivered, and `onEnd` is not called. */
   close(): Promise<void>;
 }
 
@@ -14,7 +14,7 @@ export interface TowerConnection {
 export interface ConnectionHandlers {
   /** The next message waits while the returned promise is pending. If this throws, the connection ends. */
   readonly onMessage: (message: Uint8Array) => void | Promise<void>;
-  /** Called once, unless this side has hung up. */
+  /** Called once, unless this side has disconnected. */
   readonly onEnd: (reason: string) => void;
 }
 
@@ -31,7 +31,7 @@ export interface ListenOptions<Key extends StaticKey> {
 export interface TowerListener {
   /** The address has the actual port instead of port 0. */
   readonly address: NodeAddress;
-  /** Takes no more connections, and hangs up on all. */
+  /** Stops accepting connections, and closes the open ones. */
   close(): Promise<void>;
 }
 

@@ -7,7 +7,7 @@ import type { Surroundings } from './options.ts';
 
 /** So many random bytes make a code unique, and name its key and its paths. */
 export const METADATA_BYTES = 16;
-/** A second path keeps a code usable while one peer is away. More would not fit a small QR code. */
+/** A second path keeps a code usable while one peer is offline. More would not fit a small QR code. */
 const PATHS_PER_CODE = 2;
 
 /** The owner chooses these terms for an offer and for a payout alike. */

@@ -11,7 +11,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `request_unreachable`, `request_unanswered`: the message could not be sent, or no answer came in time
  * - `request_refused`: the other node sent an `invoice_error`
  * - `request_invalid_answer`: the invoice that came must not be paid
- * - `request_abandoned`: the caller hung up before the answer came
+ * - `request_abandoned`: the caller disconnected before the response arrived
  */
 export type OffersErrorCode =
   | 'offer_unknown'

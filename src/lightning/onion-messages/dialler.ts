@@ -13,7 +13,7 @@ export interface DiallerOptions {
   readonly isNeeded: (nodeId: NodeId) => boolean;
 }
 
-/** Connects to nodes that a message has no way to, and hangs up once answers have had their time. */
+/** Connects to nodes to which a message has no path, and disconnects once the time for replies has passed. */
 export class Dialler {
   readonly #options: DiallerOptions;
   readonly #rate: RateLimiter;

@@ -107,7 +107,7 @@ export class OwnPaths {
     return this.#byChannels(usable).slice(0, 1);
   }
 
-  /** Puts connected peers before those that are away. */
+  /** Puts connected peers before those that are offline. */
   #bestFirst(peers: readonly NodeId[]): NodeId[] {
     const rank = (peer: NodeId): number => Number(!this.#around.isConnected(peer));
     return this.#byChannels(peers).sort((a, b) => rank(a) - rank(b));

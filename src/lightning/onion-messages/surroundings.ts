@@ -79,7 +79,7 @@ export class Surroundings {
     return senders;
   }
 
-  /** Returns the peers that take our onion messages. Those with a channel are among them also while they are away. */
+  /** Returns the peers that accept our onion messages. Channel peers are included even while they are offline. */
   peers(): NodeId[] {
     const { peers } = this.#options;
     return peers
@@ -94,7 +94,7 @@ export class Surroundings {
     return typeof to === 'bigint' ? this.#options.peerOfChannel(to) : hexOf(to);
   }
 
-  /** Sends a message to a peer. Returns false if the peer is away, does not take onion messages, or is too slow. */
+  /** Sends a message to a peer. Returns false if the peer is offline, does not accept onion messages, or is too slow. */
   hand(nodeId: NodeId, message: OnionMessage): boolean {
     const { peers, network } = this.#options;
     if (!peers.isUp(nodeId) || this.takesMessages(nodeId) !== true) return false;

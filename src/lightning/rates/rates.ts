@@ -46,7 +46,7 @@ export class Rates {
   readonly #stopping: AbortSignal;
   readonly #store: RateStore;
   readonly #rounds = new Map<string, Round>();
-  /** These rates bridge an outage of the sources. An answer that cannot be believed puts the last one in doubt too. */
+  /** These rates bridge an outage of the sources. An implausible response invalidates the last rate too. */
   readonly #undoubted = new Map<string, ExchangeRate>();
   readonly #questions = new Set<AbortController>();
 

@@ -11,7 +11,7 @@ export interface FollowOptions<Type extends AnyFeedType = FeedType> {
   readonly types?: readonly Type[] | undefined;
   /** Ends the loop, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** A node that is away is asked again so many times, a second apart, before the loop throws (default 300). */
+  /** An unreachable node is retried this many times, a second apart, before the loop throws (default 300). */
   readonly retries?: number;
 }
 

@@ -102,7 +102,7 @@ export class PaidStream implements Payment {
     return this.#options.flow.channel;
   }
 
-  /** Returns the answer with a body that is counted while it is read. Rejects with `PayError` if it is too dear. */
+  /** Returns the response, whose body is metered as it is read. Rejects with `PayError` if it costs too much. */
   async answer(): Promise<PaidResponse> {
     const { request, price, limits } = this.#options;
     try {

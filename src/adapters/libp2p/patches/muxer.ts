@@ -1,4 +1,4 @@
-/** Gives yamux two mends: for a peer that hangs up at the wrong moment, and for a stream that is paused again. */
+/** Patches yamux twice: for a peer that disconnects at the wrong moment, and for a stream that is paused again. */
 import type { Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux';
 

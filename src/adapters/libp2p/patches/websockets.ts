@@ -79,7 +79,7 @@ async function connect(address: Multiaddr, openSocket: OpenSocket, signal: Abort
   }
 }
 
-/** Returns an upgrader that mends each connection first, and ends it if the upgrade fails. */
+/** Returns an upgrader that patches each connection first, and closes it if the upgrade fails. */
 function mending(upgrader: Upgrader): Upgrader {
   const mended =
     <Options, Result>(upgrade: (connection: MultiaddrConnection, options: Options) => Promise<Result>) =>

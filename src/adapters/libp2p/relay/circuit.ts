@@ -4,7 +4,7 @@ import type { Budget, Spender } from '../../tcp/budget.ts';
 import { bufferedBytes, chargeElsewhere } from '../patches/connection-guard.ts';
 import { StreamPipe } from '../stream-pipe.ts';
 
-/** After one end has hung up, the other one has this long to take what is left. */
+/** After one end has disconnected, the other one has this long to read the remaining data. */
 const CLOSE_TIMEOUT_MS = 5_000;
 
 /** A limit of bytes per second, of which one second's worth may be saved up. */
@@ -113,7 +113,7 @@ export class Circuit implements Spender {
     });
     // A stream cannot be written to inside this event.
     to.addEventListener('idle', () => from.readStatus === 'paused' && queueMicrotask(regulate));
-    // An end that hangs up in order has its last words delivered.
+    // After a graceful close, the remaining data is still delivered.
     from.addEventListener('end', () => {
       const signal = AbortSignal.timeout(CLOSE_TIMEOUT_MS);
       const end = (): void => this.drop('one end has disconnected');

@@ -155,7 +155,7 @@ function addLessonRoutes({ get, post }: Routes, control: ClusterControl, { lesso
     post(`/cluster/lesson/${command}`, z.strictObject({}), () => lessons.command(command));
 }
 
-/** Adds the control server's routes that shape, cut and mend links. */
+/** Adds the control server's routes that shape, cut and restore links. */
 function addLinkRoutes({ post }: Routes, control: ClusterControl): void {
   post('/cluster/links/shape', linkInput, ({ a, b, ...shape }) =>
     control.onLinks([a, b], (plan) => plan.shape(a, b, shape)),

@@ -139,7 +139,7 @@ class Flow {
       }
       this.resume();
     });
-    // The end of a connection travels like its bytes, so a muted node cannot even hang up.
+    // The end of a connection travels like its bytes, so a muted node cannot even disconnect.
     const last = (deliver: () => void) => (): void => {
       this.#queue(0, deliver);
       this.resume();

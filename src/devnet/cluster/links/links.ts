@@ -1,4 +1,4 @@
-/** Shapes, cuts and mends the links between a cluster's nodes. */
+/** Shapes, cuts and restores the links between a cluster's nodes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DETOURS_POLL_MS } from '../../../adapters/tcp/detours.ts';
 import type { LinkView } from '../../link-shaping/inputs.ts';
@@ -65,7 +65,7 @@ export class Links {
   }
 
   /**
-   * Changes the plan, and resolves once it is in force and mended channels are back. Throws the nodes' error if both
+   * Changes the plan, and resolves once it is in force and restored channels are back. Throws the nodes' error if both
    * ends of such a channel are up and cannot connect.
    */
   async change(edit: (plan: LinkPlan) => void): Promise<void> {
@@ -91,7 +91,7 @@ export class Links {
     return this.#nodes.map(({ name }) => name);
   }
 
-  /** Returns the pairs with a channel that were mended. */
+  /** Returns the pairs with a channel that were restored. */
   async #apply(edit: (plan: LinkPlan) => void): Promise<Pair[]> {
     const next = new LinkPlan(() => this.#names);
     next.restore(this.state);

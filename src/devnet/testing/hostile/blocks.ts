@@ -48,7 +48,7 @@ export class Blocks {
     return this.#mesh.height;
   }
 
-  /** Tells whether a miner has been paid for a transaction that no block holds yet. */
+  /** Tells whether a miner has been paid for a transaction that is still unconfirmed. */
   get hasFavoured(): boolean {
     return this.#favoured.length > 0;
   }

@@ -21,7 +21,7 @@ import type { World } from './world.ts';
 /** A neighbour brings a confirmed or an unconfirmed UTXO into a splice, an output that does not exist, or one of the victim. */
 type Input = Action<'join'>['input'];
 
-/** A block holds this splice. It is described from the neighbour's side. */
+/** This splice is confirmed. It is described from the neighbour's side. */
 export interface MinedSplice {
   readonly splice: Splice;
   readonly mined: Mined;

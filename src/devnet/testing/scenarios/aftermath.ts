@@ -8,7 +8,7 @@ import { blocksToSkip, isVoid } from '../simulated/rest.ts';
 import type { TestMesh } from '../test-mesh.ts';
 
 const ROUND_MS = 5_000;
-/** A node has worked through a block after this time, even if its chain backend was away just before. */
+/** A node has worked through a block after this time, even if its chain backend was unreachable just before. */
 const PATIENCE_MS = 60_000;
 /** A transaction is this many blocks late at most: many blocks come at once, and a node acts only between them. */
 const SLACK_BLOCKS = 50;

@@ -327,7 +327,7 @@ export class Mesh {
   }
 
   /**
-   * Mends what is broken and lets everything come to an end, with blocks where something waits for them. `lowerFees` is
+   * Removes all faults and lets pending work finish, mining blocks where they are needed. `lowerFees` is
    * called where blocks alone would not help.
    */
   async settle(lowerFees?: () => Promise<void>): Promise<void> {

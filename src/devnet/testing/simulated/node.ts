@@ -204,7 +204,7 @@ export class MeshNode extends MeshProgram<Node> {
         if (type !== 'error' && type !== 'warning') continue;
         const text = Buffer.from(message.subarray(36)).toString();
         const line = `${this.name} sends ${type} to ${nameOf(nodeId)}: ${text}`;
-        // Whoever was away while a channel came to its end asks for it in vain.
+        // A peer that was offline while its channel closed still asks for that channel.
         if (isStrict && text !== 'unknown channel') problem(line);
         else trace(() => line);
       }

@@ -16,7 +16,7 @@ import type { DoorOptions } from '../tower-options.ts';
 import type { Accounts } from './accounts.ts';
 import type { Sessions } from './sessions.ts';
 
-/** The tower hangs up on a client that is silent for so long, as lnd's does. */
+/** The tower disconnects a client that is silent for this long, as lnd's does. */
 export const GUEST_SILENCE_MS = 15_000;
 /** So many updates of a connection share a commit. The tower reads no more of it until they are on disk. */
 export const MAX_PIPELINED = 256;
@@ -128,7 +128,7 @@ export class GuestConnection implements ConnectionHandlers {
     if (reply?.code !== LND_CODES.ok || (this.#state === 'draining' && this.#unanswered === 0)) this.close();
   }
 
-  /** Hangs up once the requests before have their replies. */
+  /** Disconnects once all earlier requests have been answered. */
   #refuse(reason: string): void {
     this.#options.logger.debug(
       { invitation: this.caller.invitation.name },

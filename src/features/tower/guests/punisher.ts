@@ -119,7 +119,7 @@ export class Punisher {
   }
 }
 
-/** The feerate is the one that the sweeper would pay, with the dearest of the guest's transactions as its limit. */
+/** The feerate is the one that the sweeper would pay, capped by the client's most expensive transaction. */
 function feerateFor(
   { height: sinceHeight, deadline, justices }: GuestMatchData,
   estimates: FeeEstimates,

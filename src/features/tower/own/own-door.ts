@@ -107,7 +107,7 @@ export class OwnDoor implements Door {
     }
   }
 
-  /** Asks the chain what a real penalty would ask it, so that a backend that is away fails the drill. */
+  /** Makes the chain queries of a real penalty, so that an unreachable backend fails the drill. */
   async #rehearse(ownNodeId: number, { funding, commitment }: OwnMessageOf<'drill'>): Promise<OwnMessageOf<'drilled'>> {
     const { height } = await this.#options.chain.tip();
     const estimates = await this.#fees.estimates(height);

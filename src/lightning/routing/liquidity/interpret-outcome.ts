@@ -72,7 +72,7 @@ const POLICY_FAILURES: ReadonlySet<FailureMessage['type']> = new Set([
   'incorrect_cltv_expiry',
 ]);
 /**
- * A node sends these failures if the next node is away. lnd answers `unknown_next_peer` as long as a peer is not
+ * A node sends these failures if the next node is offline. lnd answers `unknown_next_peer` as long as a peer is not
  * connected (`handlePacketAdd`). So that failure is no more permanent than `channel_disabled`, whatever its bit says. A
  * channel that is really gone leaves the graph anyway.
  */
@@ -222,7 +222,7 @@ function fromForwarder(
     recorder.failed(edge);
     return { retry: true, exclude };
   }
-  // The peer behind the channel is away, and no policy that came along can change that. Nodes that are asked again at
+  // The peer behind the channel is offline, and no policy in the failure can change that. Nodes that are asked again at
   // once answer the same.
   if (AWAY_FAILURES.has(failure.type)) {
     recorder.failed(edge, { lasts: 'briefly' });

@@ -10,7 +10,7 @@ export interface LiquidityOptions {
   /** Half of a failure that a node called permanent fades in this time. */
   readonly halfLifePermanentMs: number;
   /**
-   * Half of a failure fades in this time if a peer is away or a node cannot forward just now. Most are back within
+   * Half of a failure fades in this time if a peer is offline or a node cannot forward just now. Most are back within
    * minutes.
    */
   readonly halfLifeBriefMs: number;

@@ -12,7 +12,7 @@ const LEAST_UNIT = 10_000;
 const MORE_PATHS = 4;
 /** A new path is expected to carry this share of the units. It must save its price on them. */
 const SHARE_OF_PATH = 1 / 4;
-/** If paths break the limit on time locks, the planner makes blocks dearer at most this many times. */
+/** If paths break the limit on time locks, the planner raises the cost per block at most this many times. */
 const SLOW_PATHS = 4;
 /**
  * The maximum flow leaves room in each channel by these factors, the largest first. The room is for fees, and because a
@@ -28,12 +28,12 @@ const MOVES = 2 * UNITS;
  * 1. The amount is divided into units, and each is placed where it adds least to the cost. Fees grow with the amount,
  *    and the price of risk grows ever faster with what an edge carries, so this can be done unit by unit over the known
  *    paths.
- * 2. One search, given these units, looks for a path on which the dearest unit would cost less. That path joins the
+ * 2. One search, given these units, looks for a path on which the costliest unit would cost less. That path joins the
  *    known ones, and all units are placed again (column generation).
  * 3. At last the planner gives up the paths that save less than the price of a part.
  *
  * Units may find no path because others fill it. Then a maximum flow through the channels shows how all can pass, and
- * its dearest units are moved one by one.
+ * its costliest units are moved one by one.
  */
 export class PartPlanner {
   readonly #graph: SearchGraph;
@@ -133,7 +133,7 @@ export class PartPlanner {
       if (shortest === undefined) return undefined;
       const kept = pricePathWithin(this.#graph, this.#limits, shortest.edges, this.#unit);
       if (kept !== undefined) return kept.cost < atMost ? shortest.edges : undefined;
-      // The path was too slow, so the next search makes blocks dearer: four times as dear as now. At first all allowed
+      // The path was too slow, so the next search multiplies the cost per block by four. At first all allowed
       // blocks together cost as much as this path.
       const slow = pricePath(
         this.#graph,
@@ -173,7 +173,7 @@ export class PartPlanner {
   }
 
   /**
-   * Divides a flow into units and moves the dearest ones, as long as that is cheaper. Each unit pays fees of its own.
+   * Divides a flow into units and moves the costliest ones, as long as that is cheaper. Each unit pays fees of its own.
    * Returns undefined if some units then find no room.
    */
   #improveFlow(paths: readonly Part[]): Part[] | undefined {

@@ -139,7 +139,7 @@ export class DistanceSearch {
 const nothing = (): number => 0;
 
 /**
- * Once fees are paid on fees, the cheapest path may be dearer than its length at the target's amount. It is nearly
+ * Once fees are paid on fees, the cheapest path may cost more than its length at the target's amount. It is nearly
  * always shorter than this.
  */
 const widened = (length: number): number => length * 1.125 + 1_000;

@@ -57,7 +57,7 @@ export class VoucherFlow implements Flow {
   }
 
   step({ unitMsat, secondMsat, missingMsat }: Costs): { readonly leastMsat: Msat; readonly amountMsat: Msat } {
-    // A second that costs by the time may seem dearer than it is, since the time until the first byte is counted in it.
+    // The measured price per second may be too high, since it includes the time until the first byte.
     this.#priceMsat = this.#options.per === 'byte' ? maxOf(unitMsat, secondMsat) : unitMsat;
     // What the server has taken without serving is part of what it may get ahead.
     const lessMsat = UNITS_AHEAD * unitMsat - this.#options.channel.meter.unservedMsat;

@@ -99,7 +99,7 @@ export class Challenger {
     return { tariff, amountMsat, convertedAt };
   }
 
-  /** Has the node make an invoice, and writes the challenges for it. Returns undefined while the node is away. */
+  /** Has the node make an invoice, and writes the challenges for it. Returns undefined while the node is offline. */
   async #write(
     request: PaidRequest,
     tariff: Tariff,

@@ -16,7 +16,7 @@ export interface SalesReporterOptions {
   readonly onProblem: (error: unknown) => void;
 }
 
-/** Tells the node every few seconds what was sold. While the node is away, sales wait on disk. */
+/** Tells the node every few seconds what was sold. While the node is offline, sales wait on disk. */
 export class SalesReporter {
   readonly #options: SalesReporterOptions;
   readonly #tasks: Tasks;

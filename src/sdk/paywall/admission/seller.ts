@@ -41,7 +41,7 @@ export type PaidBack =
   | { readonly status: 'succeeded'; readonly paidMsat: Msat; readonly costMsat: Msat }
   | { readonly status: 'failed' | 'forbidden' | 'unknown' };
 
-/** The seller's node, which makes invoices and pays back. While it is away, the paywall only serves credit. */
+/** The seller's node, which creates invoices and pays refunds. While it is offline, the paywall only serves credit. */
 export class Seller {
   readonly #options: SellerOptions;
   #lastProblem: string | undefined;

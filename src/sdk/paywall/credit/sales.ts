@@ -12,7 +12,7 @@ export interface Sold {
   readonly amountMsat: Msat;
 }
 
-/** Counts sales by route and minute until the node has them. They wait here while it is away. */
+/** Counts sales by route and minute until the node has them. They wait here while it is offline. */
 export class Sales implements SalesStore {
   readonly #database: Database;
   readonly #clock: Pick<Clock, 'now'>;

@@ -125,7 +125,7 @@ function resembles({ segments, isSubtree }: Rule, folded: readonly string[]): bo
 
 const fold = (text: string): string => text.normalize('NFKC').toUpperCase().toLowerCase();
 
-/** Returns the dearest of some rules, or undefined if they cannot be compared, like seconds and bytes, or sat and USD. */
+/** Returns the most expensive rule, or undefined if they cannot be compared, like seconds and bytes, or sat and USD. */
 export function dearestOf(rules: readonly Rule[]): Rule | undefined {
   const paid = rules.filter(({ tariff }) => tariff.rateMsat > 0n);
   const units = new Set(

@@ -36,7 +36,7 @@ export class NodeTerms {
     try {
       this.#latest = await this.#seller.call((client, signal) => client.streamterms({}, signal));
     } catch (error) {
-      // A node that is away for a while takes the same channels later.
+      // A node that is offline for a while accepts the same channels later.
       const isAway = !(error instanceof ApiError) || error.kind === 'unavailable' || error.kind === 'internal';
       if (!isAway) this.#latest = undefined;
     }

@@ -10,7 +10,7 @@ import type { StreamOpener } from './stream-opener.ts';
 import { closes, notThePayer, unconfirmed, unknownChannel, wrongSignature } from './stream-refusals.ts';
 import type { VoucherChecker } from './voucher-checker.ts';
 
-/** While the node is away, its last word on a channel is good for this long: it may close the channel meanwhile. */
+/** While the node is offline, its last report on a channel is valid only this long: it may close the channel. */
 const LAST_WORD_MS = 3_600_000;
 
 export interface StreamHoldersOptions extends StreamHolderOptions {

@@ -70,7 +70,7 @@ export class StreamOpener {
       if (stream.code === UNFUNDED) throw unconfirmed(offer);
       throw new Refusal('verification-failed', `This server does not accept the channel: ${stream.message}`);
     }
-    // While the node is away, nobody knows.
+    // While the node is offline, the channel's state is unknown.
     if (stream === undefined) throw unconfirmed(offer);
     const state = stateOf(stream);
     if (state === ENDED) throw unknownChannel();

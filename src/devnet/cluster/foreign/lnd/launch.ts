@@ -45,7 +45,7 @@ export async function launchLnd(place: Place): Promise<Launch> {
     // By default lnd takes one update a minute after ten updates of a channel.
     '--gossip.channel-update-interval=1s',
     '--caches.rpc-graph-cache-duration=0',
-    // By default lnd avoids a channel for an hour once it has failed, also if the fault was mended.
+    // By default lnd avoids a channel for an hour once it has failed, even if the fault was fixed.
     '--routerrpc.apriori.penaltyhalflife=10s',
   ];
   return {

@@ -25,7 +25,7 @@ export const isCommand = (move: Action): move is Command => KINDS.some((kind) =>
 export class Commands {
   /** The first output of this transaction is the coin of the outside wallet. */
   outsideCoin: Transaction | undefined;
-  /** The outside wallet has signed these fundings, by their txids. */
+  /** The outside wallet has signed these funding transactions, by their txids. */
   readonly outsideFundings = new Map<string, { readonly owner: Owner; readonly amountSat: Sat }>();
   readonly #world: World;
 
@@ -138,7 +138,7 @@ function noteRaisedClose(owner: Owner, peer: Owner, closingTxid: string | undefi
   owner.noteOrdered(txids.flatMap((txid) => [0, 1].map((outputIndex) => ({ txid, outputIndex }))));
 }
 
-/** Lists the transactions of the wallet, the splices and the dual fundings that wait for a block. */
+/** Lists the transactions of the wallet, the splices and the dual-funded opens that are unconfirmed. */
 function waitingTxids({ node }: Owner): string[] {
   const splices = [...node.channels.all()].flatMap(({ data }) => attemptsOf(data).at(-1) ?? []);
   return [

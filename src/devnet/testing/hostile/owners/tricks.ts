@@ -211,7 +211,7 @@ export class Tricks {
     return isFunding && this.#hidesFundings;
   }
 
-  /** Has a miner spend the node's coins in its last funding otherwise, if no block holds that yet. */
+  /** Has a miner double-spend the node's inputs of its last funding transaction, if that is still unconfirmed. */
   #spendFunding(): void {
     const { blocks, note } = this.#world;
     const { wallet } = this.owner.node;

@@ -1,4 +1,4 @@
-/** Watches for how long peers lock a node's coins in dual fundings. */
+/** Watches for how long peers lock a node's UTXOs in dual-funded opens. */
 import { Transaction } from 'bitcoinjs-lib';
 import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
 import { totalSat } from '../../../../../machines/interactive/construction.ts';
@@ -22,7 +22,7 @@ export class CoinLocks {
   readonly faults = new Set<string>();
   /** The node has signed a funding with each of these UTXOs. */
   readonly contributed = new Map<string, Contributed>();
-  /** The node has to take its coins back at these heights at the latest, since no block has their fundings. */
+  /** The node must reclaim its UTXOs by these heights, since their funding transactions are unconfirmed. */
   dueHeights: readonly number[] = [];
   readonly #self: MeshNode;
   readonly #mesh: Mesh;

@@ -146,7 +146,7 @@ function ownPartSat(evidence: Evidence, child: Mined): Sat {
   const weight = child.weight + commitment.weight + (isPeers ? 0 : parent.weight);
   const feeratePerKw =
     REPLACEMENT_FACTOR * weather.highestPerKw('nextPerKw', owner.offeredAt.get(child.txid) ?? child.height);
-  // A splice that a block holds has not been replaced.
+  // A confirmed splice has not been replaced.
   const replacedSat = (neighbour?.rivalsFeeSat ?? 0n) - (isPeers && parent ? holdings.feeSat(parent) : 0n);
   return feeOf(weight, feeratePerKw) + maxOf(replacedSat, 0n);
 }

@@ -111,7 +111,7 @@ export class Holdings {
     });
   }
 
-  /** Lists the fundings in blocks that have coins of the node and of its peer, with what the node has paid of each fee. */
+  /** Lists the confirmed funding transactions with inputs of both sides, and the node's share of each fee. */
   get dualFundings(): DualFunding[] {
     const isOwn = ({ script }: { script: Uint8Array }): boolean => this.#owner.node.wallet.owns(script);
     return this.#owner.snapshots.flatMap(({ data }) => {
@@ -167,7 +167,7 @@ export class Holdings {
     return sumOf(this.coins.map(({ amountSat }) => amountSat));
   }
 
-  /** The victim's balances in the channels that no block has ended, on the fundings that the chain has. */
+  /** The victim's balances in the channels without a confirmed close, on their confirmed funding outputs. */
   get balancesSat(): Sat {
     const open = this.#tactics.filter(({ isClosed }) => !isClosed);
     const channels = open.flatMap(({ peer }) => this.#owner.self.node.channels.ofPeer(peer.nodeId));

@@ -21,7 +21,7 @@ export interface Wait {
 /** A node raises its alarms after five minutes, or after 36 blocks. */
 export const PATIENCE = { minutes: 11, blocks: 40 } as const;
 
-/** Lists the channels that wait for their peers. A peer that is away holds up nothing but a splice. */
+/** Lists the channels that wait for their peers. An offline peer blocks only a splice. */
 export function waitsForPeers(owner: Owner, answering: ReadonlySet<string>): Wait[] {
   return [...owner.node.channels.all()].flatMap((channel) => {
     const { lifecycle, value, nodeId, htlcs, isUsable, isFunded, data } = channel;

@@ -13,7 +13,7 @@ import { isVoid } from '../rest.ts';
 /** An honest node fails a channel with an honest peer for these reasons only. */
 const HONEST_FAILURES: ReadonlySet<string> = new Set(['force_close', 'htlc_timed_out', 'fulfilment_deadline']);
 
-/** Tells whether a block holds a commitment of the channel. */
+/** Tells whether a commitment of the channel is confirmed. */
 export const isForced = ({ snapshot }: ChannelEnd): boolean => snapshot.data.ending !== undefined;
 
 export const sharesOf = ({ snapshot }: ChannelEnd): Settlement =>
@@ -40,7 +40,7 @@ export function channelFaults(channel: MeshChannel, allowsForcedClose: boolean):
   ].map((what) => `${name}: ${what}`);
 }
 
-/** Names the fundings that were locked or taken up, and what one side has contributed to each splice. */
+/** Names the funding transactions that were locked or accepted, and one side's contribution to each splice. */
 function lineOf({ formerFundings = [], funding }: ChannelData, side: Side): string {
   const former = formerFundings.map((each) => `${hexOf(each.funding.txid)} ${each[`${side}ContributionSat`]}`);
   return [...former, funding && hexOf(funding.txid)].join();

@@ -207,13 +207,13 @@ function simpleFeeSat(ends: readonly ChannelEnd[], own: ChannelData): bigint {
 
 // Holds what the ends of a channel say about its splices against the transactions in the blocks.
 
-/** Returns the outputs of a channel's fundings from its opening on, or undefined for one that no block has. */
+/** Returns all funding outputs of a channel, oldest first, with undefined for an unconfirmed one. */
 function fundingCoins({ snapshot: { data } }: ChannelEnd, ledger: Ledger): (Coin | undefined)[] {
   const fundings = [...(data.formerFundings ?? []), data].map(({ funding }) => funding);
   return fundings.map((funding) => funding && ledger.coin(funding.txid, funding.outputIndex));
 }
 
-/** Each splice spends the funding before it, and one node alone pays for it. `line` has the outputs of the fundings. */
+/** Each splice spends the previous funding output, and one node alone pays for it. `line` has the funding outputs. */
 function spliceFaults({ opener, accepter }: MeshChannel, line: readonly (Coin | undefined)[]): string[] {
   const { formerFundings = [], fundingSatoshis } = opener.snapshot.data;
   return formerFundings.flatMap((former, place) => {
