@@ -67,7 +67,8 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
   if (!/^(\/[\w.~-]+)+\/?$/.test(path))
     throw new PaywallError('paywall_option', `path: expected a path such as /checkout; got ${path}`);
   const prefix = path.replace(/\/$/, '');
-  const checked = checkOptions({ ...options, challengesPerMinute: ordersPerMinute });
+  const onProblem = options.onProblem ?? (({ message }: Error) => process.emitWarning(message, 'CheckoutWarning'));
+  const checked = checkOptions({ ...options, onProblem, challengesPerMinute: ordersPerMinute });
   const [seller, proxies] = [new Seller(checked), new Proxies(checked.proxies)];
   const rate = new ChallengeRate(systemClock, checked.challengesPerMinute);
   const router = orderRouter({
@@ -94,7 +95,7 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
     async order(terms, buyer) {
       if (!rate.admits(addressOf(buyer), undefined)) throw new TooManyOrdersError();
       const order = await patiently(() => seller.call((client, signal) => client.order(terms, signal)));
-      return { ...seller.noteUnpayable(order), url: `${prefix}/${order.orderId}` };
+      return { ...(await seller.noteUnpayable(order)), url: `${prefix}/${order.orderId}` };
     },
   };
 }

@@ -1,6 +1,7 @@
 import type { Refund } from '../../../../machines/credit/credit.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/errors.ts';
+import { formatMsat } from '../../../common/amounts.ts';
 import { systemClock } from '../../../common/runtime/clock.ts';
 import type { Client, Input, Output } from '../../client/client.ts';
 import { PaywallError } from '../errors.ts';
@@ -14,6 +15,8 @@ const REFUND_SECONDS = 30;
 
 /** The developer hears of payments that the node cannot receive at most once in this time. */
 const WARNING_MS = 60_000;
+/** The buyer waits while the minimum for that warning is looked up, so the timeout is short. */
+const MINIMUM_TIMEOUT_MS = 2_000;
 
 /** The exchange rate by which an amount was found. The node records it with the invoice. */
 export type ConvertedAt = Input<'invoice'>['convertedAt'];
@@ -74,7 +77,7 @@ export class Seller {
       createdAt,
       expiresAt = createdAt + INVOICE_SECONDS,
       unpayable,
-    } = this.noteUnpayable(made);
+    } = await this.noteUnpayable(made);
     return { invoice, paymentHash, expiresAt, ...(unpayable && { unpayable }) };
   }
 
@@ -86,13 +89,25 @@ export class Seller {
     );
   }
 
-  /** Tells the developer if the node cannot receive the payment of an invoice, and returns that invoice. */
-  noteUnpayable<Invoice extends Pick<Output<'invoice'>, 'unpayable' | 'inboundWarning'>>(invoice: Invoice): Invoice {
+  /** Warns the developer if the node cannot receive the payment of an invoice, and returns that invoice. */
+  async noteUnpayable<Invoice extends Pick<Output<'invoice'>, 'amountMsat' | 'unpayable' | 'inboundWarning'>>(
+    invoice: Invoice,
+  ): Promise<Invoice> {
     const { place, onProblem } = this.#options;
     if (invoice.unpayable !== true || systemClock.now() < this.#warnedAtMs + WARNING_MS) return invoice;
     this.#warnedAtMs = systemClock.now();
-    onProblem(new PaywallError('paywall_node', `the node at ${place} turns a buyer away: ${invoice.inboundWarning}`));
+    const reason = `${invoice.inboundWarning}${await this.#minimumNote(invoice.amountMsat)}`;
+    onProblem(new PaywallError('paywall_node', `the node at ${place} turns a buyer away: ${reason}`));
     return invoice;
+  }
+
+  /** Names the minimum that an amount misses. The node's warning has no amounts unless the token may read. */
+  async #minimumNote(amountMsat: Msat | undefined): Promise<string> {
+    const range = await this.#options.client
+      .receivable({}, AbortSignal.timeout(MINIMUM_TIMEOUT_MS))
+      .catch(() => undefined);
+    if (amountMsat === undefined || range?.minMsat === undefined || amountMsat >= range.minMsat) return '';
+    return `. The amount is ${formatMsat(amountMsat)}, and the minimum that the node can receive now is ${formatMsat(range.minMsat)}`;
   }
 
   /** Repeating a refund with the same return invoice pays once. */

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { formatMsat } from '../../../../src/common/amounts.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { checkout, lightningAddress } from '../../../../src/sdk/checkout/checkout.ts';
 import type { PageStart } from '../../../../src/sdk/checkout/payment-view.ts';
@@ -20,9 +21,8 @@ const json = async (response: Promise<Response>) => (await (await response).json
 const startOf = (html: string): PageStart =>
   JSON.parse(/data-runnel-page="([^"]*)"/.exec(html)![1]!.replaceAll('&quot;', '"'));
 
-it('shows no code that cannot be paid, tells the app, and recovers once another buyer has bought the channel', async () => {
-  compilePrograms();
-  const mesh = await startMesh({
+const startNewShop = () =>
+  startMesh({
     nodes: [
       'alice',
       { name: 'hub', provider: { capitalSat: 20_000_000n } },
@@ -30,6 +30,27 @@ it('shows no code that cannot be paid, tells the app, and recovers once another 
     ],
     channels: [['alice', 'hub']],
   });
+
+it('logs a CheckoutWarning for an unpayable order, with the minimum if the order is too cheap', async () => {
+  const mesh = await startNewShop();
+  onTestFinished(() => mesh.stop());
+  const shop = mesh.node('shop');
+  const { token } = await shop.createtoken({ can: ['invoice'] });
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+
+  for (const amountMsat of [2_500_000n, 900_000_000n]) await checkout({ node: shop.url, token }).order({ amountMsat });
+
+  const minimum = formatMsat((await shop.receivable({})).purchase!.minMsat);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringMatching(`The amount is 2\u202f500 sat, and the minimum .* is ${minimum}$`), 'CheckoutWarning'],
+    [expect.not.stringContaining('minimum'), 'CheckoutWarning'],
+  ]);
+}, 600_000);
+
+it('shows no code that cannot be paid, tells the app, and recovers once another buyer has bought the channel', async () => {
+  compilePrograms();
+  const mesh = await startNewShop();
   const [alice, shop] = [mesh.node('alice'), mesh.node('shop')];
   const problems: string[] = [];
   const { token } = await shop.createtoken({ can: ['invoice'] });
