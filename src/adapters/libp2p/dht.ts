@@ -47,7 +47,7 @@ export async function* findAddresses(
 
 /**
  * A peer store in which kad-dht cannot mark peers to be kept connected. libp2p dials a marked peer at once, each time
- * it is lost. A peer that disconnects as soon as it is dialled would be dialled some 25 times per second, without end. The
+ * it is lost. A peer that disconnects as soon as it is dialled would be dialled some 25 times per second, forever. The
  * peer's chart reconnects instead.
  */
 function keepingNobody(peerStore: PeerStore): PeerStore {

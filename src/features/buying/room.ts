@@ -140,7 +140,7 @@ export class Rooms {
     return maxOf(0n, amountMsat + minOf(openMsat, aheadMsat) - soonMsat);
   }
 
-  /** Returns the inbound liquidity of unknown peers' new channels, whose funding transactions just reached the mempool. */
+  /** Returns the inbound liquidity of unknown peers' new channels, whose funding transactions are in the mempool. */
   async strangersMsat(): Promise<Msat> {
     const { channels, chain, feed } = this.#parts;
     const isPatient = (): boolean => feed.height < this.#strangersHeight + WAITING_BLOCKS;

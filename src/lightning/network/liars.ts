@@ -17,7 +17,7 @@ interface Liar {
 }
 
 /**
- * The number of peers that are remembered. An attacker may have any number of keys, and those that it no longer uses are
+ * The number of remembered peers. An attacker may have any number of keys, and those that it no longer uses are
  * forgotten first.
  */
 const MAX_LIARS = 10_000;

@@ -94,7 +94,7 @@ export class Surroundings {
     return typeof to === 'bigint' ? this.#options.peerOfChannel(to) : hexOf(to);
   }
 
-  /** Sends a message to a peer. Returns false if the peer is offline, does not accept onion messages, or is too slow. */
+  /** Sends a message to a peer. Returns false if the peer is offline, accepts no onion messages, or is too slow. */
   hand(nodeId: NodeId, message: OnionMessage): boolean {
     const { peers, network } = this.#options;
     if (!peers.isUp(nodeId) || this.takesMessages(nodeId) !== true) return false;

@@ -48,10 +48,7 @@ export class Chronicle {
     }
     if (smallCoins) this.#tell(`${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
     if (isChangeUnconfirmed) this.#tell(`${VICTIM} withdraws a little at the lowest feerate`);
-    this.#tell(
-      `confirmation usually costs ${perVbyte(climate.usualPerKw)}; block 0 has the height ` +
-        `${this.#mesh.chain.height}`,
-    );
+    this.#tell(`the usual feerate is ${perVbyte(climate.usualPerKw)}; block 0 is height ${this.#mesh.chain.height}`);
     for (const [index, move] of sequence.moves.entries())
       if (!isPossible(sequence, move)) this.#tell(`step ${index + 1} is skipped: its party cannot ${move.kind} here`);
   }

@@ -56,7 +56,7 @@ export class MemoryLinkEnd {
   readonly outgoing: MemoryPipe;
   readonly incoming: MemoryPipe;
   /**
-   * `pending`: this side has dialled, and awaits the other side's response. `leaving`: this side has disconnected, and its
+   * `pending`: this side has dialled, and awaits the response. `leaving`: this side has disconnected, and its
    * handler is about to be told.
    */
   state: 'pending' | 'up' | 'leaving' | 'down' = 'pending';

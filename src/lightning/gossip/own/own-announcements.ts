@@ -41,7 +41,7 @@ export class OwnAnnouncements {
   }
 
   /**
-   * Announces at once that the channel is disabled. A forward has just failed because its peer is offline, and the payer
+   * Announces at once that the channel is disabled. A forward just failed because its peer is offline, and the payer
    * must get an update that says so.
    */
   disable(channel: LiveChannel): void {

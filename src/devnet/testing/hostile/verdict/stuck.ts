@@ -48,8 +48,7 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
     const openings = signedOpenings(data);
     const isLocking = holdsCoins(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
     if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding transaction`);
-    if (!isConfirmed)
-      return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'waits for its funding transaction') : [];
+    if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'is unconfirmed') : [];
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
     const splices = (data.splices ?? []).map(({ funding }) => displayTxid(funding.txid));
     const isWaiting = splices.length > 0 && splices.every((txid) => !blocks.find(txid));
