@@ -1,5 +1,5 @@
 /**
- * Connects the parts of a node: each function here answers the calls of one part with the parts that were made after
+ * Wires up a node's components. Each function here implements one component's callbacks, using components created after
  * it.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
@@ -31,7 +31,7 @@ import type { PeerHandlers } from '../lightning/peers/peer.ts';
 import type { StreamListener } from '../lightning/streams/streams.ts';
 import type { NodeParts } from './node-parts.ts';
 
-/** Does what the channels want done after a turn: their effects. */
+/** Returns the handlers that perform the channels' effects after a turn. */
 export function channelWorld(parts: NodeParts): ChannelWorld {
   const { options, dispatcher, peers, opener, funding, announcements } = parts;
   const answers = new AnswerWatch({
@@ -64,7 +64,8 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     },
     hangUpFor(channel, reason) {
       parts.hangUps.request(channel, reason);
-      // If a channel refused the peer's feerate by an old estimate, it takes it on the next connection.
+      // The channel may have rejected the peer's feerate because of a stale estimate, so refresh it before the peer
+      // reconnects.
       parts.feeEstimate.refresh();
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
@@ -105,7 +106,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
   };
 }
 
-/** Tells the other parts about a channel that a turn has changed, once that turn is written. */
+/** Notifies the other components of a changed channel, once the turn is written. */
 function channelChanged(
   parts: NodeParts,
   channel: LiveChannel,
@@ -147,13 +148,13 @@ function channelChanged(
   for (const event of parts.channelEvents.of(channel, before, htlcs, clock.now())) events.publish(event);
 }
 
-/** Ends the attempts to stay connected to a peer, unless a channel or a feature needs it. */
+/** Stops reconnecting to a peer, unless a channel or a feature still needs the connection. */
 export function releasePeer({ channels, peerStreams, features, peers }: NodeParts, nodeId: NodeId): void {
   if (channels.ofPeer(nodeId).length > 0 || peerStreams.isPaying(nodeId)) return;
   if (!Object.values(features).some((feature) => feature.needsPeer?.(nodeId))) peers.unwant(nodeId);
 }
 
-/** Tells the other parts about a stream channel that a turn has changed, once that turn is written. */
+/** Notifies the other components of a changed stream channel, once the turn is written. */
 export function streamListener({ endings, backups, peerStreams, options }: NodeParts): StreamListener {
   const { clock, events } = options;
   return (stream, before) => {
@@ -167,14 +168,14 @@ export function streamListener({ endings, backups, peerStreams, options }: NodeP
   };
 }
 
-/** Names the parts that take part in turns, and does what follows when a turn is discarded. */
+/** Lists the participants in turns, and handles the recovery from a discarded turn. */
 export function turnHandlers(parts: NodeParts): TurnHandlers {
   const { channels, payments, feed, streams, backups, endings, opener, accepter, dispatcher } = parts;
   const { logger, onFatal } = parts.options;
   return {
     channels,
     payments,
-    // The money feed comes last, since it records what the others write.
+    // The event log comes last, since it records the changes that the other participants write.
     others: [
       parts.offers,
       feed,
@@ -191,10 +192,11 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       endings.update();
       opener.abortLost('the turn was discarded');
       accepter.forgetLost();
-      // A node must not go on without its store. It never closes a channel for that reason.
+      // A storage failure stops the node, but never closes a channel.
       if (error instanceof StorageError && error.endsTransaction) onFatal(error);
     },
-    // The turn is on disk, but not all of its messages left the node. A new process repeats them from what is on disk.
+    // The turn is on disk, but some of its messages were not sent. After a restart, they are retransmitted from the
+    // stored state.
     onReleaseFailed(error) {
       logger.error(
         { err: error },
@@ -205,7 +207,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
   };
 }
 
-/** Passes a block on to the parts that it concerns, once the turn that took it is written. */
+/** Notifies the components of a block, once the turn that processed the block is written. */
 export function blockHandlers(parts: NodeParts): BlockHandlers {
   const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, endings, reserve, fees, feed, options } =
     parts;
@@ -256,7 +258,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
   };
 }
 
-/** Passes on what peers send, and that they come and go. */
+/** Routes peer messages, connections and disconnections to the components. */
 export function peerHandlers(parts: NodeParts): PeerHandlers {
   const { channels, backlog, peerLog, opener, accepter, peers, peerStreams, gossip, updates, backups } = parts;
   const { clock, events } = parts.options;
@@ -270,8 +272,8 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     hangUps: parts.hangUps,
     allowance: new SpliceAllowance(clock),
-    // A Lightning peer sends all of its gossip over this link. Any peer sends its `channel_update` of a private channel
-    // here, which gossip refuses and invoices need (BOLT 7).
+    // A BOLT 8 peer sends all its gossip over this connection. Any peer also uses it for the `channel_update` of a
+    // private channel, which the gossip store rejects but our route hints need (BOLT 7).
     onGossip(nodeId, bytes) {
       if (gossip.onDirectGossip(bytes, nodeId)) updates.noteTheirs(nodeId, bytes);
     },
@@ -295,7 +297,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
   });
 }
 
-/** Passes on what the network reports to the parts that it concerns. */
+/** Routes network events to the components. */
 export function networkHandlers(parts: NodeParts): NetworkHandlers {
   const { peers, gossip, backlog, isKept } = parts;
   return {
@@ -305,7 +307,8 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onMessage(nodeId, bytes) {
       peers.message(nodeId, bytes);
       const pause = both(backlog.waitFor(nodeId), gossip.waitFor(nodeId));
-      // While the link is paused, a pong waits behind the peer's messages. A ping may wait behind those of this node.
+      // Mark the connection as busy, since a ping or its pong may be delayed behind queued messages in either
+      // direction.
       if (pause !== undefined || parts.options.network.queuedBytes(nodeId) > 0) peers.linkBusy(nodeId);
       return pause;
     },

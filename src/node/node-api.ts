@@ -38,7 +38,7 @@ import type { NodeApi } from '../api/contract.ts';
 import { gatedApi } from './gate/gated-options.ts';
 import type { Node } from './node.ts';
 
-/** The answers of a node: those of the core, and beside them those of its features. */
+/** Combines the API handlers of the core and of all features. */
 export function nodeApi(node: Node): NodeApi {
   const api: NodeApi = withReserveWarnings(node, {
     ...infoApi(node),

@@ -31,8 +31,8 @@ export class NodeLifecycle {
     liquidityStore.attach(liquidity);
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
-    // This must come before the channels repeat their notices: the payments must know by then what they last asked of
-    // each channel.
+    // Load the payments before the channels repeat their notices. To handle a notice, a payment needs its last request
+    // to that channel.
     await payments.start();
     for (const feature of Object.values(this.#parts.features)) await feature.loaded?.();
   }
@@ -45,7 +45,8 @@ export class NodeLifecycle {
     await this.#parts.doubts.start();
     await backups.start(recovery ?? {});
     signal.throwIfAborted();
-    // A tower may show that the disk is an old copy. No block and no peer must make a channel broadcast before that.
+    // A watchtower may reveal that our database is stale. Check this before any block or peer can trigger a force
+    // close.
     await this.#parts.towers.start();
     signal.throwIfAborted();
     waking.start();
@@ -56,7 +57,7 @@ export class NodeLifecycle {
     this.#parts.peerStorage.restorer.start();
     for (const feature of Object.values(this.#parts.features)) feature.beforePeers?.();
     await network.start(networkHandlers(this.#parts));
-    // `stop` may have run while the network started, and could not stop it yet.
+    // If `stop` was called while the network was starting, the network is still running.
     if (signal.aborted) await network.stop();
     signal.throwIfAborted();
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
@@ -71,7 +72,7 @@ export class NodeLifecycle {
     compactOldRows(options.database, this.#parts.tasks, options.logger);
   }
 
-  /** Resolves when everything that the node has begun is on disk. */
+  /** Stops the node. Resolves once all work in progress is on disk. */
   async stop(): Promise<void> {
     const parts = this.#parts;
     const reason = new RunnelError('node_stopping', 'the node is stopping');

@@ -40,10 +40,11 @@ import type { NodeParts } from './node-parts.ts';
 export type Node = NodeParts & NodeLifecycle;
 
 /**
- * Makes a node, which does nothing before `start`.
+ * Creates a node, which stays idle until `start`.
  *
- * Each function takes the parts that were made before it, so the types hold the order. A part that must reach later
- * ones, such as a channel that sends a message, calls handlers. The last lines set all of them.
+ * Each factory function takes the components created before it, so the types enforce the order. A component reaches
+ * later components through handlers, for example when a channel sends a message. All handlers are set at the end of
+ * this function.
  */
 export function createNode(given: NodeOptions, features: Readonly<Record<string, AnyFeature>>): Node {
   const { gate = new Gate() } = given;

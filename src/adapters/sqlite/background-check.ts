@@ -9,7 +9,7 @@ import { Tasks } from '../../common/runtime/tasks.ts';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 
-/** The check waits so long after a start, and before it looks again whether it is due. */
+/** The delay before the first check after a start, and the interval at which we test whether a check is due. */
 const WAIT_MS = 60_000;
 const REST_MS = 24 * 60 * 60_000;
 const SLICE_MS = 2;
@@ -18,14 +18,14 @@ const PAUSE_FACTOR = 50;
 const ROWS_AT_ONCE = 32;
 const SAVE_INTERVAL_MS = 10_000;
 
-/** Names the last row that was checked by its table and its key, or the time at which all rows had been. */
+/** The table and key of the last checked row, or the time at which the last full pass ended. */
 interface Progress {
   readonly table?: string;
   readonly after?: readonly SqlValue[];
   readonly endedAtMs?: number;
 }
 
-/** Calls `onDamage` with all that it has found so far. Returns the function that ends the check. */
+/** Starts the check, and returns a function that stops it. Each `onDamage` call lists all damage found so far. */
 export function checkInBackground(
   database: Database,
   onDamage: (message: string) => void,
@@ -55,7 +55,7 @@ export function checkInBackground(
     }
     saveProgress(path, (progress = { endedAtMs: clock.now() }));
   }
-  // A migration may have changed the table meanwhile. The next try reads it from its first row.
+  // The check can fail if a migration has changed the table. The next attempt then restarts at the table's first row.
   tasks.repeat(WAIT_MS, () => check().catch(() => void (progress = { ...progress, after: [] })));
   return () => {
     if (!tasks.isStopped && progress.table !== undefined) saveProgress(path, progress);
@@ -63,7 +63,7 @@ export function checkInBackground(
   };
 }
 
-/** Yields after each few rows. No transaction is open then. */
+/** Yields after every few rows, with no transaction open. */
 export function* checkTables(database: Database, from: Progress, found: (what: string) => void): Generator<Progress> {
   const tables = namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY rowid");
   for (const table of tables.slice(Math.max(0, tables.indexOf(from.table ?? '')))) {
@@ -84,7 +84,10 @@ export function* checkTables(database: Database, from: Progress, found: (what: s
 const namesOf = (database: Database, sql: string, ...parameters: string[]): string[] =>
   database.all<{ name: string }>(sql, ...parameters).map(({ name }) => name);
 
-/** Checks the rows after a key, and returns the last one's key. That is empty at the end, and undefined at damage. */
+/**
+ * Checks a batch of rows after the given key, and returns the key of the last row. Returns an empty key at the end of
+ * the table, and undefined if it finds damage.
+ */
 type Reader = (after: readonly SqlValue[]) => SqlValue[] | undefined;
 
 function readerOf(database: Database, table: string, withIndexes: boolean): Reader {
@@ -99,7 +102,8 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
   ];
   return (after) => {
     const follows = after.length === 0 ? '1' : `(${key.join()}) > (${key.map(() => '?').join()})`;
-    // Under such a name every integer is read as a signed bigint. A damaged tree may give rows in any order.
+    // The `_sat` suffix makes integer keys come back as signed bigints. `is_sound` also checks the key order, since a
+    // damaged B-tree may return rows in any order.
     const sql = `SELECT ${key.map((column, index) => `${column} AS c${index}_sat`).join()},
         ${[follows, ...conditions].join(' AND ')} AS is_sound
       FROM "${table}" a WHERE ${follows} ORDER BY ${key.join()} LIMIT ${ROWS_AT_ONCE}`;
@@ -113,7 +117,10 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
   };
 }
 
-/** Returns for each index the condition that it has the row `a`, if it should. Indexes on expressions are left out. */
+/**
+ * Returns one SQL condition per index, which is false if row `a` is wrongly missing from that index. Skips indexes on
+ * expressions.
+ */
 function indexConditions(database: Database, table: string, key: readonly string[]): string[] {
   const indexes = database.all<{ name: string; sql: string | null }>(
     `SELECT name, sql FROM sqlite_schema s WHERE type = 'index' AND tbl_name = ?
@@ -141,6 +148,6 @@ function saveProgress(path: string, progress: Progress): void {
   try {
     writeFileSync(progressPathOf(path), serialize(progress), { mode: 0o600 });
   } catch {
-    // The check then repeats some rows after a restart.
+    // Losing the progress only means that some rows are checked again after a restart.
   }
 }

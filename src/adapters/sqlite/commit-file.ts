@@ -1,4 +1,7 @@
-/** Keeps the number of a database's last commit outside SQLite's files, where a copy of those does not take it along. */
+/**
+ * Stores the number of the last commit outside SQLite's files, so that we can detect when they are replaced by an older
+ * copy.
+ */
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -8,14 +11,14 @@ import { identityOf, stampOf } from './file-stamp.ts';
 
 export interface NotedCommit {
   readonly databaseId: string;
-  /** 0 says that the database may not have got this id yet. */
+  /** 0 means that `databaseId` may not have been written to the database yet. */
   readonly number: number;
 }
 
-/** The name does not begin with the database's, so that whoever moves `runnel.db*` leaves the file where it is. */
+/** The name does not match `runnel.db*`, so the file stays behind when an operator moves or copies the database. */
 export const commitPathOf = (databasePath: string): string => join(dirname(databasePath), 'last-commit');
 
-/** All lines of one database have one length, which is far below a sector's. So a write is whole or does not happen. */
+/** The line has a fixed length, far below the size of a disk sector, so overwriting it is atomic. */
 function lineOf({ databaseId, number }: NotedCommit): string {
   const text = `${databaseId} ${String(number).padStart(16, '0')}`;
   return `${text} ${crc32(text).toString(16).padStart(8, '0')}\n`;
@@ -56,7 +59,10 @@ export class CommitFile {
     }
   }
 
-  /** Must be called once the commit is on the disk, so that the file is never ahead. It may lag, and so needs no sync. */
+  /**
+   * Must be called only after the commit is durable, so that this file is never ahead of the database. The file may lag
+   * behind, so it needs no fsync.
+   */
   note(number: number): void {
     writeSync(this.#file, lineOf({ databaseId: this.#databaseId, number }) + stampOf(this.#identity), 0);
   }
@@ -64,7 +70,7 @@ export class CommitFile {
   close(): void {
     try {
       fsyncSync(this.#file);
-      // Earlier versions read a file with the stamp as damaged.
+      // Remove the stamp, which older versions of Runnel would treat as damage.
       ftruncateSync(this.#file, lineOf({ databaseId: this.#databaseId, number: 0 }).length);
     } finally {
       closeSync(this.#file);

@@ -6,7 +6,10 @@ import { CachedStatement } from './statement.ts';
 
 const MAX_CACHED_STATEMENTS = 500;
 
-/** These statements begin and end a transaction. A mark is an open transaction, within which only savepoints nest. */
+/**
+ * The statements that begin and end a transaction. While `mark` keeps an outer transaction open, we use savepoints
+ * instead.
+ */
 const UNMARKED = { write: 'BEGIN IMMEDIATE', commit: 'COMMIT', rollback: 'ROLLBACK' };
 const MARKED = { write: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };
 
@@ -18,7 +21,7 @@ const lostMark = (cause?: unknown): StorageError =>
     { cause },
   );
 
-/** Makes a `Database` of an open connection to SQLite. */
+/** Implements `Database` on an open SQLite connection. */
 export class ConnectedDatabase implements RewindableDatabase {
   readonly path: string;
   readonly #native: Connection;
@@ -113,11 +116,11 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#state = 'closed';
     this.#forgetStatements();
     try {
-      // The driver closes the file only when the last statement is garbage-collected, so the log is moved into the
-      // file here. If this fails, the next opening reads the log.
+      // Checkpoint the WAL now, since the driver closes the file only when the last statement is garbage-collected. If
+      // this fails, the WAL is recovered at the next open.
       if (!this.#readonly) this.#native.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     } catch {
-      // The disk is full or read-only. Everything committed is in the log.
+      // The disk is full or read-only. Everything committed is in the WAL.
     }
     this.#native.close();
   }

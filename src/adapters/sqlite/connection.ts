@@ -1,6 +1,9 @@
 export type Bindable = null | number | bigint | string | Uint8Array;
 
-/** A driver of SQLite offers this part of `node:sqlite`'s interface. Its errors have SQLite's result code in `errcode`. */
+/**
+ * The subset of the `node:sqlite` interface that a driver must implement. Errors must carry SQLite's result code in
+ * `errcode`.
+ */
 export interface Connection {
   readonly isTransaction: boolean;
   exec(sql: string): unknown;
@@ -14,6 +17,6 @@ export interface PreparedStatement {
   get(...parameters: Bindable[]): unknown;
   all(...parameters: Bindable[]): unknown[];
   run(...parameters: Bindable[]): { readonly changes: number | bigint };
-  /** Frees the statement, where no garbage collector does. */
+  /** Frees the statement, for drivers whose statements are not garbage-collected. */
   finalize?(): void;
 }

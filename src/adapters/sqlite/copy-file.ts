@@ -13,14 +13,16 @@ import { forgetDamage } from './start-check.ts';
 export interface CopyFileOptions {
   /** Called before the file is replaced. */
   readonly onReplace?: () => void;
-  /** Commits do not wait for the disk. A loss of power may take the last ones, which the log then brings back. */
+  /** Skips fsync on commit. A power loss may then lose the last commits, which are replayed from the PostgreSQL log. */
   readonly skipsSync?: boolean;
   readonly threads?: Threads | undefined;
-  /** Hears what the check in the background has found. */
+  /** Called with the findings of the background integrity check. */
   readonly onDamage?: (message: string) => void;
 }
 
-/** Holds the working copy of a log in a file, and replaces that file when a snapshot has been restored. */
+/**
+ * Manages the SQLite file that is the local replica of the PostgreSQL log, and replaces it when a snapshot is restored.
+ */
 export class CopyFile implements CopyFolder {
   readonly threads: Threads | undefined;
   damage: string | undefined;
@@ -43,7 +45,7 @@ export class CopyFile implements CopyFolder {
     return this.#database;
   }
 
-  /** Returns the database, which is made if it is missing. */
+  /** Returns the database, creating it if it is missing. */
   open(): Database {
     if (this.#database !== undefined) return this.#database;
     this.#database = openDatabase({ path: this.#path, pageBytes: this.#pageBytes });
@@ -84,7 +86,7 @@ export class CopyFile implements CopyFolder {
     this.#database = undefined;
   }
 
-  /** The folder has a whole database at each moment. Of the former ones, only the last is kept. */
+  /** Replaces the database atomically. Only the most recently replaced database is kept. */
   #replaceBy(scratch: string): void {
     const path = this.#path;
     const aside = `${path}.replaced`;

@@ -7,9 +7,9 @@ import { RecordingDatabase } from '../../common/storage/recording-database.ts';
 import { CommitFile, writeCommitFile } from './commit-file.ts';
 
 /**
- * A node's database, which numbers its commits and says that it is in use until it is closed. A commit is on the disk
- * when it returns, so the gate is open. After a failure of the disk the gate closes, and nothing more is written: a sync
- * that succeeds after one that has failed promises nothing.
+ * A node's database, which numbers its commits and is marked as in use until it is closed. Commits are durable when
+ * they return, so the gate is normally open. After a disk failure, the gate closes and all writes are rejected, since a
+ * successful fsync after a failed one guarantees nothing.
  */
 export class CountedDatabase extends RecordingDatabase {
   readonly gate: Gate = new Gate();
@@ -25,13 +25,15 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
-    // A database that had its id before the file would pass for a copy, if the start ended between the two.
+    // Write the id to the commit file first. If only the database had the id after a crash, it would be mistaken for a
+    // copy.
     if (databaseId !== last?.database_id) writeCommitFile(inner.path, { databaseId, number: 0 });
     const number = (this.#number = (last?.number ?? 0) + 1);
     const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
     inner.run(sql, databaseId, nodeId, number);
     this.#file = new CommitFile(inner.path, { databaseId, number });
-    // A copy of the main file alone then shows that it was made while the node ran.
+    // Checkpoint `is_running` into the main file, so that we can detect a copy taken from a running node without its
+    // WAL.
     inner.get('PRAGMA wal_checkpoint(PASSIVE)');
   }
 
@@ -45,7 +47,7 @@ export class CountedDatabase extends RecordingDatabase {
           this.inner.run('UPDATE last_commit SET number = ?', (number += 1));
       });
     } catch (error) {
-      // Another program's lock is no failure of the disk.
+      // A lock held by another program is not a disk failure.
       if (error instanceof StorageError && error.endsTransaction && error.code !== 'storage_locked') this.#fail(error);
       throw error;
     }
@@ -53,7 +55,7 @@ export class CountedDatabase extends RecordingDatabase {
     return result;
   }
 
-  /** Notes a clean stop, unless the disk has failed or a transaction is open. */
+  /** Records a clean shutdown, unless the disk has failed or a transaction is open. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

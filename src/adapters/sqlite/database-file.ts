@@ -11,9 +11,9 @@ import { forgetDamage, needsWholeCheck } from './start-check.ts';
 /** The number spells "Runl" and marks the file as ours (https://sqlite.org/pragma.html#pragma_application_id). */
 export const APPLICATION_ID = 0x52756e6c;
 /**
- * With these settings, committed data is on the disk. macOS would leave it in the drive's own cache without the second
- * one (https://sqlite.org/pragma.html#pragma_fullfsync), which does nothing elsewhere. Node.js does the same for files
- * that it syncs itself.
+ * These settings make commits durable. Without `fullfsync` (https://sqlite.org/pragma.html#pragma_fullfsync), macOS
+ * would leave the data in the drive's cache. Other systems ignore that setting. Node.js also uses a full fsync for its
+ * own files.
  */
 const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
 /**
@@ -22,8 +22,8 @@ const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
  */
 const BUSY_TIMEOUT_MS = 2_000;
 /**
- * The log is moved into the file when it has this size, four times SQLite's default. A page that many turns change is
- * moved only once.
+ * The WAL is checkpointed at this size, four times SQLite's default. A page that many turns change is then copied only
+ * once.
  */
 const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
 
@@ -40,7 +40,7 @@ export function openFile(path: string, readonly: boolean, pageBytes: number | un
   return openCheckedFile(path, readonly, pageBytes);
 }
 
-/** Is `openFile` for a caller that has inspected the file. */
+/** Like `openFile`, for a caller that has already inspected the file. */
 export function openCheckedFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
   if (!existsSync(path)) {
     if (readonly) throw new StorageError('storage_io', `no database at ${path}`, { path });
@@ -57,7 +57,10 @@ export function openCheckedFile(path: string, readonly: boolean, pageBytes: numb
   return native;
 }
 
-/** Opens a file that this process has open and checked already, as it is now. Later writes do not show in it. */
+/**
+ * Opens a read-only snapshot of a database that this process has already opened and checked. Later writes are not
+ * visible.
+ */
 export function openFrozen(path: string): Connection {
   const native = connect(path, true);
   try {
@@ -70,7 +73,7 @@ export function openFrozen(path: string): Connection {
   return native;
 }
 
-/** Makes a new database that is quick to fill, since nothing in it is durable before its file is synced. */
+/** Creates a database for fast bulk loading. Nothing in it is durable until the caller syncs the file. */
 export function openScratch(path: string, pageBytes: number): Connection {
   try {
     closeSync(openSync(path, 'wx', 0o600));
@@ -83,7 +86,7 @@ export function openScratch(path: string, pageBytes: number): Connection {
   }
 }
 
-/** Opens a database in memory, which ends with its connection. */
+/** Opens an in-memory database, which is discarded when the connection closes. */
 export function openMemory(): Connection {
   const native = connect(':memory:');
   configure(native, false);
@@ -114,8 +117,7 @@ function connect(path: string, readonly = false): Connection {
 }
 
 /**
- * Makes a new database under another name and moves it to its place when it is complete, so that a crash leaves nothing
- * half made.
+ * Creates a database under a temporary name and renames it when complete, so that a crash leaves no partial database.
  */
 function createFile(path: string, pageBytes: number | undefined): void {
   const log = [`${path}-wal`, redoPathOf(path)].find((each) => existsSync(each));
@@ -138,8 +140,9 @@ function createFile(path: string, pageBytes: number | undefined): void {
 }
 
 /**
- * Lets `inspect` read a database of ours, unless the file is missing. The connection is read-only, since a writing one
- * would change the file when it closes: it moves the log into the file. `readonly` says how the caller will open it.
+ * Calls `inspect` on a Runnel database, or returns undefined if the file is missing. The connection is read-only, since
+ * a writable connection would checkpoint the WAL on close and so change the file. `readonly` is the mode in which the
+ * caller will open the file later.
  */
 export function inspectFile<Found>(
   path: string,

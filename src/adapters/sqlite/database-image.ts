@@ -10,7 +10,7 @@ export interface DatabaseImage {
 
 export interface TableImage {
   readonly name: string;
-  /** Where a table has rowids, they are among its columns: rows are listed by them. */
+  /** Includes the rowid if the table has one, since the order of rows depends on it. */
   readonly columns: readonly string[];
   readonly rows: readonly (readonly SqlValue[])[];
 }
@@ -26,12 +26,12 @@ export const BLANK_IMAGE: DatabaseImage = { schema: [], tables: [] };
 /** SQLite keeps the counters of AUTOINCREMENT in this table, which it makes by itself. */
 const SEQUENCES = 'sqlite_sequence';
 /**
- * An image may come from a file. Its statements may define things, but must not run a query or reach another file. Each
- * name must be plain and in the main schema, or the next image could not drop it.
+ * An image may come from an untrusted file, so its statements may only define schema objects, and must not run queries
+ * or access other files. Names must be plain and in the main schema, so that the next restore can drop them.
  */
 const DEFINITION =
   /^CREATE (TABLE (\w+|"\w+")\s*\(|(UNIQUE )?INDEX \w+\s+ON\s|VIEW \w+\s+AS\s|TRIGGER \w+\s+(AFTER|BEFORE|INSTEAD)\s)/;
-/** A rowid may need all 64 bits, and is read as a bigint under such a name. */
+/** A rowid may need all 64 bits. The `_u64` suffix makes it come back as a bigint. */
 const ROWID = 'own_rowid_u64';
 const NAME = /^\w+$/;
 
@@ -41,7 +41,7 @@ export function imageOf(database: Database): DatabaseImage {
   return { schema: definitions(entries).map(({ sql }) => sql), tables };
 }
 
-/** Replaces all that a database holds by an image. Throws `StorageError` if the image is not that of a database. */
+/** Replaces the whole content of a database with an image. Throws `StorageError` if the image is invalid. */
 export function restoreImage(database: Database, { schema, tables }: DatabaseImage): void {
   const entries = entriesOf(database);
   const present = definitions(entries);
@@ -64,7 +64,8 @@ export function restoreImage(database: Database, { schema, tables }: DatabaseIma
       }
       if (!hasSchema) others.forEach(define);
       const defined = new Set(entriesOf(database).map(({ name }) => name));
-      // SQLite has tables of its own that no schema lists, such as that of the database's pages.
+      // Reject tables outside the schema, or an image could write to SQLite's internal tables, such as the table of raw
+      // pages.
       const unknown = tables.find(({ name }) => !defined.has(name));
       if (unknown !== undefined) throw damaged(`it does not define ${JSON.stringify(unknown.name.slice(0, 60))}`);
       for (const table of tables) if (table.name !== SEQUENCES) insert(database, table);

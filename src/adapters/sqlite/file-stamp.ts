@@ -1,19 +1,24 @@
 /**
- * Tells a file that a crashed process has left from a copy of it. With each write, the process ends the file with a stamp:
- * the boot of the machine, the file's device and inode, and the time. A copy has another inode. A copy that was written
- * over the same file has a later ctime, which no program can set. A snapshot of a disk keeps both, but usually starts in
- * another boot. docs/operating/backup.md lists what the stamp cannot show.
+ * Distinguishes a file left by a crashed process from a copy of that file. Each write ends the file with a stamp of the
+ * machine's boot id, the file's device and inode, and the time.
+ * - A copy has a different inode.
+ * - A copy written over the original has a later ctime, which no program can set.
+ * - A disk snapshot preserves inode and ctime, but is usually restored under a different boot id.
+ *
+ * docs/operating/backup.md lists the cases that the stamp cannot detect.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { uptime } from 'node:os';
 
-/** A write may reach the file so long after its stamp was made. */
+/** The maximum delay between creating a stamp and writing it to the file. */
 export const MAX_WRITE_DELAY_MS = 500;
 /** Some filesystems round their times down by up to this. */
 const MAX_ROUNDING_MS = 2_000;
 
-/** Linux names each boot, and a container sees that of its host. Elsewhere the minute of the boot stands for it. */
+/**
+ * Returns Linux's boot id, which containers share with their host. On other systems, returns the boot time in minutes.
+ */
 function bootId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
@@ -27,10 +32,13 @@ export function identityOf(path: string, boot: string = bootId()): string {
   return createHash('sha256').update(`${boot} ${dev} ${ino}`).digest('hex').slice(0, 32);
 }
 
-/** All stamps have one length, so that each overwrites the one before. */
+/** Stamps have a fixed length, so that each fully overwrites the previous stamp. */
 export const stampOf = (identity: string): string => `${identity} ${String(Date.now()).padStart(16, '0')}\n`;
 
-/** Tells whether the file was stamped in this boot, at this place, and has not changed since. */
+/**
+ * Returns true if the stamp matches the current boot and the file's inode, and the file has not changed since it was
+ * stamped.
+ */
 export function isAsStamped(path: string): boolean {
   const [identity, digits] = readFileSync(path, 'utf8').trimEnd().split('\n').at(-1)?.split(' ') ?? [];
   const delayMs = statSync(path).ctimeMs - Number(digits);

@@ -1,7 +1,7 @@
 import { backup, DatabaseSync, type DatabaseSyncInstance } from '@photostructure/sqlite';
 import type { Connection } from './connection.ts';
 
-/** Connects to a file, which is made if it is missing and may be written, or to ':memory:'. */
+/** Connects to a file or to ':memory:'. A missing file is created unless `readOnly` is set. */
 export const connectNative = (name: string, readOnly = false): Connection =>
   new DatabaseSync(name, { readOnly, readBigInts: true, returnArrays: true });
 

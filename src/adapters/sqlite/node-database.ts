@@ -1,4 +1,4 @@
-/** Opens the database of a node without PostgreSQL, and finds out whether it is the latest one. */
+/** Opens the database of a node without PostgreSQL, and checks whether the database may be stale. */
 import { existsSync, statSync } from 'node:fs';
 import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
@@ -16,8 +16,8 @@ import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.
 import { needsWholeCheck, noteDamage } from './start-check.ts';
 
 /**
- * A start finds the live rows of these large tables by an index, and would overlook a row that the index has lost.
- * Triggers count the same rows in other tables.
+ * At startup, the unfinished rows of these large tables are loaded through an index, so a damaged index could hide a
+ * row. To detect this, we compare their count with the totals that triggers maintain.
  */
 const LIVE_ROWS = [
   ['payments WHERE finished_ms IS NULL', "payment_totals WHERE state NOT IN ('succeeded', 'probed', 'failed')"],
@@ -30,13 +30,13 @@ const LIVE_ROWS = [
 
 export interface OpenedDatabase {
   readonly database: Database;
-  /** Says what was damaged, if the file has been made anew. */
+  /** Describes the damage, if the file was rebuilt. */
   readonly repaired: string | undefined;
 }
 
 /**
- * Checks the file at this absolute path, repairs what it can, and notes in it whether its channels are in doubt. Throws
- * `StorageError`, and changes nothing, if the file lacks commits or cannot be repaired.
+ * Checks the file at this absolute path, repairs it if needed, and marks its channels as unverified if their state may
+ * be stale. Throws `StorageError`, and changes nothing, if the file lacks commits or cannot be repaired.
  */
 export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabase {
   undoHalfAdoption(path);
@@ -65,7 +65,10 @@ export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabas
   }
 }
 
-/** Lets a node write to the database. Throws `StorageError` if that holds the money of another node. */
+/**
+ * Prepares the database for a node's writes. Throws `StorageError` if it contains another node's channels or
+ * transactions.
+ */
 export function takeDatabase(database: Database, nodeId: string, onFailure: (error: unknown) => void): CountedDatabase {
   const owner = lastCommitOf(database)?.node_id ?? nodeId;
   const hasRows = (table: string): boolean =>
@@ -86,7 +89,7 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   if (!hasTable(file, 'channels')) return undefined;
   if (last === undefined) {
     if (noted !== undefined) throw behind(path, 'it is from before the upgrade of this data folder');
-    // An earlier version had a salt while it ran, and removed its redo log when it stopped.
+    // In the legacy format, a running node has a non-zero salt, and a clean shutdown removes the redo log.
     if (saltOf(file) !== 0) return 'unconfirmed';
     return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
   }
@@ -97,7 +100,7 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   }
   if (last.number < noted.number)
     throw behind(path, `its last commit has the number ${last.number}, and the node had come to ${noted.number}`);
-  // After a crash the file may lag, but a clean stop has written it last.
+  // The commit file may lag after a crash, but after a clean shutdown it must match the database.
   if (last.is_running === 0) return last.number > noted.number ? 'unconfirmed' : undefined;
   return isAsStamped(commitPathOf(path)) ? 'crashed' : 'unconfirmed';
 }

@@ -4,8 +4,8 @@ import { readRedoLog, redo, saltOf } from './redo-log.ts';
 import { openDatabase } from './sqlite-database.ts';
 
 /**
- * Reads a database, with the redo log that an earlier version may have left, and changes neither. `work` gets a copy in
- * memory, so this suits only the small databases of tests.
+ * Reads a database and any legacy redo log, without changing either. `work` gets an in-memory copy, so this is suitable
+ * only for small test databases.
  */
 export function readLatest<Result>(path: string, work: (copy: Database) => Result): Result {
   const file = openDatabase({ path, readonly: true });

@@ -1,11 +1,11 @@
 /**
- * Reads the redo log that an earlier version has left beside its database if it was killed. The log has the transactions
- * that SQLite had not committed yet. A record is the length of its statements and a checksum, in four bytes each, and then
- * the statements (`statements.ts`).
+ * Reads the legacy redo log, which older versions of Runnel leave beside the database when they are killed. The log
+ * contains the transactions that were not yet committed to SQLite. Each record has a 4-byte length, a 4-byte checksum,
+ * and the encoded statements (`statements.ts`).
  *
- * Each commit of SQLite stored a new *salt* as the database's `user_version`. The first checksum begins from the salt and
- * each further one from the one before, so the valid records are those that the database lacks. A salt of 0 says that
- * the database has no log. Damage in the middle of a log cannot be told from its end.
+ * Each SQLite commit stored a new *salt* as the database's `user_version`. The checksums form a chain that starts from
+ * the salt, so only records written after that commit are valid. A salt of 0 means that there is no log. A damaged
+ * record is indistinguishable from the end of the log.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
@@ -15,7 +15,7 @@ import { decodeStatements, runAgain, type Statement } from '../../common/storage
 
 const LOG_BYTES = 2 * 1_024 * 1_024;
 const HEAD_BYTES = 8;
-/** A shortened text begins with this character. Its pieces are joined by the separator. */
+/** A delta-encoded text starts with `MARK`. Decoding joins its pieces with `SEPARATOR`. */
 const [MARK, SEPARATOR] = ['\0', '"}'];
 
 export const redoPathOf = (databasePath: string): string => `${databasePath}-redo`;
@@ -23,7 +23,7 @@ export const redoPathOf = (databasePath: string): string => `${databasePath}-red
 export const saltOf = (database: Database): number =>
   database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
 
-/** Returns the statements that the database with this salt lacks. Throws `StorageError` if its log is missing. */
+/** Returns the logged statements that are not in the database yet. Throws `StorageError` if the log is missing. */
 export function readRedoLog(databasePath: string, salt: number): Statement[] {
   const file = contentOf(databasePath);
   const records: Statement[][] = [];
@@ -39,7 +39,10 @@ export function readRedoLog(databasePath: string, salt: number): Statement[] {
   return records.flat().map((statement) => unshortened(statement, lastPieces));
 }
 
-/** A long text is a list of pieces. A number stands for a piece of what the same statement wrote to the same row before. */
+/**
+ * Expands a delta-encoded text parameter, which is a list of pieces. Each piece is a literal string, or an index into
+ * the pieces that the same statement last wrote to the same row.
+ */
 function unshortened(statement: Statement, lastPieces: Map<string, readonly string[]>): Statement {
   const { sql, parameters } = statement;
   const place = parameters.findIndex((value) => typeof value === 'string' && value.startsWith(MARK));
@@ -58,10 +61,10 @@ export function redo(database: Database, statements: readonly Statement[]): void
   throw damagedError(database.path, `its redo log does not fit it: ${difference}`);
 }
 
-/** Commits what a process that ended without warning has left in the log, and removes the log. */
+/** Replays and commits the redo log of a crashed process, and then removes the log. */
 export function recover(database: Database): void {
-  // A process that was killed within its last commit may have left a salt of 0 that is not on the disk yet. Its log may
-  // go only after another commit.
+  // If the process was killed during its last commit, a salt of 0 may not be durable yet. So commit once more before
+  // deleting an existing log.
   if (saltOf(database) === 0 && !existsSync(redoPathOf(database.path))) return;
   database.transaction(() => {
     // Another process may have committed while this one waited for the lock.

@@ -1,4 +1,6 @@
-/** Finds the damage in a database, and makes the file anew if only indexes, caches and the past of journals are hit. */
+/**
+ * Finds the damage in a database, and rebuilds the file if only indexes, caches and old journal entries are affected.
+ */
 import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
@@ -10,7 +12,7 @@ import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openScratch } from './database-file.ts';
 
-/** The node learns all that is in these tables again: the graph, what payments have shown of it, and exchange rates. */
+/** The tables that the node can repopulate: the network graph, liquidity estimates and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
 const MOST_FINDINGS = 1_000_000;
 
@@ -23,7 +25,7 @@ export interface Damage {
 
 /** Returns undefined for a sound database. Throws `StorageError` if the damage cannot be repaired. */
 export function damageOf(database: Database): Damage | undefined {
-  // The first row has all findings about pages. The later ones may be impossible to read.
+  // Read only the first result row, which has all findings about pages. Reading later rows may fail.
   const findings = firstAnswer(database, `PRAGMA integrity_check(${MOST_FINDINGS})`)
     .split('\n')
     .filter((line) => !line.startsWith('***'));
@@ -77,7 +79,7 @@ export function copySoundParts(database: Database, { isCacheHit, isJournalHit }:
   }
 }
 
-/** Puts the copy in the place of the database, which must be closed. Returns the new name of the damaged file. */
+/** Replaces the database, which must be closed, with the repaired copy. Returns the new name of the damaged file. */
 export function adoptCopy(path: string): string {
   const aside = asideOf(path);
   try {
@@ -96,7 +98,7 @@ export function adoptCopy(path: string): string {
   return aside;
 }
 
-/** Gives a database its write-ahead log back, if a crash has ended `adoptCopy` before the copy was in place. */
+/** Moves the write-ahead log back if a crash interrupted `adoptCopy` before the repaired copy was in place. */
 export function undoHalfAdoption(path: string): void {
   const aside = asideOf(path);
   if (![path, aside, `${aside}-wal`].every((name) => existsSync(name))) return;
@@ -109,13 +111,14 @@ export function undoHalfAdoption(path: string): void {
   }
 }
 
-// Copies what can be read of the channels' journals out of a damaged database.
+// The functions below salvage the readable parts of the channels' journals from a damaged database.
 
 type Row = Record<string, SqlValue> & { readonly sequence: number };
 
 /**
- * A damaged journal is cut short at the first checkpoint after the damage, as a long one is. `copy` has all other tables
- * already. Throws `StorageError` if no checkpoint follows the damage, since the journal could not be replayed then.
+ * Copies the journals, dropping a damaged journal's entries up to the first checkpoint after the damage. `copy` must
+ * already contain all other tables. Throws `StorageError` if there is no such checkpoint, since the journal could not
+ * be replayed.
  */
 function copyJournals(database: Database, copy: Database): void {
   for (const { at } of copy.all<{ at: number }>('SELECT channel_index AS at FROM channels')) {
@@ -133,7 +136,10 @@ function copyJournals(database: Database, copy: Database): void {
   }
 }
 
-/** Returns the sequence before which a row cannot be read, or undefined if the journal is whole. */
+/**
+ * Copies a journal backwards until a row is unreadable. Returns the last sequence copied, or undefined if all rows were
+ * readable.
+ */
 function copyFromEnd(database: Database, copy: Database, channelIndex: number): number | undefined {
   const sql = 'SELECT * FROM journal WHERE channel_index = ? AND sequence < ? ORDER BY sequence DESC LIMIT 1';
   for (let from = Number.MAX_SAFE_INTEGER; ;) {

@@ -4,7 +4,7 @@ import type { RewindableDatabase } from '../../common/storage/database.ts';
 import { StorageError } from '../../common/storage/errors.ts';
 import { openWasmDatabase } from './wasm-database.ts';
 
-/** The package takes this option of Emscripten without declaring it, which is one reason why its version is pinned. */
+/** The package accepts this Emscripten option without declaring it, which is one reason why its version is pinned. */
 type Init = (options: {
   instantiateWasm(imports: WebAssembly.Imports, done: (instance: WebAssembly.Instance) => void): void;
 }) => Promise<Sqlite3Static>;
@@ -14,7 +14,7 @@ let sqlite: Sqlite3Static | undefined;
 /** Starts SQLite from the bytes in the bundle. */
 export async function loadSqlite(): Promise<void> {
   const module = await WebAssembly.compile(unpackWasm());
-  // The file systems that persist are not needed, and would fetch the script of another worker.
+  // Disable the persistent file systems. We do not need them, and they would fetch another worker script.
   const vfs = { kvvfs: true, opfs: true, 'opfs-vfs': true, 'opfs-sahpool': true, 'opfs-wl': true };
   Object.assign(globalThis, { sqlite3ApiConfig: { disable: { vfs } } });
   sqlite = await (initSqlite as Init)({

@@ -6,7 +6,7 @@ import { recover } from './redo-log.ts';
 import { noteDamage } from './start-check.ts';
 
 export interface OpenOptions {
-  /** A file in an existing folder, which is created if it is missing; or ':memory:'. */
+  /** ':memory:', or the path of a file in an existing folder. A missing file is created. */
   readonly path: string;
   /**
    * If true, the database is only read: the file must exist, may be in use by the node, and is never changed.

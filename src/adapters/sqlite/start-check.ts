@@ -1,4 +1,7 @@
-/** Keeps a start short: of a large file it checks only the small tables, and leaves the rest to `checkInBackground`. */
+/**
+ * Keeps startup fast. In a large file, only the small tables are checked at startup, and `checkInBackground` checks the
+ * rest.
+ */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 
@@ -16,11 +19,11 @@ export function noteDamage(path: string): void {
   try {
     writeFileSync(notePathOf(path), '', { mode: 0o600 });
   } catch {
-    // The disk is full or failing. The damage is then found again.
+    // The disk is full or failing. A later check will find the damage again.
   }
 }
 
-/** Must be called once a file has passed the checks of a start, or has been made anew. */
+/** Must be called once a file has passed the startup checks, or has been rebuilt. */
 export function forgetDamage(path: string): void {
   if (!existsSync(notePathOf(path))) return;
   for (const each of [progressPathOf(path), notePathOf(path)]) rmSync(each, { force: true });
@@ -46,7 +49,7 @@ export function needsWholeCheck(database: Database, check: Check, isLiveSound = 
     const pages = SMALL_TABLE_BYTES / Number(pragmaOf(database, 'page_size'));
     return !database.reading(() => database.all<{ name: string }>(sql, pages).every(isSound) && isLiveSound());
   } catch (error) {
-    // The whole check says what is wrong.
+    // The full check will report the details.
     if (error instanceof StorageError) return true;
     throw error;
   }

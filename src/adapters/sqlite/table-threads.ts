@@ -22,7 +22,10 @@ export type Answer = { readonly value: unknown } | { readonly problem: string; r
 const startWorker = (workerData: ThreadData): Worker =>
   new Worker(new URL('./tables-worker.js', import.meta.url), { workerData, execArgv: [] });
 
-/** Gives each `Tables` a thread, and a file beside the database. A single step, such as making an index, may take minutes. */
+/**
+ * Runs each `Tables` instance in a worker thread with its own temporary file, since a single step, such as building an
+ * index, may take minutes.
+ */
 export class TableThreads implements Threads {
   readonly #database: ThreadData;
   readonly #prefix: string;
@@ -38,7 +41,10 @@ export class TableThreads implements Threads {
       if (name.startsWith(basename(this.#prefix))) rmSync(join(folder, name), { recursive: true, force: true });
   }
 
-  /** The write-ahead log grows while a reader is frozen. So that reader only copies the pages, which is quick. */
+  /**
+   * The write-ahead log grows while a read snapshot is open. So we keep the snapshot open only for a quick copy of its
+   * pages.
+   */
   frozen(): Tables {
     return this.#inThread(async (path) => {
       const frozen = openFrozen(this.#database.path);
@@ -80,7 +86,7 @@ export class TableThreads implements Threads {
       restore: (chunk) => call('restore', chunk),
       replay: (records) => call('replay', records),
       digest: () => call('digest'),
-      // The thread ends by itself, since it may be within the driver, which is not safe to interrupt.
+      // Ask the thread to exit instead of terminating it, since the native driver is not safe to interrupt.
       close: () => void started.then((worker) => worker.postMessage({ method: 'close' } satisfies Call, []), remove),
     };
   }

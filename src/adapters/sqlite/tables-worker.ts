@@ -1,4 +1,4 @@
-/** Runs as a thread of `TableThreads`. It reads the file that it is given, or makes that file if it is missing. */
+/** The worker thread of `TableThreads`. It opens the given database file, or creates the file if it is missing. */
 import { existsSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { messageOf } from '../../features/failover/host.ts';

@@ -22,7 +22,8 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
   const statement = database.prepare(sql);
   const { pointer } = statement;
   const names = statement.columnCount === 0 ? [] : statement.getColumnNames();
-  // The library's own `step` logs each error, and its `get` gives a small integer as a number, like a REAL.
+  // Call the C API directly. The library's `step` logs every error, and its `get` returns small integers as numbers,
+  // which cannot be distinguished from REAL values.
   const { sqlite3_step, sqlite3_reset, sqlite3_column_type, sqlite3_column_int64 } = wasm.exports;
   const { sqlite3_column_double, sqlite3_column_blob, sqlite3_column_bytes } = wasm.exports;
 

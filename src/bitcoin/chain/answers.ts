@@ -22,12 +22,12 @@ const txOut = z.object({
 });
 export type TxOut = z.output<typeof txOut>;
 
-/** Describes the fields of bitcoind's answers that this node reads. Other fields are not checked. */
+/** Describes the fields of bitcoind's responses that this node reads. Other fields are not checked. */
 export const answers = {
   hash: hashSchema,
   hex: hexSchema,
   blockchainInfo: z.object({ chain: z.string(), blocks: heightSchema, bestblockhash: hashSchema }),
-  /** `getblockchaininfo`, read to learn how far the backend has come. */
+  /** The fields of `getblockchaininfo` that show the backend's sync progress. */
   progress: z.object({
     chain: z.string(),
     blocks: heightSchema,
@@ -55,7 +55,7 @@ export const answers = {
   }),
   blockTxids: z.object({ tx: z.array(hashSchema).min(1) }),
   txOut: txOut.nullable(),
-  /** `gettxout` that looks into the mempool too. */
+  /** `gettxout` with `include_mempool`. */
   anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
   smartFee: z.object({ feerate: z.number().optional() }),
   mempoolInfo: z.object({ mempoolminfee: z.number() }),
@@ -72,8 +72,8 @@ export const answers = {
 } as const;
 
 /**
- * Calls the backend and checks the form of its answer. Rejects as `ChainRpc` does, and with `ChainAnswerError` for an
- * answer of another form.
+ * Calls the backend and validates its response. Rejects like `ChainRpc`, or with `ChainAnswerError` if the response is
+ * malformed.
  */
 export async function ask<T>(
   rpc: ChainRpc,

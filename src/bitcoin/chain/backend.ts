@@ -22,9 +22,9 @@ const REPEAT_MS = 60_000;
 export interface BackendCheck extends WantedChain {
   readonly rpc: ChainRpc;
   readonly clock: Clock;
-  /** Called now and then with what the node is waiting for. */
+  /** Called periodically with the reason why the node is waiting. */
   readonly onWaiting: (what: string) => void;
-  /** Called after each question with what the backend lacks now, such as `block 7 of 216`. */
+  /** Called after each failed check with the backend's status, such as `block 7 of 216`. */
   readonly onLack?: (lack: string) => void;
   /** Ends the waiting. `requireBackend` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -32,9 +32,9 @@ export interface BackendCheck extends WantedChain {
 
 /**
  * Resolves when the backend can be used: it is on the right chain, new enough, started and, except on regtest, caught
- * up with its network. The node waits for this as long as it takes. With the height of an old block, it would consider
- * expired HTLCs good. It also waits for a backend that does not answer or refuses its password, since after a power cut
- * both start at the same time. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
+ * up with its network. The node waits for this as long as it takes. At a stale height, it would accept expired HTLCs.
+ * It also waits for a backend that is unreachable or rejects the password, since after a power cut the node and the
+ * backend start at the same time. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
  */
 export async function requireBackend(check: BackendCheck): Promise<{ readonly relaysZeroFee: boolean }> {
   const { rpc, clock, network, onWaiting, onLack, signal } = check;
@@ -64,9 +64,9 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
 }
 
 /**
- * Checks a backend before a node makes its seed. So an operator who mends the login or the network can still choose a
- * passphrase. Rejects with `ChainLoginError`, and as `requireBackend` does. Does not reject if the backend is away,
- * since both may start at the same time.
+ * Checks the backend before the node creates its seed, so that an operator who has to fix the login or the network can
+ * still choose a passphrase afterwards. Rejects with `ChainLoginError` or the errors of `requireBackend`. An
+ * unreachable backend is not an error, since it may still be starting.
  */
 export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promise<void> {
   try {
@@ -76,7 +76,9 @@ export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promi
   }
 }
 
-/** Returns the backend's version, and how far it has come. Rejects if it does not answer, is on another chain or too old. */
+/**
+ * Returns the backend's version and sync progress. Rejects if the backend is unreachable, on another chain, or too old.
+ */
 export async function checkBackend(
   rpc: ChainRpc,
   wanted: WantedChain,
@@ -90,8 +92,8 @@ export async function checkBackend(
 }
 
 /**
- * Returns the tip and the blocks of a chain for a node that starts. If the backend goes away in that time, the call is
- * repeated until it answers, as in a running node. Rejects with the reason of `signal` once that is aborted.
+ * Wraps `tip` and `blockAt` for use during startup, so that they retry while the backend is unavailable. Once `signal`
+ * is aborted, they reject with its reason.
  */
 export function persistentChain(
   chain: Chain,
@@ -113,9 +115,6 @@ export function persistentChain(
   return { tip: () => persistently(() => chain.tip()), blockAt: (height) => persistently(() => chain.blockAt(height)) };
 }
 
-/**
- * Tells whether an error may pass by itself. A backend that is away, or a proxy that answers in its place, may be back
- * a moment later.
- */
+/** Returns true if an error may be transient: the backend is unreachable, or a proxy has responded in its place. */
 const mayPass = (error: unknown): error is Error =>
   error instanceof ChainUnavailableError || error instanceof ChainAnswerError;

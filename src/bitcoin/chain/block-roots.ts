@@ -17,7 +17,7 @@ import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { witnessCommitmentOf } from './witness-commitment.ts';
 
 const MERKLE_ROOT_AT = 36;
-/** BIP 141 takes this for the coinbase's wtxid. */
+/** BIP 141 defines the coinbase's wtxid as all zeros. */
 const COINBASE_WTXID = new Uint8Array(32);
 
 /** Returns the transactions of a block, or undefined unless its header commits to them and to their witnesses. */
@@ -28,10 +28,11 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   const root = rootOf(txids);
   if (first === undefined || root === undefined) return undefined;
   if (!equals(root, raw.subarray(MERKLE_ROOT_AT, MERKLE_ROOT_AT + root.length))) return undefined;
-  // No hash covers the form of the coinbase's witness, which is a single item (BIP 141, "Commitment structure").
+  // No hash covers the structure of the coinbase's witness, so check that it is a single item (BIP 141, "Commitment
+  // structure").
   if (first.witnessesAt !== undefined && first.numWitnessItems !== 1) return undefined;
   const coinbase = Transaction.fromBuffer(first.bytes);
-  // The two hashes below a Merkle root may read as one transaction of 64 bytes, but never as a coinbase.
+  // Guards against a forged block: two Merkle hashes can parse as a 64-byte transaction, but never as a coinbase.
   if (!coinbase.isCoinbase()) return undefined;
   const [commitment, reserved] = [witnessCommitmentOf(coinbase), coinbase.ins[0]?.witness[0]];
   // Some blocks from before segwit have a commitment, and no witnesses.
@@ -45,7 +46,7 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   return [coinbase, ...others.map(({ bytes }) => Transaction.fromBuffer(bytes))];
 }
 
-/** Returns none for bytes that are no block. */
+/** Returns an empty list if the bytes are not a well-formed block. */
 function layoutsOf(raw: Uint8Array): TransactionLayout[] {
   const scanner = new TransactionScanner(raw, HEADER_BYTES);
   const layouts: TransactionLayout[] = [];
@@ -68,8 +69,8 @@ function withoutWitnesses({ bytes, witnessesAt }: TransactionLayout): Uint8Array
 }
 
 /**
- * Returns the Merkle root, or undefined for no hashes. It is undefined too if the two of a pair are equal, since a list
- * that repeats its end has the root of the true one (CVE-2012-2459).
+ * Returns the Merkle root. Returns undefined if the list is empty or two sibling hashes are equal, since duplicating
+ * the last transactions of a block leaves its root unchanged (CVE-2012-2459).
  */
 function rootOf(hashes: readonly Uint8Array[]): Uint8Array | undefined {
   if (hashes.length <= 1) return hashes[0];

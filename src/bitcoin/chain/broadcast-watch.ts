@@ -1,4 +1,4 @@
-/** Finds out whether a bitcoind can bring a transaction to the miners, before a penalty depends on that. */
+/** Checks that bitcoind can broadcast, so that a problem is found before a penalty transaction depends on it. */
 import type { Clock } from '../../common/runtime/clock.ts';
 import { answers, ask } from './answers.ts';
 import type { ChainRpc } from './chain.ts';
@@ -6,7 +6,7 @@ import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 
 const LOOK_INTERVAL_MS = 10_000;
 const METHOD_NOT_FOUND = -32_601;
-/** These bytes are no transaction, so a bitcoind that allows the call only answers that it cannot decode them. */
+/** Probes with an invalid transaction. If the call is allowed, bitcoind just returns a decoding error. */
 const TRIALS = { sendrawtransaction: ['00'], submitpackage: [['00']] };
 
 /**
@@ -31,7 +31,7 @@ export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefi
   return undefined;
 }
 
-/** Tells `onLook` what `broadcastProblemOf` says, now and every ten seconds. Resolves after the first look. */
+/** Passes the result of `broadcastProblemOf` to `onLook`, now and every ten seconds. Resolves after the first check. */
 export async function watchBroadcasts(
   options: { readonly rpc: ChainRpc; readonly clock: Clock; readonly signal: AbortSignal },
   onLook: (problem: string | undefined) => void,
@@ -40,7 +40,7 @@ export async function watchBroadcasts(
   let cancel = (): void => {};
   signal.addEventListener('abort', () => cancel(), { once: true });
   const look = async (): Promise<void> => {
-    // The follower of the chain reports a backend that is away.
+    // Ignore errors, since the chain follower already reports an unreachable backend.
     await broadcastProblemOf(rpc).then(onLook, () => {});
     if (!signal.aborted) cancel = clock.setTimer(LOOK_INTERVAL_MS, () => void look());
   };

@@ -2,10 +2,9 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
 /**
- * Calls bitcoind's JSON-RPC, on which `RpcChain` builds a `Chain`. There are three implementations: the HTTP client, which
- * serves for a real bitcoind and for the process of an embedded chain; and the embedded chain called in the same
- * process, for tests and the simulation. Rejects with `ChainRpcError`, which has bitcoind's own numeric code and
- * message, or with `ChainUnavailableError`.
+ * Calls bitcoind's JSON-RPC, on which `RpcChain` builds a `Chain`. The HTTP client implements it for a real bitcoind or
+ * an embedded chain in another process. Tests and the simulation call the embedded chain in the same process. Rejects
+ * with `ChainRpcError`, which has bitcoind's own numeric code and message, or with `ChainUnavailableError`.
  */
 export interface ChainRpc {
   call(method: string, params?: readonly unknown[]): Promise<unknown>;
@@ -28,11 +27,11 @@ export interface BlockRef {
 }
 
 /**
- * Tells a follower of the chain what has changed, strictly in order. A reorg first disconnects blocks from the tip
+ * A change to the best chain. Events are delivered strictly in order. A reorg first disconnects blocks from the tip
  * down, and then connects the new ones upwards.
  */
 export type ChainEvent =
-  /** `isBuried` says that the backend had later blocks when it was asked. */
+  /** `isBuried` is true if the backend already had later blocks when this block was fetched. */
   | { readonly type: 'blockConnected'; readonly block: Block; readonly isBuried?: boolean }
   /** `below` is the block under the disconnected one, from which the chain continues. */
   | { readonly type: 'blockDisconnected'; readonly block: BlockRef; readonly below: BlockRef };
@@ -42,7 +41,7 @@ export interface UnspentOutput {
   readonly amountSat: Sat;
   readonly script: Uint8Array;
   readonly confirmations: number;
-  /** Only `unspentOutput` tells this. */
+  /** Set only by `unspentOutput`. */
   readonly isCoinbase?: true;
 }
 
@@ -56,24 +55,24 @@ export interface BitcoinPeerInfo {
   readonly clockOffsetSeconds?: number;
 }
 
-/** What only a backend has that reads the chain from Bitcoin's P2P network. */
+/** The extra methods of a light backend, which reads the chain from Bitcoin's P2P network. */
 export interface LightBackend {
   /**
-   * Resolves with whether a peer to which a broadcast transaction was not sent has it, or a block does. The P2P protocol
-   * has no refusals, so `unknown` may mean that the transaction is invalid, pays too little, or is merely slow. This
-   * takes up to a minute, and never rejects.
+   * Resolves with `relayed` if a broadcast transaction has confirmed, or has reached a peer that we did not send it to.
+   * The P2P protocol reports no rejections, so `unknown` may mean that the transaction is invalid, pays too little, or
+   * is merely slow. Takes up to a minute, and never rejects.
    */
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
   peers(): readonly BitcoinPeerInfo[];
-  /** The heights of the default signet mean nothing on another one. */
+  /** True on a custom signet, where the known block heights of the default signet do not apply. */
   readonly isCustomSignet?: boolean;
 }
 
-/** Answers what the node asks of the chain, typed and checked. */
+/** The node's interface to its chain backend, with typed and validated results. */
 export interface Chain {
   /**
-   * Present if no full node is behind this chain. Such a chain knows no unspent outputs, so `outputAt` and
-   * `unspentOutput` reject with `NeedsFullNodeError`. Its broadcasts are never refused: see `fateOf`.
+   * Present in light mode. A light backend has no UTXO set, so `outputAt` and `unspentOutput` reject with
+   * `NeedsFullNodeError`. Its broadcasts are never rejected: see `fateOf`.
    */
   readonly light?: LightBackend | undefined;
   /** Returns the network's name in `getblockchaininfo`: 'regtest', 'signet', 'test', 'testnet4' or 'main'. */
@@ -85,19 +84,19 @@ export interface Chain {
   blockTime(height: number): Promise<number>;
   /**
    * Follows the best chain from the block after `from`. If `from` is undefined, it starts after the present tip,
-   * without history. Gives each event to `onEvent` and waits for its promise before the next. If the backend is away,
-   * it keeps trying. The returned function stops it.
+   * without history. Gives each event to `onEvent` and waits for its promise before the next. If the backend is
+   * unavailable, it keeps trying. The returned function stops it.
    *
    * `onError` is called at most once, when following has ended by itself and no more events will come. Its errors are
    * `UnknownBlockError` (the backend has never seen `from`), `ReorgTooDeepError` (more blocks would have to be
    * disconnected than a node may undo), `BlockPrunedError` (the backend has deleted the next block), or whatever
    * `onEvent` rejected with.
    *
-   * `onCaughtUp` is called after each look at the backend, once `onEvent` has had every block.
+   * `onCaughtUp` is called after each poll of the backend, once `onEvent` has processed every block.
    *
    * With `watchedScripts`, a light backend may skip a block far below the tip in which no transaction pays to or spends
-   * from one of these output scripts. It asks anew for each block, after the one before was handled. If the answer is
-   * undefined, the block comes whole.
+   * from one of these output scripts. The function is called for each block, after the previous block was handled. If
+   * it returns undefined, the full block is fetched.
    */
   follow(
     from: BlockRef | undefined,
@@ -107,8 +106,8 @@ export interface Chain {
     watchedScripts?: () => readonly Uint8Array[] | undefined,
   ): () => void;
   /**
-   * Asks the backend anew, since connections may be dead and answers old: see `SleepWatch`. Followers hear `onCaughtUp`
-   * next for a look that began after this call.
+   * Polls the backend again after a system sleep, when connections may be dead and responses stale: see `SleepWatch`.
+   * The next `onCaughtUp` call is for a poll that started after this call.
    */
   refresh?(): void;
   /**
@@ -119,8 +118,8 @@ export interface Chain {
   /**
    * Brings a child and its parents into the mempool as one package, if a parent alone pays too little to be accepted.
    * The child comes last and pays for them. At most 25 transactions are allowed. Transactions that are already in the
-   * mempool or a block count as accepted, and only the rest is judged. Throws `BroadcastRejectedError` with the first
-   * transaction that was refused, and the reason; the others may be in the mempool then.
+   * mempool or a block count as accepted, and only the rest is validated. Throws `BroadcastRejectedError` with the
+   * first transaction that was rejected, and the reason; the others may be in the mempool then.
    */
   submitPackage(transactions: readonly Transaction[]): Promise<void>;
   /**
@@ -133,17 +132,17 @@ export interface Chain {
     outputIndex: number,
   ): Promise<(UnspentOutput & { txid: DisplayTxid }) | undefined>;
   /**
-   * Returns an output that nothing spends, in a block or in the mempool, as it is when `tipHash` is the best block.
-   * Without confirmations, only the mempool has it. Returns undefined if there is no such output.
+   * Looks up an unspent output, taking the mempool into account, or returns undefined. The result is valid for the
+   * chain tip `tipHash`. An output in the mempool has 0 confirmations.
    */
   unspentOutput(
     txid: DisplayTxid,
     outputIndex: number,
   ): Promise<(UnspentOutput & { readonly tipHash: string }) | undefined>;
   /**
-   * Returns the transactions in the backend's mempool that spend any of these outputs, each one once. A light backend
-   * knows only those that its peers announced since it was first asked about the output, and those of the `likely` txids
-   * that a peer has. It cannot check them, so a lying peer may have made them up.
+   * Returns the distinct mempool transactions that spend any of these outputs. A light backend finds only spends
+   * announced since the first query for the output, and the `likely` txids, which it requests from its peers. It cannot
+   * validate them, so a misbehaving peer may have forged them.
    */
   mempoolSpends(
     outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],

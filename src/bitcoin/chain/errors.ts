@@ -18,7 +18,7 @@ export class ChainUnavailableError extends RunnelError {
   }
 }
 
-/** Thrown when the node itself keeps a transaction from the chain, which takes all others. */
+/** Thrown when the node deliberately withholds one transaction. Other broadcasts still work. */
 export class WithheldError extends ChainUnavailableError {}
 
 /** Thrown when bitcoind answers, but refuses this node's user and password. */
@@ -92,27 +92,26 @@ export class BlockPrunedError extends RunnelError {
   }
 }
 
-/** Thrown when a light backend is asked what only a full node knows. `what` completes "a light node cannot". */
+/**
+ * Thrown when a light backend gets a query that needs a full node. `what` completes the sentence "a light node cannot".
+ */
 export class NeedsFullNodeError extends RunnelError {
   constructor(what: string) {
     super('chain_needs_full_node', `a light node cannot ${what}: that needs a bitcoind (--chain-backend bitcoind)`);
   }
 }
 
-/** Thrown when the backend's answer cannot come from a bitcoind. */
+/** Thrown when the backend's response is not a valid bitcoind response. */
 export class ChainAnswerError extends RunnelError {
   constructor(message: string, details: Readonly<Record<string, unknown>> = {}, options?: ErrorOptions) {
     super('chain_answer', message, details, options);
   }
 }
 
-/**
- * bitcoind refuses a transaction for these reasons if its fee is too low for the mempool. The reasons for a refused
- * replacement are not among them.
- */
+/** bitcoind's rejection reasons for a fee below the mempool minimum. RBF failures are not included. */
 const MINIMUM_REASONS = ['min relay fee not met', 'mempool min fee not met', 'mempool full'];
 
-/** Tells whether a transaction was refused because it pays less than the mempool accepts now. */
+/** Returns true if a transaction was rejected for paying less than the mempool minimum. */
 export const paysTooLittle = (reason: string): boolean => MINIMUM_REASONS.some((each) => reason.includes(each));
 
 /** Thrown when the backend does not accept a transaction. `reason` is the backend's own text. */

@@ -6,13 +6,13 @@ import type { Block, BlockRef, ChainEvent, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainBehindError, ChainRpcError, ReorgTooDeepError, UnknownBlockError } from './errors.ts';
 
 /**
- * A reorg may remove this many blocks, which is one day's. If more are removed, the backend has another chain, and the
- * node's owner must look at it.
+ * The maximum reorg depth, one day of blocks. A deeper reorg suggests that the backend is on another chain, which the
+ * owner must investigate.
  */
 export const MAX_REORG_DEPTH = 144;
 /**
- * The follower asks for a new block at least this often, unless the poll interval is longer. So it finds a block whose
- * notice was lost, and a backend that answers again.
+ * The maximum time between polls, unless the configured interval is longer. Polling covers for lost block
+ * notifications, and detects when the backend is reachable again.
  */
 const MAX_INTERVAL_MS = 30_000;
 const BLOCK_NOT_FOUND = -5;
@@ -26,15 +26,15 @@ export interface FollowerOptions {
    * when it can be followed again.
    */
   readonly onAvailability: (problem: Error | undefined) => void;
-  /** Called each time that the handler has had every block of the backend. */
+  /** Called whenever the handler has processed all of the backend's blocks. */
   readonly onCaughtUp: () => void;
-  /** The backend's own notices of new blocks, if it has any. */
+  /** The backend's block notifications, if it supports them. */
   readonly notices?: BlockNotices | undefined;
 }
 
 /**
- * Calls `onBlock` whenever the backend reports a new block. Calls `onListening` each time that such reports begin or
- * cease to come; at first they do not. The returned function ends the notices.
+ * Subscribes to block notifications. Calls `onBlock` for each new block, and `onListening` whenever the subscription
+ * goes up or down. It is initially down. The returned function unsubscribes.
  */
 export type BlockNotices = (onBlock: () => void, onListening: (isListening: boolean) => void) => () => void;
 
@@ -56,7 +56,7 @@ export function followChain(
   return follower;
 }
 
-/** Ends the following for good, because a handler rejected or the chain cannot be followed any further. */
+/** Stops the follower permanently, because a handler rejected or the chain cannot be followed any further. */
 class FollowingEnded extends Error {
   readonly reason: Error;
 
@@ -78,7 +78,7 @@ class Follower {
   #isPolling = false;
   /** True if there may be a new block since the current poll began. */
   #isDue = false;
-  /** True if the current poll began before a `refresh`, so that its outcome says nothing about the present. */
+  /** True if the current poll began before a `refresh`, so its result may be stale. */
   #isOutdated = false;
   #isNotified = false;
   #endNotices: () => void = () => {};
@@ -104,7 +104,7 @@ class Follower {
       () => this.#poll(),
       (isListening) => {
         this.#isNotified = isListening;
-        // This finds blocks that came while there were no notices, and shows whether the backend still answers.
+        // Poll to find any blocks missed while notifications were down, and to check that the backend still responds.
         this.#poll();
       },
     );
@@ -200,7 +200,7 @@ class Follower {
     return header;
   }
 
-  /** Gives an event to the handler. `current` is the last block of the handler's chain after that. */
+  /** Passes an event to the handler. `current` is the handler's chain tip after the event. */
   async #tell(event: ChainEvent, current: BlockRef): Promise<void> {
     if (this.#tasks.isStopped) return;
     try {
@@ -220,9 +220,8 @@ class Follower {
   }
 
   /**
-   * Returns the header of the last block that the handler was given. Rejects with `ChainBehindError` if the backend is
-   * only behind. While it reindexes, it does not know the block, or not that the block is on the best chain. After a
-   * crash it may have lost the last blocks. Neither is a reorg, so the node must wait.
+   * Returns the header of the handler's last block. Rejects with `ChainBehindError` if the backend is merely behind,
+   * because it is reindexing or lost its last blocks in a crash. Neither case is a reorg, so the node must wait.
    */
   async #currentHeader(current: BlockRef) {
     const header = await this.#headerIfKnown(current.hash);
@@ -231,7 +230,7 @@ class Follower {
     if (initialblockdownload || (header === undefined && blocks < current.height)) {
       throw new ChainBehindError(blocks, current.height);
     }
-    // The backend may have caught up between the two answers.
+    // The backend may have caught up between the two calls.
     return this.#header(current);
   }
 

@@ -1,4 +1,4 @@
-/** Tells Bitcoin's chain from forks of it, whose nodes give the same name for their network. */
+/** Distinguishes Bitcoin's chain from forks whose nodes report the same network name. */
 import type { z } from 'zod';
 import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, displayHash } from '../../../protocols/hex.ts';
@@ -41,14 +41,15 @@ export async function checkIdentity(
   const refuse = (reason: string, advice = USE_CORE): never => {
     throw new OtherChainError(network, reason, advice);
   };
-  // Bitcoin Core 28 does not tell its challenge.
+  // Bitcoin Core 28 does not report its signet challenge.
   if (signetChallenge !== undefined && challenge !== undefined && challenge !== signetChallenge)
     refuse(
       `its signet has the challenge ${challenge}`,
       'correct chain.signet_challenge, or signetchallenge in bitcoin.conf',
     );
 
-  // The rules show the fork before days of downloading do. If `rpcwhitelist` forbids the call, the blocks decide.
+  // The deployments reveal a fork without days of block download. If `rpcwhitelist` forbids the call, we rely on the
+  // block checks below.
   if (network !== 'regtest' && /knots|bip-?110/i.test(subversion)) {
     const { blake2b, deployments } = await ask(rpc, answers.deployments, 'getdeploymentinfo').catch(
       (error: unknown): z.infer<typeof answers.deployments> => {

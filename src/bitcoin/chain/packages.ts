@@ -2,24 +2,21 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
 
 /**
- * Holds transactions by their ids, in the byte order of inputs. Each transaction is hashed only once, since hundreds
- * may wait when feerates are high.
+ * Unconfirmed transactions, keyed by txid in internal byte order. Each is hashed only once, since there may be hundreds
+ * when feerates are high.
  */
 type Waiting = ReadonlyMap<string, Transaction>;
 
 /**
- * Returns a transaction after those waiting transactions whose outputs it spends, in the form of bitcoind's
- * `submitpackage`. So a parent that pays too little by itself, or was dropped from the mempool, is sent again with a
- * child that pays for it. Returns the transaction alone if its parents spend each other's outputs, which a package does
- * not allow.
+ * Returns a package for `submitpackage`: the transaction's unconfirmed parents, followed by the transaction. This
+ * rebroadcasts a parent that was evicted or pays too little by itself. If the parents depend on each other, which a
+ * package does not allow, returns the transaction alone.
  */
 export function packageOf(transaction: Transaction, waiting: readonly Transaction[]): Transaction[] {
   return packageIn(transaction, byId(waiting));
 }
 
-/**
- * Returns all waiting transactions in packages, with parents first. A transaction with children is sent only with them.
- */
+/** Groups all unconfirmed transactions into packages, parents first. A parent is not also listed on its own. */
 export function packagesOf(waiting: readonly Transaction[]): Transaction[][] {
   const known = byId(waiting);
   const packages = [...known.values()].map((transaction) => packageIn(transaction, known));
@@ -27,7 +24,7 @@ export function packagesOf(waiting: readonly Transaction[]): Transaction[][] {
   return packages.filter((each) => each.length > 1 || each.every((one) => !parents.has(one)));
 }
 
-/** Returns the waiting transactions that spend no output of the others. */
+/** Returns the transactions that have no parent in the list. */
 export function firstOf(waiting: readonly Transaction[]): Transaction[] {
   const known = byId(waiting);
   return [...known.values()].filter((transaction) => parentsOf(transaction, known).length === 0);

@@ -10,8 +10,8 @@ export interface GatheredCall {
 const MAX_CALLS = 100;
 
 /**
- * Gathers the calls that are made in one go, and lets equal ones share one answer. A request over HTTP costs many times
- * as much as a short call.
+ * Batches the calls made in the same tick, and merges identical calls. An HTTP request costs many times as much as a
+ * short call.
  */
 export class CallGatherer {
   readonly #send: (calls: readonly GatheredCall[]) => void;
@@ -23,7 +23,7 @@ export class CallGatherer {
     this.#send = send;
   }
 
-  /** Returns the answer to a call. Use this only for calls that change nothing. */
+  /** Resolves with the call's result. Use this only for read-only calls. */
   call(method: string, params: readonly unknown[]): Promise<unknown> {
     const key = JSON.stringify([method, params]);
     const known = this.#answers.get(key);

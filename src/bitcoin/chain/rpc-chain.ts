@@ -32,12 +32,12 @@ const ALREADY_IN_UTXO_SET = -27;
 const ALREADY_THERE = ['txn-already-in-mempool', 'txn-already-known'];
 const MISSING_INPUTS = 'bad-txns-inputs-missingorspent';
 /**
- * bitcoind gives these texts for a transaction of a package that it did not judge, because it refused another one or
- * the whole package. The reason is then in `package_msg`. Newer versions of Bitcoin Core use the second text.
+ * bitcoind gives these texts for a transaction of a package that it did not validate, because it rejected another one
+ * or the whole package. The reason is then in `package_msg`. Newer versions of Bitcoin Core use the second text.
  */
 const UNEVALUATED = 'unevaluated';
 const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-validated']);
-/** `package_msg` begins with this text if a package cannot replace its rivals in the mempool. */
+/** `package_msg` begins with this text if a package cannot replace its conflicts in the mempool. */
 const PACKAGE_REPLACEMENT_FAILED = 'package RBF failed';
 /**
  * This value of bitcoind's `maxfeerate` allows every feerate. The default of 0.1 BTC/kvB protects people from typing
@@ -63,16 +63,16 @@ export interface RpcChainOptions {
    * when it can again.
    */
   readonly onAvailability?: (problem: Error | undefined) => void;
-  /** The backend's own notices of new blocks. With them, `follow` asks less often. */
+  /** The backend's block notifications. With them, `follow` polls less often. */
   readonly notices?: BlockNotices | undefined;
-  /** Hears of each `refresh`. */
+  /** Called on each `refresh`. */
   readonly onRefresh?: () => void;
 }
 
 /** Implements `Chain` over any `ChainRpc`: bitcoind, or the embedded chain. */
 export class RpcChain implements Chain {
   readonly #options: RpcChainOptions;
-  /** The txids of the last blocks that were asked for, since gossip asks for many outputs of one block. */
+  /** Caches the txids of recently requested blocks, since gossip validation looks up many outputs in the same block. */
   readonly #blockTxids = new Map<string, Promise<readonly string[]>>();
   readonly #followings = new Set<Following>();
 
@@ -142,20 +142,21 @@ export class RpcChain implements Chain {
     if (transactions.length === 1) return this.broadcast(first);
     const { message, refusals } = await this.#submit(transactions);
     if (refusals.size === 0) return;
-    // If the child is there, its parents are too. For a parent in a block, bitcoind cannot tell once the parent's
-    // outputs are spent.
+    // If the child is in the mempool or confirmed, so are its parents. We check the child because bitcoind does not
+    // recognise a confirmed parent whose outputs are all spent.
     const child = transactions.at(-1) ?? first;
     if (await this.#isThere(child, refusals.get(child.getId()))) return;
     const rest: Transaction[] = [];
     for (const transaction of transactions) {
       if (!(await this.#isThere(transaction, refusals.get(transaction.getId())))) rest.push(transaction);
     }
-    // bitcoind refuses a parent that is in a block like a double spend, and the rest of the package with it. So the
-    // rest is sent again.
+    // bitcoind treats a confirmed parent as a double spend and rejects the whole package. So resubmit without that
+    // parent.
     if (rest.length < transactions.length) return this.submitPackage(rest);
     const reasons = rest.map((transaction) => [transaction, refusals.get(transaction.getId()) ?? UNEVALUATED] as const);
     const [refused, reason] = reasons.find(([, text]) => !NOT_JUDGED.has(text)) ?? [first, message];
-    // A parent keeps the verdict that it got alone, also where its child pays enough and only a rival keeps both out.
+    // bitcoind reports a parent's fee as too low even if the package pays enough and failed only on a conflict. Use the
+    // package's error in that case.
     const hasRival = paysTooLittle(reason) && message.startsWith(PACKAGE_REPLACEMENT_FAILED);
     throw new BroadcastRejectedError(refused.getId(), hasRival ? message : reason);
   }
@@ -190,7 +191,7 @@ export class RpcChain implements Chain {
     const spenders = await ask(rpc, answers.spenders, 'gettxspendingprevout', [named]);
     const transactions: Transaction[] = [];
     for (const txid of new Set(spenders.flatMap(({ spendingtxid }) => spendingtxid ?? []))) {
-      // The transaction may have left the mempool since the first answer.
+      // The transaction may have left the mempool since the first call.
       const hex = await missingAs(NOT_FOUND, ask(rpc, answers.hex, 'getrawtransaction', [txid]));
       if (hex !== undefined) transactions.push(Transaction.fromHex(hex));
     }
@@ -222,13 +223,14 @@ export class RpcChain implements Chain {
     if (fallbackFeeratePerKw !== undefined) return fallbackFeeratePerKw;
     const network = await this.network();
     if (network === 'regtest') return REGTEST_FALLBACK_FEERATE_PER_KW;
-    // A test network may stay too quiet for estimates. On mainnet the floor says nothing about what blocks take.
+    // A test network may be too quiet for estimates. On mainnet, the mempool minimum is no guide to the feerate needed
+    // to confirm.
     if (network !== 'main') return this.floorFeeratePerKw();
     throw new FeeEstimateUnavailableError(targetBlocks);
   }
 
   /**
-   * Submits a package. Resolves with bitcoind's message about the whole package, and the refusals of single
+   * Submits a package. Resolves with bitcoind's message about the whole package, and the rejections of single
    * transactions by txid.
    */
   async #submit(transactions: readonly Transaction[]) {
@@ -254,9 +256,7 @@ export class RpcChain implements Chain {
     }
   }
 
-  /**
-   * Tells whether a transaction of a package is already in the mempool or a block, from the reason why it was refused.
-   */
+  /** Infers from its rejection reason whether a transaction of a package is already in the mempool or confirmed. */
   async #isThere(transaction: Transaction, refusal: string | undefined): Promise<boolean> {
     if (refusal === undefined || saysAlreadyThere(refusal)) return true;
     return refusal.startsWith(MISSING_INPUTS) && (await this.#isKnown(transaction.getId()));
@@ -277,7 +277,7 @@ export class RpcChain implements Chain {
     if (oldest !== undefined && this.#blockTxids.size >= REMEMBERED_BLOCKS) this.#blockTxids.delete(oldest);
     const txids = ask(this.#options.rpc, answers.blockTxids, 'getblock', [hash, 1]).then(({ tx }) => tx);
     this.#blockTxids.set(hash, txids);
-    // A failed answer is not remembered, so that the next caller asks again.
+    // Do not cache a failure, so that the next caller retries.
     txids.catch(() => this.#blockTxids.delete(hash));
     return txids;
   }
@@ -296,7 +296,7 @@ function saysAlreadyThere(message: string): boolean {
   return ALREADY_THERE.some((reason) => message.startsWith(reason));
 }
 
-/** Returns the call's answer, or undefined if the backend refused it with `rpcCode`. */
+/** Returns the call's result, or undefined if the call fails with `rpcCode`. */
 async function missingAs<T>(rpcCode: number, call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;

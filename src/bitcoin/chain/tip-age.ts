@@ -6,13 +6,14 @@ import type { ChainRpc } from './chain.ts';
 
 const MINUTE_MS = 60_000;
 /**
- * Two blocks are this far apart once in three years. If the tip is older, bitcoind has almost certainly missed a block.
+ * A gap this long between blocks occurs about once in three years. If the tip is older, bitcoind has almost certainly
+ * missed a block.
  */
 export const OLDEST_TIP_MS = 120 * MINUTE_MS;
 /** A shorter limit applies if bitcoind has no connections, or does not answer this node. */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
 const LOOK_INTERVAL_MS = MINUTE_MS;
-/** After a sleep, payments wait until the tip is new again. */
+/** The shorter polling interval after a system sleep, when payments are waiting for a fresh tip. */
 const EAGER_INTERVAL_MS = 2_000;
 
 export interface TipAgeOptions {
@@ -23,10 +24,10 @@ export interface TipAgeOptions {
 }
 
 /**
- * Compares the time of the chain's tip with the clock. Once bitcoind has reported that it has caught up, it never takes
- * that back. If it loses its network, it still answers, but with an old height, at which expired HTLCs look good.
+ * Detects a stale chain tip by comparing its timestamp with the clock. After its initial sync, bitcoind never reports
+ * being behind. If it loses its network, it keeps returning an old height, at which expired HTLCs look valid.
  *
- * Do not use this on regtest, where blocks come only when somebody wants one.
+ * Do not use this on regtest, where blocks are mined on demand.
  */
 export class TipAge {
   readonly #options: TipAgeOptions;
@@ -58,14 +59,14 @@ export class TipAge {
     this.#tasks.stop();
   }
 
-  /** Checks the tip now, and then often until it is not old. It does nothing before `start`. */
+  /** Checks the tip now, and then at short intervals until it is fresh. Does nothing before `start`. */
   refresh(): void {
     if (!this.#hasStarted) return;
     this.#isEager = true;
     void this.#look();
   }
 
-  /** Tells whether there must be a later block than the last one that bitcoind has. */
+  /** True if the tip is so old that bitcoind must have missed a block. */
   get isOld(): boolean {
     const ageMs = this.#options.clock.now() - this.#tipTimeMs;
     return ageMs > (this.#isApart ? OLDEST_TIP_APART_MS : OLDEST_TIP_MS);
@@ -83,7 +84,7 @@ export class TipAge {
       this.#tipTimeMs = time * 1_000;
       this.#connections = connections;
     } catch {
-      // The follower of the chain reports a backend that is away. The last known tip grows old meanwhile.
+      // The chain follower already reports an unreachable backend. Meanwhile the last known tip keeps ageing.
       this.#connections = undefined;
     }
     if (this.#tasks.isStopped) return;

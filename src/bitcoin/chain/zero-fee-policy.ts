@@ -1,4 +1,4 @@
-/** Finds out whether a bitcoind relays a commitment without a fee together with its child. */
+/** Detects whether bitcoind relays a zero-fee commitment in a package with its CPFP transaction. */
 import { Transaction } from 'bitcoinjs-lib';
 import type { z } from 'zod';
 import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
@@ -11,8 +11,8 @@ import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 const LEAST_VERSION = 290_000;
 
 /**
- * Bitcoin Knots does so only with `-corepolicy`, so it is asked. A backend that refuses the question counts as one that
- * does not. Rejects if the backend does not answer.
+ * Returns true if the backend relays zero-fee commitments. Bitcoin Knots relays them only with `-corepolicy`, so we
+ * probe it, and return false if it forbids the probe. Rejects if the backend is unreachable.
  */
 export async function takesZeroFee(
   rpc: ChainRpc,
@@ -23,7 +23,7 @@ export async function takesZeroFee(
   try {
     if ((await ask(rpc, answers.trucPolicy, 'getmempoolinfo')).truc_policy !== 'enforce') return false;
     const [verdict] = await ask(rpc, answers.verdicts, 'testmempoolaccept', [[withDustAnchor().toHex()]]);
-    // The outputs are judged before the input is looked for.
+    // bitcoind checks outputs before it looks up inputs, so `missing-inputs` means that the dust anchor was accepted.
     return verdict?.['reject-reason'] === 'missing-inputs';
   } catch (error) {
     if (error instanceof ChainForbiddenError || error instanceof ChainRpcError) return false;

@@ -13,13 +13,13 @@ export interface ColdWallet {
 }
 
 /**
- * Gives out the addresses of cold storage, and notes what blocks pay to them. It never gives one beyond the watcher's gap
- * limit. The addresses of earlier descriptors stay known, for the books and since a tower may still pay to them.
+ * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to them.
+ * Addresses of earlier descriptors stay watched, for accounting and because a watchtower may still pay to them.
  */
 export class ColdAddresses {
   readonly #database: Database;
   readonly #wallet: ColdWallet | undefined;
-  /** The first script stands for the descriptor, however that is spelled. */
+  /** Identifies the descriptor by its first script, which does not depend on how the descriptor is written. */
   readonly #id: string;
   readonly #hasAddresses: boolean;
 
@@ -36,8 +36,9 @@ export class ColdAddresses {
   }
 
   /**
-   * Returns the script for a purpose, or undefined without cold storage. It stays the same until a block pays to it, so
-   * attempts and replacements use up no addresses. Purposes share the last address while the gap is full.
+   * Returns the script for a purpose, such as a channel, or undefined without cold storage. The script changes only
+   * after a payment to it confirms, so retries and RBF attempts use up no addresses. At the gap limit, new purposes
+   * share the last address.
    */
   scriptFor(purpose: string): Uint8Array | undefined {
     const database = this.#database;
@@ -72,7 +73,7 @@ export class ColdAddresses {
     return this.#database.get(sql, script) !== undefined;
   }
 
-  /** Adds up what blocks have paid to the addresses that this node gave out. */
+  /** Returns the total of the confirmed payments to the addresses that this node gave out. */
   receivedSat(): Sat {
     const sql = `SELECT SUM(amount_sat) AS received_sat FROM wallet_cold_outputs JOIN wallet_cold_addresses USING (script)
       WHERE is_given = 1`;
@@ -93,7 +94,7 @@ export class ColdAddresses {
       return;
     }
     const { transactions, height } = event.block;
-    // A payment brings further addresses within the gap, and the same block may pay to those.
+    // A payment extends the watched range, and the same block may also pay to the newly watched addresses.
     do {
       const watched = new Set(this.watched().map(hexOf));
       for (const transaction of transactions) {

@@ -18,7 +18,7 @@ const FORM = 'wpkh(KEY), tr(KEY) or wsh(sortedmulti(2,KEY,KEY,…)), where KEY i
 const SINGLE = /^(wpkh|tr)\(([^(),]+)\)$/;
 const MULTISIG = /^wsh\((sortedmulti|multi)\(([0-9]+),([^()]+)\)\)$/;
 const KEY = /^(?:\[[0-9a-fA-F]{8}(?:\/[mM])?(?:\/[0-9]+['hH]?)*\])?(\w+)(.*)$/;
-/** SLIP 132, "Registered HD version bytes": these spellings of a key also say the type of its addresses. */
+/** SLIP 132, "Registered HD version bytes": these key prefixes also imply an address type. */
 const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: string; readonly version: number }> =
   new Map([
     ['zpub', { type: 'wpkh', prefix: 'xpub', version: 0x04b2_4746 }],
@@ -26,9 +26,9 @@ const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: 
     ['Zpub', { type: 'wsh', prefix: 'xpub', version: 0x02aa_7ed3 }],
     ['Vpub', { type: 'wsh', prefix: 'tpub', version: 0x0257_5483 }],
   ]);
-/** `OP_CHECKMULTISIG` takes no more. */
+/** The maximum number of keys in `OP_CHECKMULTISIG`. */
 const MAX_KEYS = 20;
-/** An extended private key in any spelling of SLIP 132, or a single one in WIF. */
+/** Matches an extended private key with any SLIP 132 prefix, or a private key in WIF. */
 const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}\b)/;
 /** An extended public key may be broken into lines, and one of those may look like a key in WIF. */
 const PUBLIC_KEY = /[a-zA-Z]pub(?:\s*\w){107}/g;
@@ -71,7 +71,7 @@ function whatElse(text: string): string {
   return '';
 }
 
-/** Returns the key whose children are those of the receiving addresses. */
+/** Returns the parent key of the receive addresses. */
 function branchOf(expression: string, type: string, chainName: string): HDKey {
   const [, key, path = ''] = KEY.exec(expression) ?? [];
   if (key === undefined)
@@ -100,7 +100,10 @@ function extendedKey(key: string, type: string, chainName: string): HDKey {
   }
 }
 
-/** Returns the steps between the key and the `*`. Of `<0;1>` the first is for receiving, and `/**` is short for that. */
+/**
+ * Returns the derivation steps between the key and the `*`. A multipath step such as `<0;1>`, or its shorthand `/**`,
+ * resolves to the first path, which is for receiving.
+ */
 function stepsOf(path: string): number[] {
   const receiving = path.replace(/\/\*\*$/, '/0/*').replace(/<([0-9]+)(?:;[0-9]+)+>/, '$1');
   if (/['hH]/.test(path)) throw wrong('no hardened step after the key, since only a private key can take one');

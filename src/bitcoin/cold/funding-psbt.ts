@@ -1,8 +1,8 @@
 /**
- * Makes the funding transaction of channels from the PSBT of an outside wallet (BIP 174 and BIP 370).
+ * Makes the funding transaction of channels from the PSBT of an external wallet (BIP 174 and BIP 370).
  *
- * The owner's *draft* pays each channel's capacity to an address of the node's wallet. The node puts the funding outputs
- * in the place of those. So the owner sees no funding address before the peers have signed, and a draft that is
+ * The owner's *draft* pays each channel's capacity to an address of the node's wallet. The node replaces those outputs
+ * with the funding outputs. So the owner sees no funding address before the peers have signed, and a draft that is
  * broadcast by mistake is only a deposit.
  */
 import { opcodes, payments, Psbt, script as bitcoinScript, Transaction } from 'bitcoinjs-lib';
@@ -15,7 +15,7 @@ import { isPsbt } from '../../common/input/psbt-text.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
 import { asVersion0 } from './psbt-version-2.ts';
 
-/** A coin of the outside wallet. */
+/** A UTXO of the external wallet. */
 export interface OutsideCoin extends Payment {
   readonly txid: DisplayTxid;
   readonly outputIndex: number;
@@ -30,7 +30,7 @@ export interface UnsignedPsbt {
 }
 
 const FUNDING_SCRIPT_LENGTH = 34;
-/** These weights include the bytes for lengths. Fewer than 1 in 100 ECDSA signatures are shorter. */
+/** These weights include the length prefixes. Fewer than 1 in 100 ECDSA signatures are shorter. */
 const TAPROOT_WITNESS_WEIGHT = 66;
 const SIGNATURE_WEIGHT = 72;
 const KEY_WEIGHT = 34;
@@ -42,7 +42,9 @@ const MALLEABLE = 'another sighash type than ALL, so others could change the txi
 
 export const psbtError = (message: string): RunnelError => new RunnelError('invalid_psbt', message);
 
-/** Reads a PSBT whose txid no signature can change. Throws `RunnelError` `invalid_psbt` for any other. */
+/**
+ * Parses an unsigned PSBT. Throws `RunnelError` `invalid_psbt` if it is invalid, or if signing could change its txid.
+ */
 export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   if (!isPsbt(bytes))
     throw psbtError('expected an unsigned PSBT, got a transaction, which does not say what its coins are: save a PSBT');
@@ -73,7 +75,7 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   return { bytes, transaction, coins, feeSat };
 }
 
-/** Returns for each capacity the index of an output of the draft that pays it to the node's wallet. */
+/** For each capacity, returns the index of a draft output that pays that amount to the node's wallet. */
 export function placesIn(
   { transaction }: UnsignedPsbt,
   capacitiesSat: readonly Sat[],
@@ -92,7 +94,7 @@ export function placesIn(
   });
 }
 
-/** Returns the least weight of the signed funding transaction that has its funding outputs at these places. */
+/** Returns the minimum weight of the signed funding transaction, with funding outputs at the indexes `places`. */
 export function leastWeight({ transaction, coins }: UnsignedPsbt, places: readonly number[]): number {
   const grown = places.map((place) => 4 * (FUNDING_SCRIPT_LENGTH - (transaction.outs[place]?.script.length ?? 0)));
   const witnesses = coins.map(({ leastWitnessWeight }) => leastWitnessWeight);
@@ -100,7 +102,7 @@ export function leastWeight({ transaction, coins }: UnsignedPsbt, places: readon
   return [...grown, ...witnesses].reduce((sum, weight) => sum + weight, transaction.weight() + 2);
 }
 
-/** Returns the least weight of a witness of version 0. A script other than multisig is taken to need one signature. */
+/** Returns the minimum weight of a segwit v0 witness. A script other than multisig is assumed to need one signature. */
 function witnessWeight(witnessScript: Uint8Array | undefined): number {
   if (witnessScript === undefined) return 1 + SIGNATURE_WEIGHT + KEY_WEIGHT;
   const needed = multisigThreshold(witnessScript);
@@ -117,16 +119,17 @@ function multisigThreshold(witnessScript: Uint8Array | undefined): number | unde
 }
 
 /**
- * Returns the draft with these scripts at their places. The result does not signal replacement, so that wallets do not
- * offer one: no commitment would spend its funding outputs. Only a relative lock that an input's script may need stays.
+ * Returns the draft with the funding scripts substituted at the given output indexes. RBF signalling is turned off so
+ * that wallets do not offer a replacement, whose funding outputs would have no commitment. An input keeps its relative
+ * lock time only if its script may need it.
  */
 export function withFundings(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
   const { data } = parse(draft.bytes);
-  // `Psbt` has no method that changes an output, but it writes this transaction.
+  // `Psbt` has no method to change an output, so we edit the internal transaction that it serializes.
   const { tx } = data.globalMap.unsignedTx as unknown as { readonly tx: Transaction };
   for (const [place, input] of tx.ins.entries()) {
     const isLock = input.sequence < NO_RELATIVE_LOCK && mayCheckSequence(data.inputs[place], draft.coins[place]);
-    // Every sequence up to this one signals replacement (BIP 125), also a coin's age (BIP 326).
+    // Any sequence up to `REPLACEABLE` signals RBF (BIP 125). This includes the anti-fee-sniping sequences of BIP 326.
     if (input.sequence <= REPLACEABLE && !isLock) input.sequence = REPLACEABLE + 1;
   }
   for (const [place, output] of tx.outs.entries()) {
@@ -138,7 +141,10 @@ export function withFundings(draft: UnsignedPsbt, scripts: ReadonlyMap<number, U
   return readUnsigned(data.toBuffer());
 }
 
-/** Tells whether a coin's script has `OP_CHECKSEQUENCEVERIFY` (BIP 112), or is P2WSH and the PSBT does not show it. */
+/**
+ * Returns true if an input's script contains `OP_CHECKSEQUENCEVERIFY` (BIP 112), or is a P2WSH script that the PSBT
+ * omits.
+ */
 function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, coin: OutsideCoin | undefined): boolean {
   const { witnessScript, tapLeafScript = [] } = input ?? {};
   if (witnessScript === undefined && coin?.script[0] === 0) return coin.script.length === FUNDING_SCRIPT_LENGTH;
@@ -146,7 +152,7 @@ function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, coi
   return scripts.some((script) => bitcoinScript.decompile(script)?.includes(opcodes.OP_CHECKSEQUENCEVERIFY) ?? true);
 }
 
-/** Returns the transaction of a PSBT without its signatures, or the transaction that the bytes are. */
+/** Parses either a raw transaction or a PSBT. For a PSBT, returns its unsigned transaction. */
 export const transactionIn = (bytes: Uint8Array): Transaction =>
   transactionOf(isPsbt(bytes) ? parse(bytes).data.getTransaction() : bytes);
 
@@ -163,7 +169,7 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
   return transaction;
 }
 
-/** A signature ends with its sighash type. One for taproot has a 65th byte for it, unless it is the default. */
+/** The last byte of a signature is its sighash type. A taproot signature omits that 65th byte for the default type. */
 function sighashesIn(witness: readonly Uint8Array[], coin: OutsideCoin | undefined): number[] {
   // A witness of several items ends with a key or a script, and for taproot with a script and a control block.
   const signatures =
@@ -174,7 +180,7 @@ function sighashesIn(witness: readonly Uint8Array[], coin: OutsideCoin | undefin
 }
 
 function finalized(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
-  // Some hardware wallets return the signatures without the rest.
+  // Start from the unsigned PSBT, since some hardware wallets return only the signatures.
   const psbt = parse(unsigned.bytes);
   const { inputs } = parse(signed).data;
   for (const [place, input] of psbt.data.inputs.entries()) {
@@ -183,7 +189,8 @@ function finalized(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
     // The library refuses multisig with more signatures than it needs.
     input.partialSig?.splice(multisigThreshold(input.witnessScript) ?? Infinity);
     try {
-      // The library would need a curve to finalize a taproot key's signature, which is the whole witness.
+      // Finalize a taproot key spend by hand, since bitcoinjs-lib would need an ECC library. The witness is just the
+      // signature.
       if (tapKeySig === undefined) psbt.finalizeInput(place);
       else input.finalScriptWitness = Uint8Array.of(1, tapKeySig.length, ...tapKeySig);
     } catch {
@@ -226,6 +233,6 @@ function transactionOf(bytes: Uint8Array): Transaction {
 const unreadable = (what: string, error: unknown): RunnelError =>
   psbtError(`the ${what} is damaged or cut short: save it again (${error instanceof Error ? error.message : error})`);
 
-/** Says how to speed up a funding that an outside wallet has signed. */
+/** Advice on fee-bumping a funding transaction that an external wallet has signed. */
 export const RAISE_FEE_ADVICE =
   'spend its change with a higher fee in the wallet that signed it (CPFP), and never replace it';

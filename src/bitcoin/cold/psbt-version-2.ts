@@ -9,7 +9,7 @@ import { Reader } from '../../../protocols/wire/reader.ts';
 import { Writer } from '../../../protocols/wire/writer.ts';
 
 const MAGIC_LENGTH = 5;
-/** A lock time from this number on is a time, and below it a height. */
+/** Lock times from this value on are Unix timestamps. Lower values are block heights. */
 const FIRST_TIME = 500_000_000;
 const uint32 = uint(4);
 const item = blob(Number.MAX_SAFE_INTEGER);
@@ -25,7 +25,7 @@ class PsbtMap {
     }
   }
 
-  /** Reads and removes the field whose key is only this type. */
+  /** Reads and removes the field that has this key type and no key data. */
   take<T>(type: number, field: Field<T>): T | undefined {
     const name = hexOf(Uint8Array.of(type));
     const [, value] = this.#entries.get(name) ?? [];
@@ -55,7 +55,7 @@ interface Lock {
   readonly height: number | undefined;
 }
 
-/** Returns a PSBT of version 0 as it is. Throws if the bytes are neither that nor a sound one of version 2. */
+/** Converts a version 2 PSBT to version 0, and returns a version 0 PSBT unchanged. Throws for any other input. */
 export function asVersion0(psbt: Uint8Array): Uint8Array {
   const reader = new Reader(psbt);
   const magic = reader.bytes(MAGIC_LENGTH);
@@ -94,12 +94,15 @@ export function asVersion0(psbt: Uint8Array): Uint8Array {
 }
 
 function readMaps(reader: Reader, count: bigint): PsbtMap[] {
-  // The smallest sound map is an output's, with an amount and an empty script.
+  // The smallest valid map has 15 bytes: an output with an amount and an empty script.
   if (count * 15n > reader.remaining) throw new Error(`expected ${count} more inputs or outputs`);
   return Array.from({ length: Number(count) }, () => new PsbtMap(reader));
 }
 
-/** BIP 370, "Determining Lock Time": the latest one of the kind that all inputs allow, and a height if both do. */
+/**
+ * BIP 370, "Determining Lock Time": use the kind of lock that all inputs support, preferring heights, and take its
+ * maximum.
+ */
 function lockTime(all: readonly Lock[], fallback: number): number {
   const locks = all.filter(({ time, height }) => time !== undefined || height !== undefined);
   if (locks.length === 0) return fallback;

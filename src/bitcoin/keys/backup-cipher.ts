@@ -29,7 +29,9 @@ const SIGMA = wordsOf(fromString('expand 32-byte k', 'ascii'));
 const encryptPortably = (key: Uint8Array, nonce: Uint8Array, header: Uint8Array, plaintext: Uint8Array): Uint8Array =>
   xchacha20poly1305(key, nonce, header).encrypt(plaintext);
 
-/** Other runtimes imitate `node:crypto`, but may lack this cipher, as Bun does. So it must first give a right answer. */
+/**
+ * Other runtimes imitate `node:crypto` but may lack this cipher, as Bun does. So we test the cipher on a sample first.
+ */
 function hasNativeCipher(): boolean {
   const sample = [sha256(FINGERPRINT_TAG), FINGERPRINT_TAG.slice(0, 24), FINGERPRINT_TAG, FINGERPRINT_TAG] as const;
   try {
@@ -40,8 +42,8 @@ function hasNativeCipher(): boolean {
 }
 
 /**
- * A leader encrypts each commit, and Node.js does that several times as fast. It has only ChaCha20-Poly1305, whose key
- * and nonce derive from the longer nonce (draft-irtf-cfrg-xchacha, section 2).
+ * With failover, the leader encrypts every commit, and native encryption is several times as fast. Node.js has only
+ * ChaCha20-Poly1305, so we derive its key and nonce from the extended nonce (draft-irtf-cfrg-xchacha, section 2).
  */
 function encryptNatively(key: Uint8Array, nonce: Uint8Array, header: Uint8Array, plaintext: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return encryptPortably(key, nonce, header, plaintext);

@@ -6,8 +6,8 @@ import { KeysError } from './errors.ts';
 import type { ChannelPublicKeys, ChannelSigner, OutputSigner, RemoteCommitmentToSign } from './signer-api.ts';
 
 /**
- * A signer keeps the per-commitment points that it was asked for last. An exchange of signatures needs the points of the
- * current commitment and the next two, and a retransmission needs the one before.
+ * The size of the cache of per-commitment points. An exchange of signatures needs the points of the current commitment
+ * and the next two, and a retransmission needs the one before.
  */
 const CACHED_POINTS = 4;
 
@@ -112,7 +112,8 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
   }
 
   #refuseRevoked(commitmentNumber: number, lowestUnrevoked: number): void {
-    // BOLT 5, "Revoked Transaction Close Handling": if we broadcast a revoked commitment, the peer takes all of it.
+    // BOLT 5, "Revoked Transaction Close Handling": if we broadcast a revoked commitment, the peer can take all of the
+    // channel's funds.
     if (commitmentNumber >= lowestUnrevoked) return;
     throw new KeysError(
       'commitment_revoked',

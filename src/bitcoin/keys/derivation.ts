@@ -56,7 +56,7 @@ export interface KeyTree {
   onionServiceKey(): Uint8Array;
   /** The secret from which the keys of offers and invoice requests derive. */
   readonly offerSecret: Uint8Array;
-  /** The secret key from which those of the stream channels that pay this node derive. */
+  /** The base secret from which the payee keys of incoming stream channels derive. */
   readonly streamPayeeKey: Uint8Array;
   /** Returns the path of a stream channel's refund key, with the fingerprint of the seed: `fingerprint/9735h/…`. */
   streamRefundPath(channelIndex: number): string;

@@ -9,7 +9,7 @@ export type KeysErrorCode =
   | 'seed_encrypted'
   | 'seed_not_encrypted'
   | 'empty_passphrase'
-  /** The passphrase came in an encoding other than UTF-8, and has lost letters. */
+  /** The passphrase was not valid UTF-8, so characters were lost in decoding. */
   | 'misread_passphrase'
   | 'wrong_passphrase'
   | 'commitment_not_superseded'

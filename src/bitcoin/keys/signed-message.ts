@@ -4,9 +4,11 @@ import { CryptoError, secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 
-/** No message of the Lightning protocol and no transaction begins so, and thus no signature can be misused for one. */
+/** No Lightning message or transaction starts with this prefix, so the signature cannot be reused for either. */
 const PREFIX = 'Lightning Signed Message:';
-/** Bitcoin's signed messages begin with the recovery id plus this, and 4 more where the public key is compressed. */
+/**
+ * The header byte of a signed message is `HEADER` plus the recovery id, plus `COMPRESSED` for a compressed public key.
+ */
 const HEADER = 27;
 const COMPRESSED = 4;
 

@@ -1,13 +1,13 @@
 /**
  * Invariants of the keys and the wallet. Those marked [checked] are checked with each call.
  *
- * 1. [checked] The signer signs neither a revoked commitment of ours nor an HTLC transaction on one.
+ * 1. [checked] The signer signs neither our revoked commitments nor their HTLC transactions.
  * 2. [checked] It reveals the secret of our commitment only if a later one has replaced that commitment.
  * 3. No secret leaves the signer except those that `NodeSigner.libp2pPrivateKey` lists, and per-commitment secrets.
  * 4. Every key derives from the seed, and the ECDSA signatures of a channel are deterministic. So a restart repeats the
  *    same messages.
- * 5. The wallet reserves the UTXOs of a funding transaction or a withdrawal when it signs it, and records the transaction
- *    before the broadcast. No other payment selects these UTXOs meanwhile.
+ * 5. The wallet reserves the UTXOs of a funding transaction or a withdrawal when it signs it, and records the
+ *    transaction before the broadcast. No other payment selects these UTXOs meanwhile.
  */
 import type { Basepoints } from '../../../machines/commitment/keys.ts';
 
@@ -36,15 +36,15 @@ export interface NodeSigner {
   /** Signs a BOLT 7 message. `hash` is the double SHA-256 of the message's signed part. */
   signGossip(hash: Uint8Array): Uint8Array;
   /**
-   * Signs an audit file. `hash` is that of the file's header (see `headerHash`), which no message of the Lightning
-   * protocol can have.
+   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`), which cannot equal the hash of any
+   * Lightning message.
    */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns a signature of 65 bytes, with the recovery id last (BOLT 11, "Data Part"). */
   signInvoice(hash: Uint8Array): Uint8Array;
   /**
    * Signs a text that the owner chose. Returns 65 bytes, with the recovery id last. The signer hashes the text itself,
-   * with a prefix, so that no text can bring about a signature of another kind.
+   * with a prefix, so that the signature is not valid for any other purpose.
    */
   signMessage(message: string): Uint8Array;
   /**
@@ -52,17 +52,17 @@ export interface NodeSigner {
    * ephemeral key.
    */
   ecdh(publicKey: Uint8Array): Uint8Array;
-  /** Returns 32 bytes that only this node can compute for the data. The node knows its paths for messages by them. */
+  /** Returns a 32-byte HMAC of the data. The node uses it to recognise its own blinded paths for onion messages. */
   authenticateMessagePath(data: Uint8Array): Uint8Array;
   /**
-   * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the key
-   * itself. Only the keys of the onion service and for wallet apps, the payers' keys of stream channels and the
-   * revocation keys for towers leave it too.
+   * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the
+   * key itself. The only other exported keys are the onion service key, the Nostr Wallet Connect keys, the payer keys
+   * of stream channels, and the revocation basepoint secrets for watchtowers.
    */
   libp2pPrivateKey(): Uint8Array;
   /** Returns the Ed25519 secret key of the node's onion service, 32 bytes. Tor needs it, and it can move no money. */
   onionServiceKey(): Uint8Array;
-  /** Returns the Nostr secret key with which the node answers the wallet app that has this key. It can move no money. */
+  /** Returns the Nostr secret key that the node uses with the wallet app `clientKey`. The key cannot spend funds. */
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
 }
 
@@ -99,9 +99,9 @@ export interface RemoteCommitmentToSign {
 /**
  * Signs with one channel's keys.
  *
- * The signer keeps no channel state. It signs and reveals secrets within a turn that may yet be discarded. A memory of
- * its own would then forbid a force close that is still safe, or be lost in a restart. So the caller passes the numbers
- * on disk, and the signer refuses what would be fatal with them.
+ * The signer keeps no channel state, because it signs and reveals secrets within a turn that may still be discarded.
+ * State in the signer would then forbid a force close that is still safe, and it would be lost in a restart. Instead,
+ * the caller passes the stored commitment numbers, and the signer checks each request against them.
  */
 export interface ChannelSigner {
   readonly channelIndex: number;
@@ -163,8 +163,8 @@ export interface OutputSigner {
    */
   signRevokedOutput(sighash: Uint8Array, perCommitmentSecret: Uint8Array): Uint8Array;
   /**
-   * Returns the secret of the revocation basepoint, for a tower of the node's owner. It derives by a hardened step and
-   * opens nothing but outputs of the peer's commitments, and those only together with a secret of the peer.
+   * Returns the revocation basepoint secret, for the owner's own watchtower. Its derivation is hardened, so it reveals
+   * no other key. It can spend only outputs of the peer's commitments, and only with the peer's per-commitment secret.
    */
   revocationBasepointSecret(): Uint8Array;
   /** Signs for our anchor on either commitment, with the funding key. */
@@ -172,10 +172,10 @@ export interface OutputSigner {
 }
 
 /**
- * Signs for stream channels. They have numbers of the same row as other channels, and keys of their own.
+ * Signs for stream channels, which share the index sequence of Lightning channels but have separate keys.
  *
- * The payee's key of each channel derives from one point and a salt, as `derivePublicKey` does it. So an app that sells
- * can make a new key for each customer, and needs no secret.
+ * Each channel's payee key derives from a base point and a salt, as in `derivePublicKey`. So a merchant's app can
+ * create a new key for each customer without holding a secret.
  */
 export interface StreamSigner {
   readonly payeePoint: Uint8Array;
@@ -188,16 +188,16 @@ export interface StreamSigner {
    * pay this payee, up to the channel's capacity, and do nothing else.
    */
   payerSecret(channelIndex: number): Uint8Array;
-  /** Returns the path from the seed to the refund key, which output descriptors have before the key: `[fingerprint/9735h/…]`. */
+  /** Returns the refund key's origin in output descriptor notation: `[fingerprint/9735h/…]`. */
   refundKeyOrigin(channelIndex: number): string;
-  /** Signs as payer for money that comes back, by a refund or by the payee's closing transaction. */
+  /** Signs as payer, to spend either the refund path or our output of the payee's closing transaction. */
   signRefund(sighash: Uint8Array, channelIndex: number): Uint8Array;
 }
 
 /**
- * Names a key of BOLT 12: the node key, or one that nobody can link to it. `metadata` is public and random: the
- * `offer_metadata` of an issuer's key, the `invreq_metadata` of a payer's key. So the seed and an invoice suffice to find
- * its keys again.
+ * Identifies a BOLT 12 key: either the node key, or a derived key that cannot be linked to it. `metadata` is public and
+ * random. It is `offer_metadata` for an issuer's key, and `invreq_metadata` for a payer's key. So an invoice's keys can
+ * be recovered from the seed and the invoice.
  */
 export type OfferKey = 'node' | { readonly role: 'issuer' | 'payer'; readonly metadata: Uint8Array };
 

@@ -1,10 +1,13 @@
-/** Finds the 24 words of a seed in text as people keep it: with numbers, commas, quotes or a title. */
+/** Extracts the 24 words of a mnemonic from free-form text, which may contain numbering, commas, quotes or a title. */
 import { validateMnemonic } from '@scure/bip39';
 import { wordlist } from '@scure/bip39/wordlists/english.js';
 import { KeysError } from './errors.ts';
 
 const COUNT = 24;
-/** Both words of this note are in the list of BIP 39. No word's number has as many digits as a height. */
+/**
+ * Matches the note "birth height N". Since "birth" and "height" are both BIP 39 words, N must have at least five
+ * digits, which distinguishes it from the numbering of the words.
+ */
 const BIRTH_HEIGHT =
   /birth[ _-]?height[ \t:=]{0,8}([0-9]{2,3}[,.' ]?[0-9]{3}|[0-9][,.' ]?[0-9]{3}[,.' ]?[0-9]{3})(?![0-9])/;
 const known = new Set(wordlist);
@@ -12,9 +15,9 @@ const known = new Set(wordlist);
 const byPrefix = new Map(wordlist.map((word) => [word.slice(0, 4), word]));
 
 /**
- * Returns the mnemonic in a text. Throws `KeysError` (`invalid_mnemonic`) if it has not exactly one. The message never
- * repeats the text, which may be the seed. It may name the word that a misspelt one resembles: one of 24 helps nobody
- * else.
+ * Returns the mnemonic in a text. Throws `KeysError` (`invalid_mnemonic`) unless there is exactly one. The error never
+ * quotes the text, which may be the seed. It may suggest a correction for one misspelt word, since one word out of 24
+ * is of no use to an attacker.
  */
 export function wordsIn(text: string): string {
   const plain = plainOf(text).replace(BIRTH_HEIGHT, '\n');
@@ -34,7 +37,7 @@ export function wordsIn(text: string): string {
 /** Returns the note that goes with the words of a new seed. */
 export const birthNote = (height: number): string => `birth height ${height}`;
 
-/** Returns the height of such a note in a text, if it has one. */
+/** Returns the height from a "birth height" note in the text, if any. */
 export function birthHeightIn(text: string): number | undefined {
   const digits = BIRTH_HEIGHT.exec(plainOf(text))?.[1];
   return digits === undefined ? undefined : Number(digits.replace(/[^0-9]/g, ''));
@@ -51,7 +54,7 @@ const invalid = (message: string): KeysError => new KeysError('invalid_mnemonic'
 
 const complete = (word: string): string => (known.has(word) ? word : (byPrefix.get(word) ?? word));
 
-/** Returns the words of each line that has some. A colon ends a line too, since it follows a title or a number. */
+/** Splits the text into non-empty lines of words. A colon also ends a line, since it follows a title or a number. */
 function linesOf(text: string): string[][] {
   return text
     .split(/[\r\n:]/)
@@ -60,8 +63,8 @@ function linesOf(text: string): string[][] {
 }
 
 /**
- * Returns the words by their numbers, if there is one for each number from 1 to 24. Lists in two columns have another
- * order when they are read line by line.
+ * Returns the words in the order of their numbering, if they are numbered from 1 to 24. Reading a two-column list line
+ * by line would give the wrong order.
  */
 function numberedWords(text: string): string[] | undefined {
   const found = Array.from({ length: COUNT }, (): string[] => []);
@@ -73,7 +76,7 @@ function numberedWords(text: string): string[] | undefined {
   return words.every(({ length }) => length === 1) ? words.flat() : undefined;
 }
 
-/** Returns every 24 words that begin and end with a line, so that titles and notes are left out. */
+/** Returns each run of whole lines that has exactly 24 words. This skips titles and notes. */
 function groupsOfLines(lines: readonly string[][]): string[][] {
   return lines.flatMap((_, start) => {
     const words: string[] = [];

@@ -3,20 +3,22 @@ import type { Logger } from '../../common/logging.ts';
 import type { Chain, LightBackend } from '../chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle, WithheldError } from '../chain/errors.ts';
 
-/** The chain's latest refusal of a transaction. */
+/** Describes why the chain backend last rejected a transaction. */
 export interface Rejection {
   /**
-   * `fee`: the fee is too low, for the mempool or to replace a transaction there. `other`: an input is spent or
-   * unknown, a rival in the mempool cannot be replaced, and so on. The next block may change these. `unrelayed`: no
-   * other peer of a light chain has the transaction. That may have any of these reasons, or the peers lie.
+   * - `fee`: the fee is too low to enter the mempool, or to replace a transaction there.
+   * - `other`: any other reason, such as a spent or unknown input, or a conflict that cannot be replaced. The next
+   *   block may remove the cause.
+   * - `unrelayed`: in light mode, the transaction has not propagated to other Bitcoin peers. The cause may be any of
+   *   the above, or misbehaving peers.
    */
   readonly kind: 'fee' | 'other' | 'unrelayed';
-  /**
-   * Whether the fee is too low to replace a transaction in the mempool that spends one of the same inputs. That may be
-   * a rival's transaction or an earlier one of ours.
-   */
+  /** True if the fee is too low to replace a conflicting mempool transaction, which may be ours or somebody else's. */
   readonly isOutbid: boolean;
-  /** Whether another transaction in the mempool spends a coin of this child, which can never replace that one. */
+  /**
+   * True if a mempool transaction already spends one of the wallet UTXOs of this CPFP transaction. BIP 125, rule 2,
+   * then forbids the replacement at any fee.
+   */
   readonly isCoinTaken?: boolean;
   /** The reason, in bitcoind's words if it gave one. */
   readonly reason: string;
@@ -29,12 +31,15 @@ const REPLACEMENT_REASON = 'insufficient fee';
 /** bitcoind's reason if a replacement has a new unconfirmed input (BIP 125, rule 2). */
 const NEW_INPUT_REASON = 'replacement-adds-unconfirmed';
 
-/** A transaction that is offered to the chain. */
+/** A transaction to broadcast. */
 export interface Offer {
-  /** Names the purpose of the transaction. Refusals are remembered by this name, so they outlive a replacement. */
+  /**
+   * Identifies the purpose of the transaction. Rejections are stored under this name, so they carry over to RBF
+   * attempts.
+   */
   readonly name: string;
   readonly transaction: Transaction;
-  /** What the transaction pays, together with its parent if it pays for one. */
+  /** The transaction's feerate. For a CPFP transaction, this is the package feerate. */
   readonly feeratePerKw?: number;
 }
 
@@ -44,7 +49,7 @@ export class Broadcaster {
   readonly #chain: BroadcastChain;
   readonly #logger: Logger;
   readonly #rejections = new Map<string, Rejection>();
-  /** What a light chain was last offered under each name, and at which height, while its fate is asked for. */
+  /** In light mode, the broadcasts whose propagation is still being checked, keyed by name. */
   readonly #asked = new Map<string, { readonly txid: string; readonly height: number }>();
 
   constructor(chain: BroadcastChain, logger: Logger) {
@@ -52,20 +57,20 @@ export class Broadcaster {
     this.#logger = logger;
   }
 
-  /** Returns why the chain refused the transaction of this name when it was last offered. */
+  /** Returns the rejection of the latest broadcast under this name, if it was rejected. */
   rejectionOf(name: string): Rejection | undefined {
     return this.#rejections.get(name);
   }
 
-  /** Forgets the refusals of transactions that are not offered any more. */
+  /** Forgets the rejections of transactions that are no longer being broadcast. */
   keepOnly(isOffered: (name: string) => boolean): void {
     for (const name of this.#rejections.keys()) if (!isOffered(name)) this.#rejections.delete(name);
     for (const name of this.#asked.keys()) if (!isOffered(name)) this.#asked.delete(name);
   }
 
   /**
-   * Offers a transaction, or a commitment followed by the child that pays for it. Returns false if the chain is away. A
-   * refusal is remembered. Never throws.
+   * Broadcasts a single transaction, or a package of a commitment and its CPFP transaction, and records any rejection.
+   * Returns false if the chain backend is unavailable. Never throws.
    */
   async offer(offers: readonly Offer[], height: number): Promise<boolean> {
     const transactions = offers.map(({ transaction }) => transaction);
@@ -78,7 +83,7 @@ export class Broadcaster {
       else this.#judge(light, offers, await this.#chain.floorFeeratePerKw(), height);
       return true;
     } catch (error) {
-      // A commitment that is withheld must not hold up the claims of other channels, which have deadlines.
+      // A withheld commitment must not delay the claims of other channels, which have deadlines.
       if (error instanceof ChainUnavailableError) return error instanceof WithheldError;
       this.#reject(offers, error, height);
       return true;
@@ -86,8 +91,8 @@ export class Broadcaster {
   }
 
   /**
-   * Whether a light chain still announces this offer to more and more peers. Another offer would make it begin anew, and
-   * a claim near its deadline is offered so often that its fate would never be known.
+   * Returns true if the light client is still announcing this transaction to its peers. A rebroadcast would restart the
+   * propagation check. A claim near its deadline is rebroadcast so often that the check would never finish.
    */
   #isUnderWay(offers: readonly Offer[], height: number): boolean {
     const last = offers.at(-1);
@@ -95,7 +100,10 @@ export class Broadcaster {
     return asked?.height === height && asked.txid === last?.transaction.getId();
   }
 
-  /** Finds out what a light chain does not say: at once by the floor, and later by what other peers have. */
+  /**
+   * Infers a rejection in light mode, where peers report none. A feerate below the mempool minimum counts as rejected
+   * at once. Otherwise we wait to see whether the transaction propagates to other peers.
+   */
   #judge(light: LightBackend, offers: readonly Offer[], floorPerKw: number, height: number): void {
     for (const { name } of offers.slice(0, -1)) this.#forget(name);
     const last = offers.at(-1);
@@ -129,11 +137,11 @@ export class Broadcaster {
     const child = offers.at(-1);
     const txid = error instanceof BroadcastRejectedError ? error.txid : undefined;
     const refused = offers.find(({ transaction }) => transaction.getId() === txid) ?? child;
-    // The peer's own commitment may be in the mempool as the rival of ours. A child cannot pay for replacing it.
+    // The peer's commitment may be in the mempool and conflict with ours. A higher CPFP fee cannot replace it.
     const isRival = refused === child && reason.includes(REPLACEMENT_REASON);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? child : refused)?.name ?? '';
-    // An earlier refusal of the child's fee must not go on raising that fee.
+    // Forget any earlier rejection of the CPFP transaction, which would otherwise keep raising its fee.
     if (child !== undefined && child.name !== name) this.#rejections.delete(child.name);
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
     this.#note(name, txid, { kind, isOutbid, isCoinTaken: reason.includes(NEW_INPUT_REASON), reason }, height);

@@ -1,7 +1,7 @@
 import type { Claim, ClaimWitness } from '../../../machines/onchain/claim.ts';
 import type { OutputSigner, Signer } from '../keys/signer-api.ts';
 
-/** Returns the signature with which a channel takes a claim. */
+/** Signs the input of a claim with the keys of the given channel. */
 export type ClaimSigner = (channelIndex: number, claim: Claim, sighash: Uint8Array) => Uint8Array;
 
 /** The number of channels whose keys are cached, since deriving them takes longer than signing. */

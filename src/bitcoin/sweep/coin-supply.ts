@@ -16,7 +16,7 @@ import type { SweepWallet } from './sweep-wallet.ts';
 import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
 import { isFundedByWallet } from './worth.ts';
 
-/** A job for which the free coins cannot pay this feerate. */
+/** A job for which the free UTXOs cannot pay this feerate. */
 export interface Shortage {
   readonly job: Job;
   readonly feeratePerKw: number;
@@ -28,7 +28,7 @@ export interface CoinSupplyOptions {
   readonly logger: Logger;
 }
 
-/** A coin that a split can take, and the transaction that it replaces thereby. */
+/** A UTXO that can be split. `holder` is the sweep that spends the UTXO now, which the split would replace. */
 interface Source {
   readonly coin: Outpoint;
   readonly pieces: number;
@@ -36,20 +36,23 @@ interface Source {
 }
 
 const MAX_PIECES = 25;
-/** A piece can pay this many times today's fee of a job, since that fee may have to rise. */
+/** Each output of a split covers this multiple of a job's current fee, since the fee may have to rise. */
 const PIECE_MARGIN = 4n;
-/** A transaction with so few blocks left has no time to wait for a split. */
+/** A transaction within this many blocks of its deadline has no time to wait for a split. */
 const LAST_BLOCKS = 2;
-/** A claim stops waiting for the change of another transaction while it has so many blocks left. */
+/** A claim stops waiting for another transaction's change this many blocks before its deadline. */
 const SPARE_BLOCKS = 6;
-/** The feerate of a split grows by this factor with each block that leaves it out. */
+/** The feerate of a split grows by this factor for each block in which it stays unconfirmed. */
 const GROWTH = 1.25;
-/** The weight of a split into one piece. */
+/** The weight of a split with one output. */
 const SPLIT_WEIGHT = 440;
-/** A fee is too large to waste if it would pay for this weight in the next block, as that of a padded commitment does. */
+/**
+ * A fee counts as too large to waste if it exceeds the next-block fee for this weight. The fee of a padded commitment
+ * is a typical case.
+ */
 const COSTLY_WEIGHT = 4_000;
 
-/** Raises a transaction to this feerate if it pays less, and tells whether it can then confirm. */
+/** Fee-bumps a sweep to this feerate if it pays less. Returns true if the sweep can then confirm. */
 export type Hasten = (sweep: Sweep, feeratePerKw: number) => boolean;
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
@@ -57,17 +60,20 @@ function isInLastBlocks({ deadline }: Job, height: number): boolean {
   return left >= 1 && left <= LAST_BLOCKS;
 }
 
-/** Tells whether two jobs may be parts of one group. Taking the coin from one would then bring the same shortage back. */
+/**
+ * Returns true if two jobs may belong to the same batch. Moving a UTXO between such jobs would only move the shortage.
+ */
 const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
   a?.channelIndex === b?.channelIndex && a?.claim.lockTime === b?.claim.lockTime;
 
 /**
- * Gets coins for urgent jobs when other transactions hold them all. It makes a split: a transaction that divides one coin
- * into several, and pays for the next block. The split replaces the sweep that holds the coin, or it is a child of the
- * wallet's unconfirmed change.
+ * Provides UTXOs for urgent jobs when unconfirmed transactions have tied up all of the wallet's UTXOs. It does so with
+ * a split: a transaction that divides one UTXO into several, at the next-block feerate. The split either replaces the
+ * sweep that spends the UTXO, or spends the wallet's unconfirmed change.
  *
- * The urgent job cannot take the coin directly. The child of a commitment would be a replacement with a new unconfirmed
- * input, which BIP 125 forbids in rule 2, and the next urgent job would be without a coin again.
+ * The urgent job cannot spend that UTXO directly, for two reasons. A commitment's CPFP transaction would be a
+ * replacement with a new unconfirmed input, which BIP 125 forbids in rule 2. And the next urgent job would again have
+ * no UTXO.
  */
 export class CoinSupply {
   readonly #options: CoinSupplyOptions;
@@ -76,7 +82,7 @@ export class CoinSupply {
     this.#options = options;
   }
 
-  /** Makes a split for the jobs that lack coins in this round, or raises the fee of the one that waits. */
+  /** Creates a split for the jobs that lack UTXOs in this round, or fee-bumps the existing unconfirmed split. */
   provide(shortages: readonly Shortage[], round: Round, hasten: Hasten): void {
     const { height, estimates } = round;
     const urgent = shortages
@@ -84,11 +90,12 @@ export class CoinSupply {
       .sort((a, b) => byPriority(a.job, b.job, height));
     const [first] = urgent;
     if (first === undefined) return;
-    // This is a quarter of what is at stake.
+    // The budget is a quarter of the value at stake.
     const budgetSat = sumOf(urgent.map(({ job }) => job.hasteBudgetSat)) / 2n;
     const estimate = estimateFor(estimates, 1);
     const { book, wallet } = this.#options;
-    // A replacement would cancel what the owner has built on the split. Its other outputs are ordinary change from now on.
+    // If the owner has spent an output of the split, RBF would invalidate that spend. So we hand the split over to the
+    // wallet, which treats its other outputs as ordinary change.
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
@@ -104,8 +111,9 @@ export class CoinSupply {
   }
 
   /**
-   * Replaces an urgent job's transaction by a split of its coin, and tells whether it has done so. The mempool may still
-   * hold a transaction on that coin which the node has given up, such as the child of a commitment that a block took alone.
+   * Replaces an urgent job's transaction with a split of its UTXO, and returns true on success. The split evicts any
+   * abandoned transaction of ours that still spends the UTXO in the mempool, such as a CPFP transaction whose
+   * commitment confirmed without it.
    */
   reclaimCoin(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
     const [coin] = coinsOf(holder);
@@ -122,9 +130,9 @@ export class CoinSupply {
   }
 
   /**
-   * Returns the transactions that no split may replace in this round. A split must pay their fee again, which the reserve
-   * does not cover twice. So one of them pays for the next block instead, and its change then serves the job. That takes
-   * a block for each job that waits.
+   * Returns the high-fee sweeps that no split may replace in this round. Replacing a sweep means paying its fee again,
+   * and the reserve covers that fee only once. Instead we bump one of these sweeps to the next-block feerate, and fund
+   * the job from its change. This takes one block per waiting job.
    */
   #spared(job: Job, numJobs: number, round: Round, hasten: Hasten): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
@@ -132,7 +140,8 @@ export class CoinSupply {
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
     const changeSat = (holder: Sweep): Sat =>
       this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
-    // A peer can keep that transaction from confirming. The deadline of a commitment has time to spare already.
+    // Leave a margin, since a peer can delay the sweep that we wait for. A commitment needs less, because its deadline
+    // already includes a margin.
     const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
@@ -144,27 +153,29 @@ export class CoinSupply {
     return first && this.#options.book.takerOf(outpointKey(first.claim.outpoint));
   }
 
-  /** Returns the coins that may be split for the most important job, the largest first. */
+  /** Returns the UTXOs that may be split for the job with the highest priority, largest first. */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
     const { singlesSat = [], shares } = wallet.reserve.enforcement() ?? {};
-    // If no free UTXO has what a zero-fee channel needs in a single one, a piece must have it.
+    // A zero-fee channel needs its reserve in a single UTXO. If no free UTXO is large enough, the split must create
+    // one.
     const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
     const sourceOf = (coin: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
       const pieceSat = wallet.coinSat(coin) < singleSat ? marginSat : maxOf(marginSat, singleSat);
-      // The holder needs a piece too, and one is left for the next job.
+      // Add two outputs: one for the replaced sweep, and one for the next job.
       const pieces = Math.min(Number(wallet.coinSat(coin) / pieceSat), numJobs + 2, MAX_PIECES);
       return { coin, pieces: Math.max(pieces, 1), holder };
     };
     const { height, estimates } = round;
-    // A coin that cannot get the job into a block must stay where it is. A split would only burn it.
+    // Do not split a UTXO that is too small to get the job confirmed. The split would only waste it on fees.
     const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
     const helps = ({ coin, holder }: Source): boolean => {
-      // A split frees all coins of the sweep that it replaces, and confirms all change of the transaction that it pays for.
+      // A split frees all UTXOs of the sweep that it replaces. If it spends change, it also confirms the parent's other
+      // change outputs.
       const siblings = wallet.ownChange().filter(({ txid }) => txid === coin.txid);
       const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
       return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
@@ -176,7 +187,8 @@ export class CoinSupply {
       const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
       if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
       const sources = coinsOf(holder).map((coin) => sourceOf(coin, holder));
-      // A split wastes the holder's whole fee. A job that can pay the estimate must not ruin another urgent one to pay more.
+      // A split wastes the whole fee of the sweep that it replaces. So a job that can already pay the estimated feerate
+      // must not take the UTXO of another urgent job.
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
       return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source)));
     });
@@ -187,7 +199,7 @@ export class CoinSupply {
     return [...change, ...held].sort((a, b) => Number(wallet.coinSat(b.coin) - wallet.coinSat(a.coin)));
   }
 
-  /** Builds and records a split. Returns false if the coin or the budget cannot pay for it. */
+  /** Builds and records a split. Returns false if the UTXO or the budget cannot pay for it. */
   #split({ coin, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
     const { book, wallet, logger } = this.#options;
     const leastFeeSat = (weight: number): Sat =>
@@ -201,7 +213,7 @@ export class CoinSupply {
       logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a coin for the fees of closed channels');
       return true;
     } catch (error) {
-      // No fault here may keep the round's other transactions from being broadcast.
+      // An error here must not prevent the broadcast of the round's other transactions.
       if (!(error instanceof BudgetExceededError || error instanceof WalletError))
         logger.error({ err: error }, 'could not split a coin for the fees of closed channels');
       return false;
@@ -209,18 +221,18 @@ export class CoinSupply {
   }
 }
 
-// These rules keep the wallet's coins for deadlines. Every job of the sweeper that the wallet pays for passes them.
+// The rules below preserve the wallet's UTXOs for claims with deadlines. They apply to every job that the wallet funds.
 
 /**
- * Throws `WalletError` `insufficient_funds` if a job's fee would take what HTLCs may need.
+ * Throws `WalletError` `insufficient_funds` if a job's fee would use funds that are reserved for enforcing HTLCs.
  *
- * Every job leaves what backs the channels that come before its own, so that a peer cannot spend the reserve of a large
- * HTLC by means of a small one. A job without a deadline leaves what the HTLCs of all other channels may need, also of
- * those that are still open. So does a CPFP transaction that pays more than its deadline is worth and than its channel
- * is backed for, or pays for a peer's obstacle.
- *
- * A confirmed commitment is of no use if nothing is left for its HTLC transactions. So the HTLCs of the job's own channel
- * keep what they need, or half of the wallet.
+ * - Every job must leave the reserve of the channels that rank before its own. Otherwise a peer could use a small HTLC
+ *   to drain the reserve of a large HTLC.
+ * - A job without a deadline must leave the reserve of all other channels, including those that are still open.
+ * - The same applies to a CPFP transaction whose fee exceeds its urgency budget plus its backed padding budget, or that
+ *   pays to overcome a peer's splice or conflicting transaction.
+ * - A confirmed commitment is useless if its HTLC transactions cannot be funded. So a job must also leave the fees for
+ *   its own channel's HTLCs, up to half of the wallet.
  */
 export function checkKeptCoins(
   { reserve }: SweepWallet,
@@ -240,21 +252,22 @@ export function checkKeptCoins(
   if (othersSat + ownSat === 0n) return;
   const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
-  // The fee itself is not held against the reserve: UTXOs that are worth nothing at its feerate may well pay this one.
+  // Check the UTXOs that remain, instead of subtracting the fee from the reserve. UTXOs that are uneconomical at the
+  // reserve's feerate may still be able to pay this fee.
   if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${feeSat + othersSat + ownSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }
 
 /**
- * Tells whether a job without a deadline must leave the wallet alone. It must while the free coins are less than what
- * urgent jobs have at stake: fees that it has offered are lost to them, since a replacement has to pay those too.
+ * Returns true if a job without a deadline must not use wallet UTXOs yet, because urgent jobs have more at stake than
+ * the free balance. Urgent jobs cannot recover a fee once it is broadcast, since a replacement must pay it too.
  */
 function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
   if (!job.isFunded || job.deadline !== undefined) return false;
   const stakes = [...claims].map(([key, { claim }]) => {
     const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
-    // A claim that is long overdue must not hold up the others for ever.
+    // A claim that is long overdue must not block the other jobs forever.
     if (Math.abs(left) > URGENT_BLOCKS) return 0n;
     return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
   });

@@ -19,11 +19,11 @@ interface Subsidy {
 }
 
 /**
- * Limits what zero-fee channels cost in which we have nothing, or too little to pay for the commitment. The wallet
- * subsidises such a close, since a peer that has lost its data has no other way to its money. But anybody can open such
- * channels and fail them, so the subsidy has a daily limit, and takes only UTXOs that the wallet can spare.
+ * Limits the cost of closing zero-fee channels in which our balance is too small to pay for the commitment. The wallet
+ * subsidises such a close, since a peer with data loss has no other way to recover its funds. But anybody can open such
+ * channels and fail them, so the subsidy has a daily limit and uses only UTXOs that the wallet can spare.
  *
- * The rows of the table `subsidies` are written together with the transactions that they stand for.
+ * Each row of the table `subsidies` is written atomically with the sweep that it subsidises.
  */
 export class EmptyCloses {
   readonly #database: Database;
@@ -47,15 +47,15 @@ export class EmptyCloses {
   }
 
   /**
-   * Records the subsidy in a job's transaction, whose UTXOs must still be free. Throws `BudgetExceededError` if the
-   * limit or the wallet has no room for it.
+   * Records the subsidy that a job's transaction uses. The transaction's UTXOs must not be marked as spent yet. Throws
+   * `BudgetExceededError` if the subsidy exceeds the daily limit, or if the wallet cannot spare the UTXOs.
    */
   charge(job: Job, { transaction, feeSat }: BuiltSweep, height: number): void {
     const [first] = job.claims;
     if (job.maxSubsidySat === undefined || first === undefined) return;
     const ownBudgetSat = job.budgetSat - job.maxSubsidySat;
     const amountSat = maxOf(feeSat - ownBudgetSat, 0n);
-    // HTLCs that pay for their own deadline have the same right to UTXOs as those of any channel.
+    // If the channel's HTLCs justify the whole fee, the job may use UTXOs like the job of any other channel.
     if (amountSat === 0n && job.deadline !== undefined) return;
     const anchor = outpointKey(first.claim.outpoint);
     const others = this.#all().filter((each) => each.anchor !== anchor);
@@ -67,7 +67,7 @@ export class EmptyCloses {
     this.#database.run('INSERT OR REPLACE INTO subsidies VALUES (?, ?, ?)', anchor, amountSat, height);
   }
 
-  /** Tells whether the other confirmed UTXOs make up the fee reserve, and at least half of the wallet. */
+  /** Returns true if the remaining confirmed UTXOs cover the fee reserve and are at least half of the wallet. */
   #canSpare(utxos: ReturnType<typeof coinsOf>): boolean {
     const wallet = this.#wallet;
     const left = without(confirmedUtxos(wallet), utxos);

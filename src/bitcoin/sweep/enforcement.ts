@@ -1,12 +1,13 @@
 /**
- * Answers one question for the whole node: can the wallet enforce our HTLCs on chain, after the worst thing that each peer
- * may still legally do? Accepting and forwarding an HTLC, the fee reserve, the sum at risk and the sweeper all ask here.
+ * Computes whether the wallet can enforce all our HTLCs on chain, assuming the worst behaviour that the protocol allows
+ * each peer. A channel is "backed" if the wallet can pay for that worst case. HTLC acceptance and forwarding, the fee
+ * reserve, the amount at risk and the sweeper all use this result.
  *
- * The worst move is to pad a commitment. A peer adds as many HTLC outputs as the channel allows, and signs. Once we have
- * revoked, the padded commitment is our only one, while the peer keeps a small one. It can also pin a zero-fee commitment
- * with a CPFP transaction: see `pinWeight`. The answer includes both from the moment that we accept an HTLC. So nothing
- * that the peer sends later can raise it, and `revoke_and_ack` never has to wait.
- * docs/internals/decisions.md explains why it must not.
+ * The worst case is a padded commitment: the peer adds as many HTLC outputs as the channel allows, and signs. Once we
+ * have revoked, the padded commitment is our only valid commitment, while the peer's stays small. The peer can also pin
+ * a zero-fee commitment with a CPFP transaction: see `pinWeight`. We account for both attacks from the moment that we
+ * accept an HTLC. So no later message from the peer can raise the cost, and we never have to delay `revoke_and_ack`.
+ * docs/internals/decisions.md explains why such a delay is not allowed.
  */
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
@@ -15,32 +16,36 @@ import { maxFeeInputs, worthForFees } from '../wallet/fee-reserve.ts';
 import { Singles } from '../wallet/singles.ts';
 import { feeOf } from './fee-policy.ts';
 
-/** The node asks at this multiple of its estimate, so that feerates may rise after it has accepted an HTLC. */
+/**
+ * Enforcement costs are computed at this multiple of the fee estimate, since feerates may rise after we accept an HTLC.
+ */
 export const FEERATE_MULTIPLE = 2;
 
-/** The weight of a CPFP transaction, and of the UTXO and the change that an HTLC transaction gets for its fee. */
+/** The weight of a CPFP transaction, and the weight that a fee input and a change output add to an HTLC transaction. */
 const CPFP_WEIGHT = 720;
 const UTXO_AND_CHANGE_WEIGHT = 396;
 /** A transaction of version 3 with an unconfirmed parent weighs at most this (BIP 431, rule 5). */
 export const MAX_TRUC_CHILD_WEIGHT = 4_000;
 /**
- * The node pays up to this much for a peer's padding, even if the HTLCs are worth less. Otherwise any peer could take
- * such HTLCs for free. It is enough for a full commitment with anchors at 12 sat/vB.
+ * The node pays up to this much for a peer's padding, even if the HTLCs are worth less. Otherwise any peer could steal
+ * such HTLCs at no cost. The amount is enough for a full commitment with anchors at 12 sat/vB.
  */
 const MIN_PADDING_BUDGET_SAT = 250_000n;
 
 export interface ChannelOutputs {
   readonly channelIndex: number;
   readonly format: ChannelFormat;
-  /** The HTLC outputs of our commitment, and the most that the peer can give it. Absent once a commitment is confirmed. */
+  /**
+   * The number of HTLC outputs in our commitment, now and after maximum padding. Absent once a commitment is confirmed.
+   */
   readonly outputs?: { readonly now: number; readonly max: number };
 }
 
-/** The node loses this amount unless it can enforce the HTLC in each of these channels. A forward has two. */
+/** The node loses this amount unless it can enforce the HTLC in each of these channels. A forward has two channels. */
 export interface HtlcAtStake {
   readonly amountMsat: Msat;
   readonly channels: readonly ChannelOutputs[];
-  /** The amount is the sum of so many HTLCs. The default is 1. */
+  /** The number of HTLCs that `amountMsat` sums up. The default is 1. */
   readonly count?: number;
 }
 
@@ -49,10 +54,10 @@ export interface EnforcementTerms {
   /** The wallet's confirmed UTXOs that no other transaction spends. */
   readonly utxos: readonly { readonly amountSat: Sat }[];
   readonly feeratePerKw: number;
-  /** The owner accepts that this much is in channels that the wallet does not back. */
+  /** The owner's limit on the total of the HTLCs in channels that the wallet does not back. */
   readonly maxUnbackedMsat: Msat;
   /**
-   * These channels come last, since they were not backed when the node accepted its latest HTLC. Otherwise a peer could
+   * These channels rank last, since they were not backed when the node accepted its latest HTLC. Otherwise a peer could
    * change the order by settling HTLCs, and let one expensive channel take the backing of several cheap ones.
    */
   readonly last?: ReadonlySet<number> | undefined;
@@ -60,28 +65,28 @@ export interface EnforcementTerms {
 }
 
 /**
- * The value of the UTXOs in each channel's unconfirmed transactions. A channel can raise its fees out of these, so it
- * needs that much less in free UTXOs.
+ * The value of the wallet UTXOs that each channel's unconfirmed transactions spend. A channel can fee-bump out of these
+ * UTXOs, so their value reduces its need for free UTXOs.
  */
 export type HeldSat = ReadonlyMap<number, Sat>;
 
-/** What one channel with HTLCs at stake may cost, and what it gets of the wallet. */
+/** The enforcement cost of one channel with HTLCs at stake, and the channel's share of the wallet. */
 export interface ChannelShare {
   readonly stakeMsat: Msat;
   /** The fees for a commitment with one HTLC output, and for all HTLC transactions. */
   readonly baseSat: Sat;
-  /** The further fees for the commitment as it is, and after the peer's worst move. */
+  /** The extra fees for the commitment's other HTLC outputs: at present, and in the worst case. */
   readonly presentPaddingSat: Sat;
   readonly worstPaddingSat: Sat;
-  /** The wallet can pay the worst case, beside what it keeps for other channels. */
+  /** True if the wallet can pay for the worst case, in addition to its reserves for other channels. */
   readonly isBacked: boolean;
-  /** The wallet has that much for this channel and for all before it. */
+  /** True if the wallet covers the worst case of this channel and of all channels that rank before it. */
   readonly fits: boolean;
   /** The channel must be backed, or the unbacked HTLCs would exceed their limit. */
   readonly isRequired: boolean;
   /** The wallet must keep this much for the channel. */
   readonly neededSat: Sat;
-  /** It must keep this part in a single UTXO. */
+  /** The part of `neededSat` that must be available in a single UTXO. */
   readonly singleSat: Sat;
 }
 
@@ -94,16 +99,17 @@ export interface Enforcement {
   readonly unbackedMsat: Msat;
   /** The sum of the shares' `neededSat`. */
   readonly neededSat: Sat;
-  /** Each zero-fee channel that must be backed needs its amount of these in a single UTXO. */
+  /** One amount for each zero-fee channel that must be backed. Each amount must be available in a single UTXO. */
   readonly singlesSat: readonly Sat[];
-  /** The fees if every peer does its worst. */
+  /** The total fees in the worst case of every channel. */
   readonly worstSat: Sat;
 }
 
 /**
- * Divides the wallet among the channels. Each first gets its base fees, so that one peer's padding cannot keep an honest
- * close of another channel from being paid. The rest backs the channels in the order of their stakes, until one does not
- * fit. No later channel gets what is left then, since the earlier one may well be enforced with it.
+ * Allocates the wallet's funds to the channels. Each channel first gets its base fees, so that one peer's padding
+ * cannot leave the honest close of another channel unfunded. The remaining funds back the channels in descending order
+ * of stake, stopping at the first channel that cannot be fully backed. Any leftover stays with that channel, since it
+ * may still be enough to enforce its HTLCs.
  */
 export function enforcement(terms: EnforcementTerms): Enforcement {
   const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last, heldSat } = terms;
@@ -147,26 +153,30 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
 }
 
 /**
- * Returns the weight that a pin adds to a zero-fee commitment. The pin may be as large as nodes relay. Or it is tiny, and
- * pays almost enough for the whole commitment. A replacement must exceed the pin's own feerate (Bitcoin Core's
- * "Mempool Replacements", rule 6). So our 151 vB with one UTXO pay 1.64 times as much as the peer's 92 vB, and a further
- * input would cost more than most UTXOs are worth.
+ * Returns the extra weight that we must pay for if a peer pins a zero-fee commitment. It covers two kinds of pin:
+ * - A CPFP transaction of the maximum size that nodes relay.
+ * - A tiny CPFP transaction that pays almost enough to confirm the commitment. Our replacement must exceed the pin's
+ *   own feerate (Bitcoin Core's "Mempool Replacements", rule 6). With one UTXO our transaction has 151 vB against the
+ *   peer's 92 vB, so it pays 1.64 times as much. A second UTXO would usually cost more than it is worth.
  */
 const pinWeight = (weight: number): number => Math.max(MAX_TRUC_CHILD_WEIGHT, Math.ceil((2 * weight) / 3));
 
-/** Returns the weight of a commitment with so many HTLC outputs, its CPFP transaction, and so many HTLC transactions. */
+/**
+ * Returns the total weight of a commitment with `numOutputs` HTLC outputs, its CPFP transaction, and `numClaims` HTLC
+ * transactions.
+ */
 export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numClaims: number): number =>
   commitmentWeight(format, numOutputs) + CPFP_WEIGHT + claimsWeight(format, numClaims);
 
 /**
- * Returns the most that the node pays for the part of a package that its peer controls: the HTLC outputs after the first
- * in a commitment of this weight, and the worst pin of a zero-fee commitment.
+ * Returns our maximum fee for the part of a package that the peer controls. That part consists of all HTLC outputs but
+ * one and, for a zero-fee commitment, the worst pin. `weight` is the commitment's weight.
  */
 export function paddingBudgetSat(format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat {
   return paddingSat(format, weight + (format === 'zero_fee' ? pinWeight(weight) : 0), stakeSat, feeratePerKw);
 }
 
-/** Returns the same without a pin. */
+/** Like `paddingBudgetSat`, but without the cost of a pin. */
 export const paddingSat = (format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat =>
   minOf(
     feeOf(Math.max(weight - commitmentWeight(format, 1), 0), feeratePerKw),
@@ -195,7 +205,7 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
   return Array.from(sums.values(), ({ channel, stakeMsat, numClaims }): ChannelCost => {
     const { format, outputs } = channel;
     const stakeSat = toSatFloor(stakeMsat);
-    // A commitment and the HTLC transactions each have a budget of half of the HTLCs.
+    // The fees are capped at the value of the HTLCs: half for the commitment, and half for the HTLC transactions.
     const feesSat = (numOutputs: number): Sat => {
       const weight = outputs ? forceCloseWeight(format, numOutputs, numClaims) : claimsWeight(format, numClaims);
       return minOf(feeOf(weight, feeratePerKw), stakeSat);
@@ -213,10 +223,10 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
   });
 }
 
-/** Returns how many of the first channels must be backed, so that the HTLCs of the others are within the limit. */
+/** Returns how many of the top-ranked channels must be backed to keep the unbacked HTLCs within their limit. */
 function countRequired(costs: readonly ChannelCost[], htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): number {
   const ranks = new Map(costs.map(({ channelIndex }, rank) => [channelIndex, rank]));
-  // A forward is backed only when the later of its two channels is.
+  // A forward is backed only if the lower-ranked of its two channels is backed.
   const dependingMsat = costs.map(() => 0n);
   for (const { amountMsat, channels } of htlcs) {
     const rank = Math.max(...channels.map(({ channelIndex }) => ranks.get(channelIndex) ?? 0));

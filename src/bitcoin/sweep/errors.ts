@@ -11,7 +11,7 @@ export class BudgetExceededError extends RunnelError {
   }
 }
 
-/** The transaction already pays as much. The details hold `leastFeeratePerKw`. */
+/** The requested feerate is too low to fee-bump the transaction. The details contain `leastFeeratePerKw`. */
 export class FeeTooLowError extends RunnelError {
   constructor(txid: DisplayTxid, leastFeeratePerKw: number) {
     const message = `${txid} pays nearly as much already: expected a feerate of at least ${leastFeeratePerKw} sat/kw`;

@@ -1,6 +1,6 @@
 /**
- * How much to pay so that a transaction is in a block in time. Feerates are integers in sat per 1,000 weight units,
- * fees are bigint satoshis. These functions read neither a clock nor a chain.
+ * Computes the fees that get a transaction confirmed before its deadline. Feerates are integers in sat per 1,000 weight
+ * units, fees are bigint satoshis. These functions read neither a clock nor a chain.
  */
 
 import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
@@ -15,11 +15,11 @@ export const MAX_FEERATE_PER_KW = 250_000;
  */
 export const URGENT_BLOCKS = 18;
 
-/** The fewest blocks over which the fee grows, if a deadline is near or missed from the start. */
+/** The minimum number of blocks over which a fee ramps up, even if the deadline is near or already missed. */
 export const LEAST_GROWTH_BLOCKS = 4;
 
 /**
- * The confirmation targets, in blocks, for which estimates are asked. The last one is for transactions that can wait.
+ * The confirmation targets, in blocks, for which we request estimates. The last is for transactions without a deadline.
  */
 export const ESTIMATE_TARGETS = [2, 6, 12, 36, 144] as const;
 
@@ -40,7 +40,7 @@ function relayWeight(weight: number): bigint {
   return BigInt(Math.ceil(weight / 4) * 4);
 }
 
-/** Returns the estimate for a confirmation within `blocks`: that of the longest target that is not too long. */
+/** Returns the estimate for the longest confirmation target that does not exceed `blocks`. */
 export function estimateFor(estimates: FeeEstimates, blocks: number | undefined): number {
   const [soonest, ...later] = ESTIMATE_TARGETS;
   const target = later.filter((each) => blocks === undefined || each <= blocks).at(-1) ?? soonest;
@@ -48,7 +48,7 @@ export function estimateFor(estimates: FeeEstimates, blocks: number | undefined)
 }
 
 /**
- * Returns the feerate of a transaction that can wait. No estimate is below the chain's minimum, so neither is this one.
+ * Returns the feerate for a transaction without a deadline. Like every estimate, it is at least the mempool minimum.
  */
 export function leastFeerate(estimates: FeeEstimates): number {
   return Math.min(...ESTIMATE_TARGETS.map((target) => bounded(estimates[target])));
@@ -58,32 +58,31 @@ export function leastFeerate(estimates: FeeEstimates): number {
 export interface Haste {
   /** The height of the last block. */
   readonly height: number;
-  /** The transaction must be in a block below this height. Undefined if nothing is lost by waiting. */
+  /** The transaction must confirm below this height. Undefined if nothing is lost by waiting. */
   readonly deadline: number | undefined;
-  /** The height since which the transaction has been tried. */
+  /** The height of the first broadcast. */
   readonly sinceHeight: number;
 }
 
 /** The highest feerates that a transaction may pay. */
 export interface FeerateLimits {
-  /** The limit in any case. */
+  /** The absolute limit. */
   readonly most: number;
-  /** The limit for what urgency adds to an estimate. */
+  /** The limit up to which an approaching deadline may raise the feerate above the estimate. */
   readonly inHaste: number;
 }
 
-/** Returns how many blocks could still hold the transaction in time. Below 1 it is too late. */
+/** Returns the number of blocks in which the transaction can still confirm in time. Below 1, the deadline is missed. */
 export function blocksLeft({ height, deadline }: Pick<Haste, 'height' | 'deadline'>): number | undefined {
   return deadline === undefined ? undefined : deadline - 1 - height;
 }
 
 /**
- * Returns the feerate for a transaction.
+ * Returns the target feerate of a transaction.
  *
- * It begins with the estimate. In the last 18 blocks it grows towards the limit, the longer the transaction has been
- * tried. It grows with the cube of the time that has passed, so most is spent only at the very end, and a transaction
- * that is tried for the first time pays only the estimate. The result exceeds neither the limits nor
- * `MAX_FEERATE_PER_KW`, so it may be below the estimate.
+ * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate rises towards the limit
+ * with the cube of the time since that broadcast, so most of the budget is spent only at the very end. The result is
+ * capped by the limits and by `MAX_FEERATE_PER_KW`, so it may be below the estimate.
  */
 export function wantedFeerate(estimates: FeeEstimates, haste: Haste, { most, inHaste }: FeerateLimits): number {
   const estimate = Math.min(estimateFor(estimates, blocksLeft(haste)), most);
@@ -97,16 +96,16 @@ export function wantedFeerate(estimates: FeeEstimates, haste: Haste, { most, inH
 }
 
 /**
- * Returns the most that may be paid in fees: half of the value at stake, or all of it for a penalty, since without the
- * penalty nothing of that value is ours.
+ * Returns the fee budget, which is half of the value at stake. A penalty may use the whole value, since we would
+ * otherwise get none of it.
  */
 export function budgetSat(valueSat: Sat, isPenalty: boolean): Sat {
   return isPenalty ? valueSat : valueSat / 2n;
 }
 
 /**
- * Returns the least fee of a replacement. It follows BIP 125, rules 3 and 4, and Bitcoin Core's rule that the feerate
- * must rise too. Any rise will do, and a transaction that spends many small UTXOs on its fee can afford no more.
+ * Returns the minimum fee of an RBF attempt, under BIP 125, rules 3 and 4, and Bitcoin Core's rule that the feerate
+ * must rise too. We require only the smallest rise, since a transaction with many small fee inputs can afford no more.
  */
 export function replacementFee(old: { readonly feeSat: Sat; readonly weight: number }, weight: number): Sat {
   const byFee = old.feeSat + feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
@@ -116,7 +115,7 @@ export function replacementFee(old: { readonly feeSat: Sat; readonly weight: num
 
 /**
  * Whether a transaction that pays `current` should be replaced by one that pays `wanted`. In general `wanted` must be a
- * quarter higher. In the last blocks the least increase that the chain accepts is enough.
+ * quarter higher. Near the deadline, the incremental relay feerate is enough.
  */
 export function isWorthReplacing(current: number, wanted: number, blocksLeft: number | undefined): boolean {
   if (blocksLeft !== undefined && blocksLeft <= URGENT_BLOCKS) return wanted >= current + INCREMENTAL_FEERATE_PER_KW;

@@ -3,10 +3,10 @@ import type { Chain } from '../chain/chain.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { ESTIMATE_TARGETS, type FeeEstimates } from './fee-policy.ts';
 
-/** The feerate while the chain has never had an estimate: 10 sat per virtual byte. Deadlines raise it from there. */
+/** The fallback of 10 sat/vB, used until the chain backend has given an estimate. Deadlines still raise the feerate. */
 const UNKNOWN_FEERATE_PER_KW = 2_500;
 
-/** The chain's fee estimates. While the chain has none, the last ones count. */
+/** Caches the chain backend's fee estimates. While the backend has no estimate, the previous value is used. */
 export class FeeSource {
   readonly #chain: Pick<Chain, 'feeratePerKw'>;
   readonly #logger: Logger;
@@ -19,7 +19,7 @@ export class FeeSource {
   }
 
   /**
-   * Returns the estimates at a height, for which the chain is asked once. Returns undefined while the chain is away.
+   * Returns the estimates, which are fetched once per height. Returns undefined while the chain backend is unavailable.
    */
   async estimates(height: number): Promise<FeeEstimates | undefined> {
     for (const target of height === this.#askedAt ? [] : ESTIMATE_TARGETS) {

@@ -6,8 +6,8 @@ import type { Round } from './round.ts';
 import { outpointKey } from './sweep.ts';
 
 /**
- * Knows the height since which each claim or commitment has been broadcast, in whatever transaction. Near a deadline,
- * a fee grows with the blocks that have passed since then.
+ * Tracks the height at which each claim or commitment was first broadcast, across RBF attempts. Near a deadline, the
+ * fee grows with the number of blocks since that height.
  */
 export class FirstBroadcasts {
   readonly #heights = new Map<string, number>();
@@ -30,9 +30,9 @@ export class FirstBroadcasts {
   }
 
   /**
-   * Stops the growth of the fee if the chain has refused the job from the start, for a reason that no fee removes. No
-   * miner has passed it over. The fee still grows in the last blocks, so that a peer gains nothing by blocking it until
-   * then.
+   * Pauses the fee ramp of a job that has always been rejected for a reason other than its fee, since miners have had
+   * no chance to confirm it. The fee still rises in the last blocks before the deadline, so that a peer gains nothing
+   * by blocking the job until then.
    */
   refused(job: Job, { kind, sinceHeight }: Rejection, height: number): void {
     const { deadline } = job;
@@ -48,7 +48,7 @@ export class FirstBroadcasts {
     return claims.map(({ claim }) => this.#nameOf(outpointKey(claim.outpoint)));
   }
 
-  /** All commitments of a channel have one name, so that a peer cannot set the fee back by swapping them. */
+  /** All commitments of a channel share one name, so that a peer cannot reset the fee ramp by swapping commitments. */
   #nameOf(key: string): string {
     return this.#parents.get(key)?.ownTxid ?? key;
   }

@@ -30,7 +30,7 @@ export interface FundingPayerOptions {
   readonly logger: Logger;
 }
 
-/** The weight of a child that spends the change and one more coin. */
+/** The weight of a CPFP transaction that spends the change and one more UTXO. */
 const CHILD_WEIGHT = 712;
 
 interface Task {
@@ -43,27 +43,31 @@ const mostFeerate = ({ feeSat, weight }: WaitingPackage, mostSat: Sat): number =
   feerateOf(mostSat + feeSat, weight + CHILD_WEIGHT);
 
 /**
- * Gets our own fundings into blocks while HTLCs depend on them, since no commitment can confirm before its funding. A child
- * spends the change, and pays as a claim does: the estimate, and near the deadline up to half of what is at stake.
+ * Fee-bumps our unconfirmed funding transactions while HTLCs depend on them, since a commitment cannot confirm before
+ * its funding transaction. A CPFP transaction spends the change. Like a claim, it pays the estimated feerate at first,
+ * and up to half of the value at stake near the deadline.
  *
- * The child is a transaction of the wallet, like one of `bumpfee`. So it outlives a restart, and is offered to the chain
- * again with each block.
+ * The CPFP transaction belongs to the wallet, as if `bumpfee` had created it. So it survives a restart, and is
+ * rebroadcast with each block.
  */
 export class FundingPayer {
   readonly #options: FundingPayerOptions;
-  /** The height since which each funding has had a deadline. */
+  /** The height since which each funding transaction has had a deadline. */
   readonly #since = new Map<DisplayTxid, number>();
 
   constructor(options: FundingPayerOptions) {
     this.#options = options;
   }
 
-  /** Forgets the fundings that have no deadline any more. */
+  /** Forgets the funding transactions that no longer have a deadline. */
   keepOnly(fundings: readonly FundingBump[]): void {
     for (const txid of this.#since.keys()) if (!fundings.some((each) => each.txid === txid)) this.#since.delete(txid);
   }
 
-  /** Raises the fee of each funding that pays too little for its deadline. Several channels may share a funding. */
+  /**
+   * Fee-bumps each funding transaction that pays too little for its deadline. One transaction may fund several
+   * channels.
+   */
   async pay(
     fundings: readonly FundingBump[],
     height: number,
@@ -109,18 +113,22 @@ export class FundingPayer {
     const refusal = await this.#raise(txid, mostSat, task);
     if (refusal === undefined) return;
     alarm('broadcast_rejected', `the chain refuses its child: ${refusal}`);
-    // A mempool takes one parent with its child where it refuses a longer chain. So the ancestors go first, block by block.
+    // A mempool may reject a long chain but accept a package of one parent and one child. So we fee-bump the oldest
+    // ancestors first, one generation per block.
     const shareSat = mostSat / BigInt(waiting.numAncestors + 1);
     for (const ancestor of waiting.firstAncestors) await this.#raise(ancestor, shareSat, { ...task, alarm: () => {} });
   }
 
-  /** Makes and offers a child if the transaction pays too little. Returns the reason if the chain refuses that child. */
+  /**
+   * Creates and broadcasts a CPFP transaction if `txid` pays too little. Returns the reason if the broadcast is
+   * rejected.
+   */
   async #raise(txid: DisplayTxid, mostSat: Sat, { haste, estimates, alarm }: Task): Promise<string | undefined> {
     const waiting = this.#options.wallet.waitingPackage(txid);
     if (waiting === undefined) return undefined;
     const most = mostFeerate(waiting, mostSat);
     const wanted = wantedFeerate(estimates, haste, { most, inHaste: most });
-    // If the coins or the budget do not allow the feerate, the child pays what they allow.
+    // If the UTXOs or the budget cannot pay the target feerate, halve the increase until they can.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {
       const feeratePerKw = waiting.feeratePerKw + more;
       if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, blocksLeft(haste))) return undefined;
@@ -143,8 +151,9 @@ export class FundingPayer {
   }
 
   /**
-   * Returns the reason if the chain refuses the child. That child is then forgotten, since it would pay for nothing once a
-   * block holds the funding. If the chain does not answer, it may have taken the child.
+   * Broadcasts the CPFP transaction, and returns the reason if it is rejected. A rejected transaction is forgotten,
+   * since it would waste its fee once the funding transaction confirms. If the backend does not respond, we keep the
+   * transaction, because it may have been accepted.
    */
   async #offer(bump: FeeBump): Promise<string | undefined> {
     const { wallet, logger } = this.#options;
@@ -162,8 +171,9 @@ export class FundingPayer {
   }
 
   /**
-   * The peer can give the funding all the descendants that it may have, through a commitment. bitcoind then takes one more
-   * child, but not as part of a package (the CPFP carve-out). A funding that the mempool has dropped needs the package.
+   * Broadcasts the CPFP transaction alone first, and then as a package. The peer can use a commitment to exhaust the
+   * funding transaction's descendant limit. The CPFP carve-out then admits one more child, but not in a package. The
+   * package is needed if the funding transaction was evicted from the mempool.
    */
   async #broadcast(child: Transaction): Promise<void> {
     const { wallet, chain } = this.#options;

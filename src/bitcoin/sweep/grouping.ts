@@ -4,13 +4,13 @@ import { blocksLeft, URGENT_BLOCKS } from './fee-policy.ts';
 import { outpointKey, type ChannelClaim } from './sweep.ts';
 import { isWorthAlone } from './worth.ts';
 
-/** The highest weight of a group: a quarter of what nodes relay, so that its transaction stays cheap to replace. */
+/** The maximum weight of a batch. It is a quarter of the standardness limit, so that RBF stays cheap. */
 const MAX_WEIGHT = 100_000;
-/** A transaction of version 3 may weigh 40,000 with its coins (BIP 431, rule 4). */
+/** Leaves room for fee inputs within the weight limit of 40,000 for version 3 transactions (BIP 431, rule 4). */
 const MAX_TRUC_GROUP_WEIGHT = 30_000;
 const MAX_CLAIMS = 100;
 
-/** The number of blocks before its deadline at which an output counts as urgent if nobody can contest it earlier. */
+/** An output that nobody else can spend before its deadline becomes urgent this many blocks before that deadline. */
 const LAST_BLOCKS = 6;
 
 /** Returns the earliest deadline. */
@@ -19,15 +19,17 @@ export function earliest(deadlines: readonly (number | undefined)[]): number | u
   return first === Infinity ? undefined : first;
 }
 
-/** Whether the deadline is so near that a rival's spend of another output must not be able to delay this one. */
+/**
+ * Returns true if the deadline is so near that a claim cannot risk being delayed by a conflict elsewhere in its batch.
+ */
 export function isUrgent(deadline: number | undefined, height: number): boolean {
   return (blocksLeft({ deadline, height }) ?? Infinity) <= URGENT_BLOCKS;
 }
 
 /**
- * Whether only the revocation key can spend these outputs for some time yet. A rival transaction in the mempool is then
- * a penalty too, of the node or of one of its towers, and to outbid it would only give the money to miners. Likewise a
- * rival on a shared anchor pays for the same commitment.
+ * Returns true if any conflicting spend of these outputs also serves us, so that outbidding it would only pay miners.
+ * While only the revocation key can spend an output, a conflict must be a penalty from this node or its watchtowers. A
+ * conflicting spend of a shared anchor fee-bumps the same commitment.
  */
 export const hasOnlyAllies = (claims: readonly ChannelClaim[], height: number): boolean =>
   claims.every(
@@ -35,36 +37,36 @@ export const hasOnlyAllies = (claims: readonly ChannelClaim[], height: number): 
       ['revoked_delayed', 'shared_anchor'].includes(claim.witness.kind) && !isUrgent(claim.deadline, height),
   );
 
-/** What decides about groups besides the claims themselves. */
+/** The inputs to batching, other than the claims themselves. */
 export interface Situation {
   readonly height: number;
   /** The claims that share no transaction with others, by `outpointKey`. */
   readonly apart: ReadonlySet<string>;
   /**
-   * How many claims may share a transaction with this one, by `outpointKey`. Set once a peer has exploited a shared
-   * transaction.
+   * The maximum batch size for each claim, by `outpointKey`. It is set once a peer has invalidated the claim's batch.
    */
   readonly most: ReadonlyMap<string, number>;
-  /** The feerate of a transaction that can wait. */
+  /** The feerate for a transaction without a deadline. */
   readonly feeratePerKw: number;
 }
 
 /**
- * Decides which claims may share a transaction.
+ * Decides which claims are batched into one transaction.
  *
- * If somebody else spends one input, even only in mempools, the whole transaction is invalid. So a peer must not be
- * able to delay an urgent claim by spending the output of another one (BOLT 5, "Revoked Transaction Close Handling"):
+ * If somebody else spends one input, even only in mempools, the whole transaction is invalid. A peer must not be able
+ * to delay an urgent claim by spending another input of its batch (BOLT 5, "Revoked Transaction Close Handling"):
  *
- * - Claims that nobody else can ever take go together, whatever their channel. Those for cold storage are apart
- *   from those for the wallet, since a transaction pays to one script.
- * - The closings of stream channels go together, whatever their channel, until their payer could soon take the money
- *   back. One whose total came late goes alone from the start.
- * - HTLC transactions go together by channel and by lock time, which the peer's signatures cover. Those with a near
- *   deadline are apart from the others. They are not alone, since each would need a coin of its own for its fee.
- * - Claims that the peer can take, now or after a deadline, go together by channel and by how the peer can contest
- *   them. Once the deadline is near, a claim goes alone if it is worth that.
- * - A claim in `apart` goes alone: its transaction was refused, and one of its inputs is at fault.
- * - A claim in `most` goes with few others: a peer took one of them in a block, and might take another in each block.
+ * - Outputs that only we can ever spend are batched across channels. Cold storage and the wallet get separate batches,
+ *   since a transaction pays to one script.
+ * - Closes of stream channels are batched across channels, until shortly before the payer can claim its refund. A close
+ *   whose voucher arrived late is never batched.
+ * - HTLC transactions are batched by channel and by lock time, which the peer's signatures cover. Urgent ones form a
+ *   separate batch. They are still batched, since each would otherwise need its own fee UTXO.
+ * - Outputs that the peer can spend, now or after a deadline, are batched by channel and by witness kind. Near its
+ *   deadline, such a claim gets its own transaction if that is economical.
+ * - A claim in `apart` is not batched, because its earlier batch was rejected on account of one input.
+ * - A claim in `maxBatchSizes` gets a small batch. The peer has spent one input of its earlier batch, and could do so
+ *   again in each block.
  */
 export function groupClaims(claims: readonly ChannelClaim[], situation: Situation): ChannelClaim[][] {
   const groups = new Map<string, ChannelClaim[]>();

@@ -19,51 +19,60 @@ import type { ChannelClaim } from './sweep.ts';
 import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
 
 /**
- * The task of one transaction: to take these claims. If the claim is an anchor, the transaction also pays for the
- * anchor's commitment.
+ * The task of one sweep transaction, which is to spend these claims. If the claim is an anchor, the transaction also
+ * fee-bumps the anchor's commitment.
  */
 export interface Job {
   readonly claims: readonly ChannelClaim[];
-  /** The commitment that waits for a block. The claims are then its anchor, and its `balance` if it has one. */
+  /**
+   * The unconfirmed commitment to fee-bump. If set, the claims are its anchor and, if present, its `balance` output.
+   */
   readonly parent: CommitmentBump | undefined;
   readonly deadline: number | undefined;
-  /** The most that the transaction may pay in fees, and the most that it may pay for urgency. */
+  /** The maximum fee overall, and the maximum to which an approaching deadline may raise the fee. */
   readonly budgetSat: Sat;
   readonly hasteBudgetSat: Sat;
-  /** This part of `budgetSat` pays the estimate for what a peer has added to a commitment, and for a pin. */
+  /**
+   * The part of `budgetSat` that pays for a peer's padding of the commitment and for a pin, at the estimated feerate.
+   */
   readonly paddingBudgetSat: Sat;
-  /** Urgency may cost this much beyond `hasteBudgetSat`, or a peer could stop the fee from rising by its padding. */
+  /**
+   * The cost of the current padding. It is added to `hasteBudgetSat`, so that padding cannot stop the fee from rising.
+   */
   readonly presentPaddingSat?: Sat;
-  /** This part of `budgetSat` is not backed by money of ours in the channel. `EmptyCloses` limits its use. */
+  /** The part of `budgetSat` that our funds in the channel do not justify. `EmptyCloses` limits its use. */
   readonly maxSubsidySat?: Sat | undefined;
   /**
-   * Whether the wallet pays the fee. It does for HTLC transactions, whose whole input goes into outputs that the peer
-   * signed, and for outputs so small that less than dust would be left of them.
+   * True if wallet UTXOs pay the fee. This applies to HTLC transactions, whose whole input goes to an output that the
+   * peer signed, and to outputs that would be dust after the fee.
    */
   readonly isFunded: boolean;
 }
 
-/** The chain's height and its estimates. */
+/** The current block height and fee estimates. */
 export interface Moment {
   readonly height: number;
   readonly estimates: FeeEstimates;
 }
 
-/** The weight of a P2WPKH coin as an input. */
+/** The weight of a P2WPKH input. */
 const COIN_WEIGHT = 272;
-/** The weight of an HTLC-success transaction with a coin and its change. */
+/** The weight of an HTLC-success transaction with one fee input and a change output. */
 const HTLC_TRANSACTION_WEIGHT = 1_102;
 /** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
 const LEAST_BUDGET_PER_KW = 300;
-/** A peer that has failed a zero-fee channel gets so many blocks to pay for its commitment, which pays us at once. */
+/**
+ * After a peer fails a zero-fee channel, we wait this many blocks for it to fee-bump its own commitment, in which our
+ * output has no delay.
+ */
 const PEERS_TURN_BLOCKS = 3;
 /**
- * The node pays up to this much for its own zero-fee commitment, however little that pays it. A peer that has lost its
- * state has no other way to its money. `EmptyCloses` limits the sum over all channels.
+ * We pay up to this much to confirm our zero-fee commitment, however small our balance is. A peer with data loss has no
+ * other way to recover its funds. `EmptyCloses` limits the total over all channels.
  */
 const LEAST_ZERO_FEE_BUDGET_SAT = 2_500n;
 
-/** Returns the job that takes these claims. Claims with a paired output must come first. */
+/** Returns the job that sweeps these claims. Claims with a paired output must come first. */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
   const all = claims.map(({ claim }) => claim);
   const job: Job = {
@@ -78,7 +87,7 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
   return all.every(holdsUpClose) ? withLeastBudget(job) : job;
 }
 
-/** Returns the job that takes the more valuable half of a job's claims. */
+/** Returns the job that sweeps the more valuable half of a job's claims. */
 export function largerHalf({ claims }: Job): Job {
   const byValue = claims.toSorted((a, b) => Number(valueSat(b.claim) - valueSat(a.claim)));
   const half = new Set(byValue.slice(0, Math.ceil(claims.length / 2)));
@@ -86,8 +95,8 @@ export function largerHalf({ claims }: Job): Job {
 }
 
 /**
- * Lets a job afford at least the lowest feerate. An output near the dust limit would else never be taken, and neither
- * its channel nor its payment would end (BOLT 5, "HTLC Output Handling").
+ * Raises a job's budget to cover at least the minimum feerate. Otherwise an output near the dust limit would never be
+ * swept, and its channel and payment would stay unresolved (BOLT 5, "HTLC Output Handling").
  */
 function withLeastBudget(job: Job): Job {
   const leastSat = (each: Job): Sat => feeOf(jobWeight(each), LEAST_BUDGET_PER_KW);
@@ -97,8 +106,8 @@ function withLeastBudget(job: Job): Job {
 }
 
 /**
- * Returns the most that the node pays for what a peer has put between our commitment and a block. That is nothing until
- * a deadline is near, and then a part of what depends on the deadline. Our balance can wait, and does not count.
+ * Returns the budget for overcoming a peer's splice or conflicting transaction that blocks our commitment. The budget
+ * is 0 until a deadline is near, and then half of the value at stake. Our balance has no deadline, so it is excluded.
  */
 export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
   isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
@@ -106,7 +115,7 @@ export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump,
 const leastBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
   commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? LEAST_ZERO_FEE_BUDGET_SAT : 0n;
 
-/** Returns the job that pays for a commitment through its anchor. */
+/** Returns the job that fee-bumps a commitment through its anchor. */
 export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height, estimates }: Moment): Job {
   const { ownSat, unearnedSat = 0n, splice, balance, deadline } = parent;
   const job: Job = {
@@ -129,8 +138,9 @@ function withSubsidy(job: Job, parent: CommitmentBump): Job {
 }
 
 /**
- * Lets a job pay the estimate for a peer's padding, so that the peer cannot decide which HTLCs are worth enforcing. That
- * is of use only if one of the HTLCs is worth its own claim, and if the raised budget reaches the estimate.
+ * Adds the estimated cost of a peer's padding to a job's budget, so that the peer cannot make HTLCs uneconomical to
+ * enforce. This applies only if at least one HTLC is worth claiming, and the raised budget covers the estimated
+ * feerate.
  */
 function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
   const { commitment, valueAtStakeSat, largestAtStakeSat = 0n } = parent;
@@ -142,60 +152,60 @@ function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
   return costSat(job, estimate) > raisedSat ? job : { ...padded, budgetSat: raisedSat };
 }
 
-/** Nodes relay no zero-fee commitment before a block holds the splice that it spends (BIP 431, rule 2). */
+/** Nodes do not relay a zero-fee commitment until the splice that it spends is confirmed (BIP 431, rule 2). */
 export const waitsForSplice = ({ commitment, splice }: CommitmentBump): boolean =>
   splice !== undefined && commitment.version === TRUC_VERSION;
 
-/** Tells whether a commitment that has waited since `sinceHeight` gets no child yet. */
+/** Returns true if it is too early to fee-bump a commitment that has been pending since `sinceHeight`. */
 export const isTooEarly = (parent: CommitmentBump, sinceHeight: number, height: number): boolean =>
   waitsForSplice(parent) ||
   (parent.isPeersTurn === true && height < sinceHeight + PEERS_TURN_BLOCKS && !isUrgent(parent.deadline, height));
 
-/** Tells whether our output in the commitment pays this feerate without a coin. */
+/** Returns true if our output in the commitment can pay this feerate without a wallet UTXO. */
 export const paysItself = (job: Job, feeratePerKw: number): boolean =>
   (job.parent?.balance?.amountSat ?? 0n) >= costSat(job, feeratePerKw) + dustLimit(PAYOUT);
 
-/** Tells whether the job is a group of claims, which may as well go in several transactions. */
+/** Returns true if the job is a batch of claims that could be split into several transactions. */
 export const isDivisible = ({ claims, parent }: Job): boolean => parent === undefined && claims.length > 1;
 
-/** Returns all that depends on the transaction: the most that the owner may choose to pay for it. */
+/** Returns the total value that depends on the transaction, which is the maximum fee of a manual fee bump. */
 export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
   if (parent !== undefined) return maxOf(parent.ownSat + paddingBudgetSat, leastBudgetSat(parent));
   return claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
 }
 
-/** Returns the weight of the job's transaction, if one coin is enough for the fee. */
+/** Returns the weight of the job's transaction, assuming that one UTXO is enough for the fee. */
 function jobWeight({ claims, isFunded, parent }: Job): number {
   const all = claims.map(({ claim }) => claim);
   const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
   return claimTransactionWeight(all, scripts) + (isFunded && parent?.balance === undefined ? COIN_WEIGHT : 0);
 }
 
-/** Returns what the HTLC transactions after a commitment would cost at the feerate of its child, within their budgets. */
+/** Returns the cost of the commitment's HTLC transactions at this feerate, capped by their budget. */
 export const followingSat = ({ parent, hasteBudgetSat }: Job, feeratePerKw: number): Sat =>
   minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), hasteBudgetSat);
 
-/** Returns about what the job's transaction costs at a feerate. */
+/** Returns the approximate fee of the job's transaction at this feerate. */
 export const costSat = (job: Job, feeratePerKw: number): Sat =>
   feeOf(jobWeight(job), feeratePerKw) + parentGapSat(job, feeratePerKw);
 
 /**
- * Returns the sets of transactions that a miner may have to take together with the child of a commitment. A splice
- * that pays well gets into a block by itself, and so does not help the commitment.
+ * Returns the possible ancestor sets of a commitment's CPFP transaction: the commitment alone, and the commitment with
+ * its splice. Both matter, since a high-fee splice confirms by itself and does not help the commitment.
  */
 function ancestorsOf({ commitment, feeSat, splice }: CommitmentBump): { weight: number; feeSat: Sat }[] {
   const weight = commitment.weight();
   return [{ weight, feeSat }, ...(splice ? [{ weight: weight + splice.weight, feeSat: feeSat + splice.feeSat }] : [])];
 }
 
-/** Returns the feerate that miners get for a commitment, together with a child of this fee and weight. */
+/** Returns the package feerate of a commitment with a CPFP transaction of this fee and weight. */
 export const parentFeerate = (parent: CommitmentBump, feeSat: Sat = 0n, weight = 0): number =>
   Math.min(...ancestorsOf(parent).map((each) => feerateOf(feeSat + each.feeSat, weight + each.weight)));
 
 /**
- * Returns the least feerate at which a commitment and its child replace their rivals (BIP 125, rules 3 and 4). Returns 0
- * if there are none, or if the commitment replaces them by itself. Bitcoin Core also demands that the child raises the
- * commitment's feerate.
+ * Returns the minimum package feerate at which a commitment and its CPFP transaction replace their conflicts (BIP 125,
+ * rules 3 and 4). Bitcoin Core also requires the package feerate to exceed the commitment's own feerate. Returns 0 if
+ * there are no conflicts, or if the commitment replaces them by itself.
  */
 export function displacingFeerate(job: Job): number {
   if (job.parent?.displacedSat === undefined) return 0;
@@ -205,14 +215,17 @@ export function displacingFeerate(job: Job): number {
   return Math.max(feerate, parentFeerate(job.parent)) + INCREMENTAL_FEERATE_PER_KW;
 }
 
-/** Tells whether the job pays at this feerate for a peer's splice, or to replace what the mempool holds. */
+/**
+ * Returns true if part of the fee at this feerate goes to confirming a peer's splice, or to replacing mempool
+ * conflicts.
+ */
 export function paysForObstacle(job: Job, feeratePerKw: number): boolean {
   const splice = job.parent?.splice;
   const isSlow = splice?.hasPeerPart === true && splice.feeSat < feeOf(splice.weight, feeratePerKw);
   return isSlow || displacingFeerate(job) >= feeratePerKw;
 }
 
-/** Tells whether the job's commitment gets into a block at this feerate without a child. */
+/** Returns true if the job's commitment reaches this feerate without CPFP. */
 export const needsNoChild = (job: Job, feeratePerKw: number): boolean =>
   job.parent !== undefined && parentFeerate(job.parent) >= feeratePerKw && displacingFeerate(job) === 0;
 
@@ -226,8 +239,8 @@ export function budgetFeerates(job: Job): FeerateLimits {
 }
 
 /**
- * Returns the highest feerate to which a refused transaction rises. Anybody can bid on a shared anchor and take the bid
- * back, so our balance does not count against a rival there.
+ * Returns the maximum feerate to which a rejected transaction is bumped. Anybody can outbid us on a shared anchor and
+ * then evict their own spend. So in that case our balance is excluded from the budget.
  */
 export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
   const { most, inHaste } = budgetFeerates({ ...job, presentPaddingSat: job.paddingBudgetSat });
@@ -243,7 +256,7 @@ export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
   );
 }
 
-/** Returns the feerate of a transaction that pays `feeSat`, or the common one with its parent if that is lower. */
+/** Returns the feerate of a transaction that pays `feeSat`, or its package feerate if that is lower. */
 export function effectiveFeerate({ parent }: Job, feeSat: Sat, weight: number): number {
   const own = feerateOf(feeSat, weight);
   if (parent === undefined) return own;

@@ -1,15 +1,15 @@
-/** Says what the transactions of one channel must leave in the wallet for the HTLCs of the others. */
+/** Computes the funds that one channel's transactions must leave in the wallet for the HTLCs of other channels. */
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { FEERATE_MULTIPLE, type ChannelShare, type Enforcement, type HeldSat } from './enforcement.ts';
 
 export interface KeptFunds {
   /** The channel's own share, if it has HTLCs at stake. */
   readonly share: ChannelShare | undefined;
-  /** This much is for the backed channels that come first or must be backed. */
+  /** The reserve of the backed channels that either rank before this channel or are required to be backed. */
   readonly backedSat: Sat;
   /**
-   * Beyond its base fees, the channel must leave this much to those with more at stake. They may have lost their backing
-   * only because our unconfirmed transactions hold UTXOs.
+   * The reserve of the channels with more at stake, which this channel must leave if it pays more than its base fees.
+   * It includes unbacked channels, which may be unbacked only because our unconfirmed transactions tie up UTXOs.
    */
   readonly largerSat: Sat;
   /** All other channels together need this much. */
@@ -25,7 +25,8 @@ export function keptFunds(
   heldSat?: HeldSat,
 ): KeptFunds {
   const share = all?.shares.get(channelIndex);
-  // Such a channel was backed until feerates rose. It leaves to the others what they need at the estimate, without a margin.
+  // If rising feerates have cost this channel its backing, it may use the safety margin of the other channels. It must
+  // still leave their fees at the estimated feerate.
   const margin = share?.isRequired && !share.fits ? BigInt(FEERATE_MULTIPLE) : 1n;
   const kept = { share, backedSat: 0n, largerSat: 0n, allSat: 0n, singlesSat: [] as Sat[] };
   let isEarlier = share !== undefined;

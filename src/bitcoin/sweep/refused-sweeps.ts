@@ -9,7 +9,7 @@ import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
 
 export type RejectionOf = (name: string) => Rejection | undefined;
 
-/** Returns why the chain has refused a job's transaction, or the commitment that it pays for. */
+/** Returns the rejection of a job's transaction, or of the commitment that the job fee-bumps. */
 export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: RejectionOf): Rejection | undefined {
   return (
     (parent && rejectionOf(parent.commitment.getId())) ?? (first && rejectionOf(outpointKey(first.claim.outpoint)))
@@ -17,9 +17,9 @@ export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: Rejecti
 }
 
 /**
- * Frees the wallet's UTXOs in the transactions that no mempool has. A refusal alone does not show that: the mempool may
- * hold the transaction that the refused one was to replace, and a light node only guesses at refusals. So the mempool
- * is asked whether anything spends these UTXOs. Rejects if it does not answer, and they stay locked.
+ * Frees the wallet UTXOs of rejected sweeps, after checking that no mempool transaction spends them. The rejection
+ * alone does not prove this: an earlier version of the sweep may be in the mempool, and a light node only infers
+ * rejections. If the mempool query fails, the promise rejects and the UTXOs stay locked.
  */
 export async function freeRefused(
   book: SweepBook,
@@ -29,7 +29,8 @@ export async function freeRefused(
 ): Promise<void> {
   const refused = book.active().filter((sweep) => {
     if (coinsOf(sweep).length === 0 || book.isSuspended(sweep)) return false;
-    // The wallet offers a split together with its unconfirmed parent, which may get it into a block for an urgent job.
+    // Keep a rejected split while any job is urgent. It may still confirm, since the wallet rebroadcasts it in a
+    // package with its unconfirmed parent.
     if (sweep.claimed.length === 0) return rejectionOf(sweep.txid) !== undefined && !hasUrgentClaim(round);
     const job = jobOfSweep(sweep, round);
     const rejection = refusalOf(job, rejectionOf);

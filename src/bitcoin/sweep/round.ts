@@ -8,7 +8,7 @@ import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from '.
 /** The data of one round of the planner. */
 export interface Round extends Moment {
   readonly claims: ReadonlyMap<string, ChannelClaim>;
-  /** The commitments that wait for a block, by the anchor that pays for them. */
+  /** The unconfirmed commitments, keyed by the outpoint of the anchor through which we fee-bump them. */
   readonly parents: ReadonlyMap<string, CommitmentBump>;
 }
 
@@ -28,7 +28,7 @@ export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeE
   return { height, estimates, claims: all, parents };
 }
 
-/** Notes whether the payer of a stream channel could soon take back all that the channel has earned. */
+/** Sets `isLastChance` on the close of a stream channel whose payer will soon be able to claim a full refund. */
 function judged(each: ChannelClaim, height: number): ChannelClaim {
   const { claim } = each;
   const isLastChance = claim.witness.kind === 'stream_closing' && isUrgent(claim.deadline, height);
@@ -41,13 +41,16 @@ export function jobOf(claims: readonly ChannelClaim[], round: Round): Job {
   return first === undefined || parent === undefined ? claimJob(claims) : anchorJob(first, parent, round);
 }
 
-/** Tells whether a transaction may still take this output. Our balance in a waiting commitment is for its child alone. */
+/**
+ * Returns true if the sweep may still spend this output. Our balance in an unconfirmed commitment may be spent only by
+ * that commitment's CPFP transaction.
+ */
 export function isWanted(key: string, { claimed: [first] }: Sweep, { claims, parents }: Round): boolean {
   const balance = first && parents.get(first.key)?.balance;
   return claims.has(key) || (balance !== undefined && key === outpointKey(balance.outpoint));
 }
 
-/** Returns the job that a transaction does. */
+/** Reconstructs the job of an existing sweep. */
 export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
   jobOf(
     claimed.flatMap(({ key }) => round.claims.get(key) ?? []),
@@ -55,8 +58,8 @@ export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
   );
 
 /**
- * Sorts jobs by their right to the wallet's coins. Urgent ones come first, and among these the one with more at stake,
- * so that a peer cannot tie up the coins with small HTLCs that expire a little sooner. The others go by their deadlines.
+ * Orders jobs by their priority for the wallet's UTXOs. Urgent jobs come first, in descending order of stake, so that a
+ * peer cannot tie up the UTXOs with small HTLCs that expire slightly sooner. Other jobs are ordered by deadline.
  */
 export function byPriority(a: Job, b: Job, height: number): number {
   const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.hasteBudgetSat : -1n);

@@ -19,11 +19,11 @@ export class SweepBook {
   readonly #store: SweepStore;
   readonly #wallet: SweepWallet | undefined;
   readonly #sweeps = new Map<string, Sweep>();
-  /** The active transaction that takes each output. */
+  /** The active transaction that spends each output. */
   readonly #takers = new Map<string, Sweep>();
-  /** The txids of the active transactions that the wallet does not count on, so that their UTXOs are free. */
+  /** The txids of the suspended sweeps. They are still active here, but the wallet treats their UTXOs as unspent. */
   readonly #suspended = new Set<string>();
-  /** Each new transaction asks for the value of the UTXOs in all others. */
+  /** Caches the value of each sweep's wallet UTXOs, since building a sweep needs this value for all other sweeps. */
   readonly #valuesSat = new WeakMap<Sweep, Sat>();
 
   constructor(database: Database, wallet: SweepWallet | undefined) {
@@ -38,17 +38,17 @@ export class SweepBook {
     return this.#sweeps.size === 0;
   }
 
-  /** Returns the transactions that still have a claim to take, oldest first. */
+  /** Returns the sweeps that still have an unresolved claim, oldest first. */
   active(): Sweep[] {
     return [...this.#sweeps.values()].filter(({ endedHeight }) => endedHeight === undefined);
   }
 
-  /** The transaction of `CoinSupply` that waits for a block. It is the only one without claims. */
+  /** The unconfirmed split that `CoinSupply` created, if any. It is the only sweep without claims. */
   get split(): Sweep | undefined {
     return this.active().find(({ claimed }) => claimed.length === 0);
   }
 
-  /** Returns the value of the wallet's UTXOs that each channel's transactions hold, without one that is being replaced. */
+  /** Returns the value of the wallet UTXOs that each channel's sweeps spend, excluding the sweep `replaced`. */
   heldSat(replaced?: Sweep): Map<number, Sat> {
     const held = new Map<number, Sat>();
     for (const sweep of this.active()) {
@@ -59,14 +59,12 @@ export class SweepBook {
     return held;
   }
 
-  /** Returns the active transaction that takes the output of this `outpointKey`. */
+  /** Returns the active transaction that spends the output of this `outpointKey`. */
   takerOf(key: string): Sweep | undefined {
     return this.#takers.get(key);
   }
 
-  /**
-   * Builds and records a transaction and forgets the one that it replaces, all or nothing. Throws what `build` throws.
-   */
+  /** Atomically builds and records a sweep, and removes the sweep that it replaces. Errors from `build` propagate. */
   make(
     details: Omit<Sweep, 'txid' | 'transaction' | 'feeSat' | 'feeratePerKw' | 'endedHeight'>,
     replaced: Sweep | undefined,
@@ -86,7 +84,7 @@ export class SweepBook {
     return sweep;
   }
 
-  /** Builds a transaction as `make` does, and records nothing. Throws what `build` throws. */
+  /** A dry run of `make`, which builds the transaction but records nothing. Errors from `build` propagate. */
   rehearse(replaced: Sweep | undefined, build: () => BuiltSweep): BuiltSweep {
     return rehearse(this.#database, () => {
       if (replaced !== undefined) this.#erase(replaced);
@@ -94,7 +92,7 @@ export class SweepBook {
     });
   }
 
-  /** Leaves a split to the wallet, which goes on broadcasting it. */
+  /** Hands a split over to the wallet, which keeps rebroadcasting it. */
   release(sweep: Sweep): void {
     this.#database.transaction(() => this.#store.remove(sweep.txid));
     this.#forget(sweep);
@@ -105,8 +103,8 @@ export class SweepBook {
   }
 
   /**
-   * Frees the UTXOs of a transaction that no mempool has. It stays in the book, so that the next round goes on from its
-   * fee. A split is dropped instead, since a round that still needs one makes it anew.
+   * Frees the UTXOs of a sweep that is not in the mempool. The sweep stays recorded, so that the next round continues
+   * from its fee. A split is dropped instead, since a later round can create a new split.
    */
   suspend(sweep: Sweep): void {
     if (this.#wallet?.isBuiltOn(sweep.txid) !== false) return;
@@ -116,8 +114,8 @@ export class SweepBook {
   }
 
   /**
-   * Gives a suspended transaction its UTXOs back. If one is taken, or `check` throws that the transaction may not have
-   * them, it drops the transaction and returns false.
+   * Locks the UTXOs of a suspended sweep again. If a UTXO is no longer free, or if `check` throws a wallet or budget
+   * error, drops the sweep and returns false.
    */
   resume(sweep: Sweep, check: () => void): boolean {
     const free = this.#wallet && confirmedUtxos(this.#wallet);
@@ -136,15 +134,15 @@ export class SweepBook {
     return false;
   }
 
-  /** Drops a transaction, so that its coins are free again. */
+  /** Drops a transaction, so that its UTXOs are free again. */
   drop(sweep: Sweep): void {
     this.#database.transaction(() => this.#erase(sweep));
     this.#forget(sweep);
   }
 
   /**
-   * Updates the transactions to the claims that exist at `height`. `isWanted` tells whether the claim of an
-   * `outpointKey` does.
+   * Reconciles the sweeps with the claims that exist at `height`. `isWanted` returns true if the claim with the given
+   * `outpointKey` still exists.
    */
   settle(isWanted: (key: string, sweep: Sweep) => boolean, height: number): void {
     const sweeps = Array.from(this.#sweeps.values());
@@ -153,11 +151,11 @@ export class SweepBook {
       const isWhole = wanted === sweep.claimed.length;
       const { endedHeight } = sweep;
       if (sweep.claimed.length === 0) {
-        // Once a block holds a split, the wallet sees it through a reorg.
+        // Once a split is confirmed, the wallet is responsible for rebroadcasting it after a reorg.
         if (this.#wallet?.expects(sweep.txid) !== true) this.drop(sweep);
       } else if (endedHeight === undefined) {
-        // If only some of its claims or coins are gone, another transaction has taken them, and this one can never be in
-        // a block.
+        // If only some of the sweep's inputs are gone, another transaction has spent them, so the sweep can never
+        // confirm.
         if (wanted === 0) this.#setEnded(sweep, height);
         else if (!isWhole || this.#hasLostCoins(sweep)) this.drop(sweep);
       } else if (isWhole && !sweep.claimed.some(({ key }) => this.#takers.has(key))) {
@@ -165,13 +163,16 @@ export class SweepBook {
       } else if (height >= endedHeight + ENDED_BLOCKS) {
         this.drop(sweep);
       } else if (!isWhole) {
-        // A reorg may have removed its block together with the commitment. The channel then counts the money again.
+        // A reorg may have unconfirmed both the sweep and its commitment. The funds then count towards the channel
+        // again, so the wallet must not count them too.
         this.#wallet?.abandonUnlessSpent(sweep.txid);
       }
     }
   }
 
-  /** A block has spent a coin otherwise, or the transaction that made the coin was replaced after a reorg. */
+  /**
+   * Returns true if a wallet input was double-spent in a block, or if the input's parent was replaced after a reorg.
+   */
   #hasLostCoins(sweep: Sweep): boolean {
     const wallet = this.#wallet;
     if (wallet === undefined) return false;
@@ -191,14 +192,13 @@ export class SweepBook {
   }
 
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {
-    // The UTXOs of a transaction that comes back were free meanwhile, and may be spent.
+    // The UTXOs of a reactivated sweep were free in the meantime, so another transaction may have spent them.
     const isSuspended = endedHeight === undefined && this.#lacksUtxos(sweep);
     this.#database.transaction(() => {
       this.#store.setEnded(sweep.txid, endedHeight);
       if (isSuspended) return;
       if (endedHeight === undefined) this.#wallet?.recordTransaction(sweep.transaction);
-      // A reorg may have removed its claims, instead of a block taking them. Then this transaction can never be in a
-      // block.
+      // The claims may have vanished in a reorg instead of being spent. In that case this sweep can never confirm.
       else this.#wallet?.abandonTransaction(sweep.txid);
     });
     this.#forget(sweep);

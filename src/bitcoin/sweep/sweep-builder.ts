@@ -32,7 +32,7 @@ const ROUNDING_WEIGHT = 3;
 /** Nodes relay a transaction of version 3 up to this weight (BIP 431, rule 4). */
 const MAX_TRUC_WEIGHT = 40_000;
 
-/** A signed transaction and the job that it does. */
+/** A signed sweep transaction and its fee. */
 export interface BuiltSweep {
   readonly transaction: Transaction;
   readonly feeSat: Sat;
@@ -60,8 +60,8 @@ export class SweepBuilder {
   }
 
   /**
-   * Builds the transaction of a job at a feerate, or at the least feerate that a replacement needs. The wallet must
-   * have dropped the replaced transaction before.
+   * Builds the transaction of a job at a feerate, or at the minimum feerate for RBF if that is higher. The wallet must
+   * already have dropped the replaced transaction.
    *
    * Throws `BudgetExceededError`; `WalletError` `insufficient_funds`; `CommitmentError` `wrong_preimage` and
    * `KeysError` `commitment_revoked` if a claim cannot be signed.
@@ -82,11 +82,14 @@ export class SweepBuilder {
     return built;
   }
 
-  /** Throws as `build` does if the transaction may not take the wallet's UTXOs in it, which must still be free. */
+  /**
+   * Throws like `build` if the transaction is not allowed to spend its wallet UTXOs. Call this before they are marked
+   * as spent.
+   */
   check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep, kept?: KeptFunds): void {
     const coins = coinsOf({ transaction, claimed: job.claims });
     if (coins.length === 0) return;
-    // What the claims bring beyond the fee is not the wallet's yet.
+    // Count only the change from wallet UTXOs. The value of the claims does not belong to the wallet yet.
     const changeSat = sumOf(coins.map((coin) => this.#wallet.coinSat(coin))) - feeSat;
     checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat, kept ?? this.#kept(job));
   }
@@ -109,7 +112,9 @@ export class SweepBuilder {
     return { transaction: claimTransaction(claims, [...paired, { script, amountSat: totalSat - feeSat }]), feeSat };
   }
 
-  /** Builds a transaction whose fee the wallet pays. A replacement keeps its UTXO while that is enough. */
+  /**
+   * Builds a transaction whose fee the wallet pays. An RBF attempt reuses the same UTXO as long as it covers the fee.
+   */
   #funded(
     job: Job,
     feeratePerKw: number,
@@ -136,8 +141,8 @@ export class SweepBuilder {
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
-    // Fewer UTXOs may do in place of those of the replaced transaction. Each input takes from the budget, and makes it
-    // more expensive to exceed the feerate of a tiny pin.
+    // Select again without the replaced transaction's UTXOs, since fewer inputs may suffice. Each input uses up budget,
+    // and makes it more expensive to exceed the feerate of a tiny pin.
     if (funded.coins.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
@@ -145,7 +150,7 @@ export class SweepBuilder {
   }
 }
 
-/** Returns the least fee with which a transaction of some weight replaces this one. */
+/** Returns a function that gives the minimum fee for replacing `replaced` with a transaction of a given weight. */
 function leastFeeAfter(replaced: Sweep | undefined): (weight: number) => Sat {
   const old = replaced && { feeSat: replaced.feeSat, weight: replaced.transaction.weight() };
   return (weight) => (old ? replacementFee(old, weight) : 0n);

@@ -43,30 +43,23 @@ import { isEconomical, isOutpaid } from './worth.ts';
 export interface SweepPlannerOptions {
   readonly book: SweepBook;
   readonly builder: SweepBuilder;
-  /** A tower has no wallet, and so no supply of coins. */
+  /** Undefined in a watchtower, which has no wallet. */
   readonly supply: CoinSupply | undefined;
   readonly emptyCloses: EmptyCloses | undefined;
-  /**
-   * Returns the chain's refusal by the name under which a transaction is offered: a commitment's txid, or the key of
-   * the first claim.
-   */
+  /** Looks up a rejection by broadcast name, which is a commitment's txid or the key of a sweep's first claim. */
   readonly rejectionOf: RejectionOf;
   readonly alarms: RoundAlarms;
   readonly logger: Logger;
 }
 
-/**
- * The number of blocks for which a transaction may be refused, for another reason than its fee, before it is rebuilt.
- */
+/** A sweep is rebuilt after it has been rejected for this many blocks for a reason other than its fee. */
 const STUCK_BLOCKS = 3;
-/**
- * The number of blocks for which a rival may outbid a transaction of several claims, before these are tried one by one.
- */
+/** A batch is broken up into single claims after a conflicting transaction has outbid it for this many blocks. */
 const OUTBID_BLOCKS = 2;
 
 const TOO_EXPENSIVE = 'to get a transaction of a closed channel into a block in time would cost more than it is worth';
 
-/** What it would cost to raise the fee of a transaction, and for what amount. */
+/** The dry run of a fee bump. `amountSat` is the value that depends on the transaction. */
 export interface RaiseEstimate extends BuiltSweep {
   readonly amountSat: Sat;
 }
@@ -80,15 +73,15 @@ const mayBeLost = ({ claim }: ChannelClaim): boolean => claim.isContested || cla
 /** Decides in each round which transactions there should be, and builds, replaces and drops them accordingly. */
 export class SweepPlanner {
   readonly #options: SweepPlannerOptions;
-  /** The claims that share no transaction with others, since theirs was refused. */
+  /** The claims that must not be batched, because their earlier batch was rejected. */
   readonly #apart = new Set<string>();
   /**
-   * How many claims may share the next transaction with this one. Set when a block took another claim of its
-   * transaction, which made that transaction invalid.
+   * The maximum batch size for each claim. It is set when a confirmed transaction invalidates the claim's batch by
+   * spending another of its inputs.
    */
   readonly #most = new Map<string, number>();
   readonly #since = new FirstBroadcasts();
-  /** The jobs of this round that lack coins, by their first claims. */
+  /** The jobs of this round that lack UTXOs, keyed by their first claim. */
   readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
   #postponed = new Set<string>();
   #urgent = new Set<string>();
@@ -106,12 +99,15 @@ export class SweepPlanner {
     return this.#urgent.has(txid);
   }
 
-  /** Returns the key of the anchor through which the last round paid for our commitment with this txid. */
+  /** Returns the key of the anchor through which the last round fee-bumped our commitment with this txid. */
   anchorOf(txid: DisplayTxid, round = this.#round): string | undefined {
     return [...(round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
   }
 
-  /** Returns the chain's refusal of the transaction of this name, unless its rival does the same job. */
+  /**
+   * Returns the rejection stored under this name, unless it was caused by a conflicting transaction that also serves
+   * us.
+   */
   rejectionOf(name: string): Rejection | undefined {
     const rejection = this.#options.rejectionOf(name);
     const round = this.#round;
@@ -121,7 +117,7 @@ export class SweepPlanner {
     return hasOnlyAllies(claims, round.height) ? undefined : rejection;
   }
 
-  /** Runs a round without a pause in between. When it returns, each transaction that it made is on disk. */
+  /** Runs a round synchronously. On return, every transaction that the round created is on disk. */
   plan(request: SweepRequest, estimates: FeeEstimates): void {
     const round = (this.#round = roundOf(request, estimates));
     const { book } = this.#options;
@@ -136,7 +132,7 @@ export class SweepPlanner {
     for (const { claimed, firstHeight } of book.active())
       for (const { key } of claimed) this.#since.note(key, firstHeight);
     const sweeps = book.active().filter(({ claimed }) => claimed.length > 0);
-    // A suspended transaction that can wait gets its UTXOs back only if no other job takes them.
+    // A suspended sweep that is not urgent gets its UTXOs back only if no other job needs them.
     const last = new Set(
       sweeps.filter((each) => book.isSuspended(each) && !isUrgent(jobOfSweep(each, round).deadline, height)),
     );
@@ -158,9 +154,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Raises a fee at the owner's request, up to all that depends on the transaction. It may be a transaction of the
-   * round or a commitment that waited in it. Returns undefined if the txid is neither. Throws `FeeTooLowError` and what
-   * `SweepBuilder.build` throws.
+   * Fee-bumps a sweep or an unconfirmed commitment at the owner's request. The fee may reach the whole value that
+   * depends on the transaction. Returns undefined if the round has no such txid. Throws `FeeTooLowError` and the errors
+   * of `SweepBuilder.build`.
    */
   raise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaisedFee | undefined {
     const raising = this.#raising(txid, feeratePerKw, round);
@@ -169,7 +165,7 @@ export class SweepPlanner {
     return { sweep: this.#build(job, feeratePerKw, round, replaced), replaced };
   }
 
-  /** Returns the fee that `raise` would pay, and all that depends on the transaction. Throws as `raise` does. */
+  /** Returns the fee that `raise` would pay, and the value that depends on the transaction. Throws as `raise` does. */
   estimateRaise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaiseEstimate | undefined {
     const raising = this.#raising(txid, feeratePerKw, round);
     if (raising === undefined) return undefined;
@@ -179,7 +175,7 @@ export class SweepPlanner {
     return { ...built, amountSat: worthSat(job) };
   }
 
-  /** Returns the job that a higher fee at the owner's request is for. */
+  /** Returns the job for a manual fee bump of `txid`, and the sweep to replace. */
   #raising(txid: DisplayTxid, feeratePerKw: number, round: Round) {
     const { book } = this.#options;
     const anchor = this.anchorOf(txid, round);
@@ -194,9 +190,8 @@ export class SweepPlanner {
   }
 
   /**
-   * Halves the groups whose transaction a peer has made invalid. A peer that may take some of our outputs can take one
-   * claim in each block, and so delay the others until they are lost. Since half as many go together each time, it
-   * cannot do so for long.
+   * Halves each batch that a peer has invalidated. A peer that can spend some of the outputs could spend one per block,
+   * and so delay the other claims past their deadlines. Halving the batch each time limits that delay to a few blocks.
    */
   #divideBroken(claims: Round['claims']): void {
     for (const key of this.#most.keys()) if (!claims.has(key)) this.#most.delete(key);
@@ -207,7 +202,7 @@ export class SweepPlanner {
     }
   }
 
-  /** Replaces a transaction if its fee or its group is no longer right, or drops it if the chain refuses it. */
+  /** Replaces a sweep whose fee or batch needs to change, or drops a sweep that keeps being rejected. */
   #improve(sweep: Sweep, round: Round): void {
     const { book, supply } = this.#options;
     const job = jobOfSweep(sweep, round);
@@ -222,8 +217,8 @@ export class SweepPlanner {
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
-    // Lying peers can make any transaction look unrelayed. So that never raises a fee, which the deadline does, and it
-    // divides only claims that a rival can spend.
+    // Misbehaving Bitcoin peers can make any transaction look unrelayed. So an unrelayed sweep is fee-bumped only for
+    // its deadline, and its batch is broken up only if somebody else can spend one of the outputs.
     const isRivalled = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
     if (isRivalled && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
@@ -232,8 +227,8 @@ export class SweepPlanner {
     const wanted = this.#wanted(job, round);
     this.#watchBudget(job, round);
     if (rejection?.kind === 'fee') {
-      // The fee that the rival in the mempool pays is unknown. So the feerate grows by half, once per block, until it
-      // is enough.
+      // The fee of the conflicting transaction is unknown. So we raise the feerate by half per block until it is
+      // accepted.
       if (sweep.madeHeight >= round.height) return;
       const raised = Math.max(wanted, Math.min(Math.ceil(sweep.feeratePerKw * 1.5), highestBid(job, rejection)));
       if (raised > sweep.feeratePerKw) this.#make(job, raised, round, sweep);
@@ -261,8 +256,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Replaces a transaction by one for its most urgent claims, so that the others can have transactions of their own. If
-   * those claims cannot pay for the replacement, half of all claims share it, and the next round divides them again.
+   * Replaces a batch with a sweep of only its most urgent claims, which frees the other claims for separate sweeps. If
+   * the urgent claims cannot pay for the RBF, the new sweep keeps half of the batch, and the next round divides it
+   * again.
    */
   #split(sweep: Sweep, claims: readonly ChannelClaim[], round: Round): boolean {
     const [first = []] = groupClaims(claims, this.#situation(round));
@@ -303,8 +299,8 @@ export class SweepPlanner {
   }
 
   /**
-   * Builds and records the transaction of a job. If coins or budget do not allow the feerate, it pays the highest that
-   * they allow.
+   * Builds and records a job's transaction. If the UTXOs or the budget cannot pay the feerate, falls back to a lower
+   * feerate.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
     if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_coins';
@@ -314,7 +310,7 @@ export class SweepPlanner {
     if (outcome === 'no_coins') {
       this.#shortages.set(job.claims[0], { job, feeratePerKw });
       const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
-      // Some claims in a block are better than all of them in the mempool.
+      // Confirming some of the claims is better than leaving all of them stuck in the mempool.
       if (isDivisible(job) && (replaced?.feeratePerKw ?? 0) < estimate) {
         outcome = this.#try(job, estimate, round, replaced);
         if (outcome === 'no_coins') return this.#make(largerHalf(job), estimate, round, replaced);
@@ -348,8 +344,7 @@ export class SweepPlanner {
   }
 
   /**
-   * Builds and records the transaction at this feerate, or at a higher one if a replacement needs it. Throws what
-   * `SweepBuilder.build` throws.
+   * Builds and records the transaction at this feerate, or higher if RBF requires it. Throws like `SweepBuilder.build`.
    */
   #build(job: Job, feeratePerKw: number, { height }: Round, replaced: Sweep | undefined): Sweep {
     const { book, builder, emptyCloses, logger } = this.#options;

@@ -26,9 +26,9 @@ export interface FundsRequest {
   readonly feeratePerKw: number;
   /** A fee beyond the feerate, which a CPFP transaction pays for its parent. */
   readonly extraFeeSat: Sat;
-  /** A replacement of this weight must pay at least so much. */
+  /** Returns the minimum fee for an RBF attempt of this weight. */
   readonly leastFeeSat?: (weight: number) => Sat;
-  /** Coins to take before all others if they are still free: those of the transaction that this one replaces. */
+  /** The UTXOs of the transaction being replaced. They are selected first if they are still free. */
   readonly keep: readonly Outpoint[];
   /** Each of these amounts must remain in a single UTXO, which may be the change. */
   readonly singlesSat?: readonly Sat[];
@@ -48,34 +48,34 @@ export interface FundedInputs {
   readonly coins: readonly Outpoint[];
 }
 
-/** Asks for a transaction that divides one coin into equal coins of the wallet. */
+/** Requests a transaction that splits one UTXO into equal outputs to the wallet. */
 export interface SplitRequest {
-  /** The coin is confirmed, or it is the wallet's own change. */
+  /** The UTXO is confirmed, or it is the wallet's own change. */
   readonly coin: Outpoint;
   readonly pieces: number;
   /** The transaction reaches this feerate together with its unconfirmed ancestors. */
   readonly feeratePerKw: number;
-  /** Returns the least fee for a weight, as a replacement needs it. */
+  /** Returns the minimum fee for an RBF attempt of this weight. */
   readonly leastFeeSat: (weight: number) => Sat;
 }
 
 /**
  * The wallet's methods that the sweeper uses. All are synchronous and run within the caller's open database
  * transaction. So the transaction, the wallet's records and the sweeper's record are written together or not at all,
- * and no coin needs to be reserved.
+ * and no UTXO needs to be reserved.
  */
 export interface SweepWallet {
   /**
-   * Returns the script to which sweeps pay, and to which the change of `addFunds` goes. It stays the same until a block
-   * pays to it.
+   * Returns the script to which sweeps pay, and to which the change of `addFunds` goes. The script changes only after a
+   * payment to it confirms.
    */
   payoutScript(): Uint8Array;
   /**
-   * Adds coins and change to a transaction so that it pays its fee.
+   * Adds UTXOs and change to a transaction so that it pays its fee.
    *
-   * Only confirmed coins are added: neither a replacement (BIP 125, rule 2) nor the child of a package may bring new
-   * unconfirmed ones. The fee reserve may be used. No coin is added if the foreign inputs suffice. Change below dust
-   * goes to the fee. But a transaction without another output always has change, so it may need more coins.
+   * Only confirmed UTXOs are added, since neither an RBF attempt (BIP 125, rule 2) nor the child in a package may add
+   * unconfirmed inputs. The fee reserve may be used. No UTXO is added if the foreign inputs suffice. Change below the
+   * dust limit goes to the fee, unless the change is the only output, in which case more UTXOs are added.
    *
    * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`), `transaction_too_large`,
    * `invalid_feerate`.
@@ -89,37 +89,37 @@ export interface SweepWallet {
   >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): UnspentCoin[];
-  /** Returns the unconfirmed coins that nobody else can take back. */
+  /** Returns the unconfirmed UTXOs whose transactions nobody else can double-spend. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
   coinSat(outpoint: Outpoint): Sat;
   /** Whether another transaction spends an output of this one, or is about to. */
   isBuiltOn(txid: DisplayTxid): boolean;
-  /** Whether the wallet counts on the outputs of an unconfirmed transaction. */
+  /** Returns true if the transaction is unconfirmed and the wallet still expects it to confirm. */
   expects(txid: DisplayTxid): boolean;
-  /** Returns the height of the block that has spent the coins of an unconfirmed transaction otherwise. */
+  /** Returns the height at which a double spend of this transaction's inputs confirmed, if any. */
   conflictHeight(txid: DisplayTxid): number | undefined;
   /**
    * Adds the witnesses of the wallet's own inputs (P2WPKH, SIGHASH_ALL) to a transaction that is otherwise complete.
    */
   signInputs(transaction: Transaction): void;
   /**
-   * Records a transaction that is about to be broadcast: its coins are spent, and its payments to us are expected.
-   * Idempotent.
+   * Records a transaction that is about to be broadcast. Marks its inputs as spent, and adds its outputs to us as
+   * unconfirmed UTXOs. Idempotent.
    */
   recordTransaction(transaction: Transaction): void;
   /**
-   * Removes an unconfirmed transaction from the wallet's records, so that its coins are free again. Does nothing if the
-   * transaction is in a block or unknown.
+   * Removes an unconfirmed transaction from the wallet's records, so that its UTXOs are free again. Does nothing if the
+   * transaction is confirmed or unknown.
    */
   abandonTransaction(txid: DisplayTxid): void;
-  /** Returns undefined unless the transaction is all the wallet's own, and waits for a block. */
+  /** Returns undefined unless the transaction is unconfirmed and all its inputs belong to the wallet. */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined;
-  /** Makes and records a child that pays for a transaction of the wallet, or replaces that child. */
+  /** Creates and records a CPFP transaction for a wallet transaction, or fee-bumps the existing CPFP transaction. */
   bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency: Urgency): FeeBump;
   undoBump(bump: FeeBump): void;
   unconfirmedTransactions(): Transaction[];
-  /** Abandons a transaction that the wallet counts on, unless another one builds on it. */
+  /** Abandons an unconfirmed transaction, unless another transaction spends one of its outputs. */
   abandonUnlessSpent(txid: DisplayTxid): void;
 }
 

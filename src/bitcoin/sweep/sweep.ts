@@ -8,24 +8,30 @@ export interface ChannelClaim {
   readonly channelIndex: number;
   readonly claim: Claim;
   /**
-   * The claim is paid to this script instead of the wallet's usual one. Penalties have one, and claims that go to
-   * cold storage. A transaction of several claims pays to the script of its first.
+   * Overrides the wallet's payout script. It is set for penalties and for claims that go to cold storage. A batch pays
+   * to the script of its first claim.
    */
   readonly payoutScript?: Uint8Array;
-  /** True if the claim must share no transaction, since a stranger could spend its output at a time of its choice. */
+  /** True if the claim must not be batched, since an attacker could spend its output at any time. */
   readonly isApart?: boolean;
 }
 
 export interface ChannelBump {
   readonly channelIndex: number;
   readonly bump: CommitmentBump;
-  /** A light node pays for two rival commitments in turns. This is the one whose turn it is not. */
+  /**
+   * A light node alternates between fee-bumping two conflicting commitments. This is the commitment not being bumped
+   * now.
+   */
   readonly other?: CommitmentBump;
-  /** `bump` follows the mempool. This is our own commitment on the locked funding, which could replace what is there. */
+  /**
+   * Our own commitment on the locked funding output. It is an alternative to `bump`: while `bump` builds on the
+   * transactions in the mempool, this commitment would replace them.
+   */
   readonly replacement?: CommitmentBump;
 }
 
-/** HTLCs of a channel depend on our own funding, which waits for a block. */
+/** An unconfirmed funding transaction of ours on which a channel's HTLCs depend. */
 export interface FundingBump extends Stake {
   readonly channelIndex: number;
   readonly txid: DisplayTxid;
@@ -36,7 +42,7 @@ export interface SweepRequest {
   /** The height of the last block. */
   readonly height: number;
   readonly claims: readonly ChannelClaim[];
-  /** The commitments that wait for a block. */
+  /** The unconfirmed commitments. */
   readonly bumps: readonly ChannelBump[];
   readonly fundings?: readonly FundingBump[];
 }
@@ -46,15 +52,15 @@ export interface Sweep {
   readonly txid: DisplayTxid;
   /** The signed transaction. */
   readonly transaction: Transaction;
-  /** The claims that the transaction takes, by `outpointKey`. Its other inputs are the wallet's. */
+  /** The claims that the transaction spends, by `outpointKey`. Its other inputs are the wallet's. */
   readonly claimed: readonly { readonly key: string; readonly channelIndex: number }[];
   readonly feeSat: Sat;
-  /** The transaction's feerate. For the child of a commitment it is the common one of both. */
+  /** The transaction's feerate. For a commitment's CPFP transaction, this is the package feerate. */
   readonly feeratePerKw: number;
-  /** The chain's height when the claims were first broadcast, in whatever transaction, and when this one was made. */
+  /** The height at which the claims were first broadcast, and the height at which this RBF attempt was created. */
   readonly firstHeight: number;
   readonly madeHeight: number;
-  /** The height at which all its claims were gone: a block holds this transaction or another spend. */
+  /** The height at which all of the sweep's claims were resolved, by this transaction or by another confirmed spend. */
   readonly endedHeight: number | undefined;
 }
 
@@ -64,7 +70,7 @@ export interface RaisedFee {
   readonly replaced: Sweep | undefined;
 }
 
-/** Returns the wallet's coins in a transaction. They are the inputs after the claims. */
+/** Returns the wallet UTXOs that a sweep spends, which are the inputs after the claims. */
 export function coinsOf({
   transaction,
   claimed,

@@ -33,17 +33,17 @@ export interface SweeperOptions extends SweepBuilderOptions {
   readonly logger: Logger;
 }
 
-/** The state of a transaction that spends an output and waits for a block. */
+/** The state of an unconfirmed sweep. */
 export interface SweepStatus {
   readonly txid: DisplayTxid;
-  /** For the child of a commitment, the common feerate of both. */
+  /** For a commitment's CPFP transaction, this is the package feerate. */
   readonly feeratePerKw: number;
   readonly feeSat: Sat;
   /** The chain's height when the output was first claimed. The transaction may have been replaced since. */
   readonly firstHeight: number;
 }
 
-/** Transactions that are offered to the chain together. */
+/** Transactions that are broadcast together. */
 interface ToOffer {
   readonly channelIndex: number;
   readonly transactions: readonly Offer[];
@@ -51,19 +51,21 @@ interface ToOffer {
 }
 
 /**
- * The number of blocks for which the chain may refuse a transaction before that raises an alarm: in general, and near
- * its deadline.
+ * An alarm is raised once a transaction has been rejected for this many blocks. The second limit applies near a
+ * deadline.
  */
 const PATIENCE_BLOCKS = 6;
 const URGENT_PATIENCE_BLOCKS = 2;
-/** The number of blocks until an alarm: two days. A transaction without a deadline pays for a block within one day. */
+/**
+ * An alarm is raised once a sweep has been unconfirmed for two days. Even a sweep without a deadline targets one day.
+ */
 const CONFIRMATION_BLOCKS = 288;
 
 /**
- * Turns claims into transactions and gets these into blocks (BOLT 5). With each block it groups, funds, signs, stores
- * and broadcasts, until nothing is left to claim. Fees rise as a deadline nears.
+ * Turns claims into transactions and gets them confirmed (BOLT 5). With each block it batches, funds, signs, stores and
+ * broadcasts, until nothing is left to claim. Fees rise as a deadline nears.
  *
- * Each request holds everything that can be claimed, and the sweeper remembers only its own transactions. These are on
+ * Each request lists everything that can be claimed, and the sweeper remembers only its own transactions. These are on
  * disk before they are broadcast. So after a crash the same request continues with the same transactions.
  */
 export class Sweeper {
@@ -78,8 +80,8 @@ export class Sweeper {
   readonly #fundings: FundingPayer | undefined;
   #next: SweepRequest | undefined;
   /**
-   * The request of the last round, once its transactions are made. An older request may name outputs that a block has
-   * taken.
+   * The request of the last round, set once its transactions are built. Older requests may list outputs that are now
+   * spent.
    */
   #last: { readonly request: SweepRequest; readonly estimates: FeeEstimates } | undefined;
   #running: Promise<void> | undefined;
@@ -108,8 +110,8 @@ export class Sweeper {
   }
 
   /**
-   * Does a round for this request. Resolves once this request, or a newer one that came meanwhile, is done and all
-   * transactions were offered to the chain. Never rejects.
+   * Runs a round for this request. Resolves once this request or a newer one has been processed and its transactions
+   * have been broadcast. Never rejects.
    */
   update(request: SweepRequest): Promise<void> {
     this.#next = request;
@@ -118,15 +120,15 @@ export class Sweeper {
   }
 
   /**
-   * Raises the feerate of one of the sweeper's transactions, or of a commitment that waits for a block, and offers the
-   * result to the chain. Returns undefined if the txid is neither. Throws `BudgetExceededError`, `FeeTooLowError` and
-   * `WalletError` `insufficient_funds`.
+   * Raises the feerate of one of the sweeper's transactions, or of an unconfirmed commitment, and broadcasts the
+   * result. Returns undefined if the txid is neither. Throws `BudgetExceededError`, `FeeTooLowError` and `WalletError`
+   * `insufficient_funds`.
    */
   async raiseFee(
     txid: DisplayTxid,
     feeratePerKw: number,
   ): Promise<(RaisedFee & { readonly refusal: string | undefined }) | undefined> {
-    // A round that still runs would offer the transaction that is replaced here.
+    // Wait for the running round, which would otherwise broadcast the transaction that we are about to replace.
     while (this.#running !== undefined) await this.#running;
     if (this.#last === undefined) return undefined;
     const { request, estimates } = this.#last;
@@ -140,7 +142,7 @@ export class Sweeper {
     return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
   }
 
-  /** Says what `raiseFee` would cost. Returns undefined and throws as that does. */
+  /** A dry run of `raiseFee` that returns the cost. It returns undefined or throws in the same cases. */
   async estimateRaise(txid: DisplayTxid, feeratePerKw: number): Promise<RaiseEstimate | undefined> {
     while (this.#running !== undefined) await this.#running;
     if (this.#last === undefined) return undefined;
@@ -149,8 +151,8 @@ export class Sweeper {
   }
 
   /**
-   * Returns undefined if no transaction of ours spends the output. The anchor of our commitment stands for that of the
-   * peer's commitment, while the sweeper pays for that one.
+   * Returns undefined if none of our sweeps spends the output. While we fee-bump the peer's commitment instead of ours,
+   * a query for our anchor returns the CPFP transaction of the peer's commitment.
    */
   status(outpoint: Outpoint): SweepStatus | undefined {
     const anchor = this.#planner.anchorOf(displayTxid(outpoint.txid));
@@ -160,12 +162,15 @@ export class Sweeper {
     return { txid, feeratePerKw, feeSat, firstHeight };
   }
 
-  /** Tells whether the child that stands for our commitment of this txid takes our balance from the peer's commitment. */
+  /**
+   * Returns true if the channel's CPFP transaction spends our balance output in the peer's commitment. `txid`
+   * identifies the channel by our own commitment.
+   */
   takesBalance(txid: DisplayTxid): boolean {
     return (this.#book.takerOf(this.#planner.anchorOf(txid) ?? '')?.claimed.length ?? 0) > 1;
   }
 
-  /** Whether the output is not taken for now, since that would cost more than it is worth. */
+  /** Returns true if sweeping the output is postponed because it is currently uneconomical. */
   isPostponed(outpoint: Outpoint): boolean {
     return this.#planner.isPostponed(outpointKey(outpoint));
   }
@@ -176,15 +181,17 @@ export class Sweeper {
     await this.#running;
   }
 
-  /** Returns a round in which the commitment with this txid takes the way that is cheapest at the owner's feerate. */
+  /**
+   * Returns a round that uses the cheapest strategy for the commitment `txid` at the feerate that the owner requested.
+   */
   #askedRound(request: SweepRequest, estimates: FeeEstimates, txid: DisplayTxid, feeratePerKw: number): Round {
     return roundOf(this.#ways.choose(request, estimates, { txid, feeratePerKw }), estimates);
   }
 
   /**
-   * If the anchor of this key is of a commitment that takes turns with another, offers that one at this feerate too,
-   * since miners may have either. A newer request ends the attempt. The owner has seen no estimate for
-   * that one, so it must not be on a peer's splice.
+   * A light node alternates between two conflicting commitments, and miners may have either. So after a manual fee bump
+   * through the anchor `key`, this bumps the other commitment to the same feerate. A newer request aborts the attempt.
+   * A commitment on a peer's splice is skipped, since the owner has seen no estimate of that cost.
    */
   async #raiseOther(request: SweepRequest, key: string, feeratePerKw: number): Promise<void> {
     const due = request.bumps.find(({ bump: { anchor } }) => anchor && outpointKey(anchor.outpoint) === key);
@@ -231,7 +238,7 @@ export class Sweeper {
     const chosen = this.#ways.choose(request, estimates);
     this.#planner.plan(chosen, estimates);
     this.#last = { request, estimates };
-    // While the chain is away, nobody knows whether it would still refuse the transactions.
+    // While the chain backend is unavailable, we cannot know whether the earlier rejections still apply.
     if (!(await this.#offer(chosen, estimates))) return;
     if (this.#ways.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
@@ -242,7 +249,7 @@ export class Sweeper {
     this.#alarms.settle();
   }
 
-  /** Returns false if the chain is away. */
+  /** Returns false if the chain backend is unavailable. */
   async #offer({ height, bumps }: SweepRequest, estimates: FeeEstimates): Promise<boolean> {
     const offers = this.#offers(bumps, height, estimates);
     this.#watchConfirmations(height);
@@ -258,8 +265,8 @@ export class Sweeper {
   }
 
   /**
-   * Returns everything that waits for a block, in the order in which it was made. An RBF attempt may have freed a UTXO
-   * that a later transaction spends, and the mempool refuses that one until it has the attempt.
+   * Returns all unconfirmed transactions in order of creation. The order matters because an RBF attempt may have freed
+   * a UTXO that a later transaction spends. The mempool must receive the RBF attempt first.
    */
   #offers(bumps: readonly ChannelBump[], height: number, estimates: FeeEstimates): ToOffer[] {
     const children = new Set<string>();
@@ -270,8 +277,8 @@ export class Sweeper {
       const child = this.#book.takerOf(key);
       if (child !== undefined) children.add(child.txid);
       const isHeldBack = child === undefined && !goesAlone(bump, estimates);
-      // The peer may have given the commitment all the descendants that it can have. bitcoind then takes one more child,
-      // but not as part of a package (the CPFP carve-out).
+      // The peer may have exhausted the commitment's descendant limit. The CPFP carve-out then admits one more child,
+      // but not as part of a package.
       const transactions = [
         ...(isInMempool || isHeldBack ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
         ...(child === undefined
@@ -317,9 +324,9 @@ export class Sweeper {
   }
 }
 
-/** Tells whether a commitment is worth offering without a child. */
+/** Returns true if a commitment is worth broadcasting without a CPFP transaction. */
 function goesAlone(bump: CommitmentBump, estimates: FeeEstimates): boolean {
-  // A commitment on a splice that no block takes gains nothing, and makes that splice harder to replace.
+  // Broadcasting a commitment on top of a stuck splice gains nothing, and makes the splice harder to replace.
   if (bump.splice !== undefined) return !waitsForSplice(bump) && parentFeerate(bump) >= leastFeerate(estimates);
   return bump.commitment.version !== TRUC_VERSION || parentFeerate(bump) >= FLOOR_FEERATE_PER_KW;
 }

@@ -21,40 +21,43 @@ export interface WayChooserOptions {
   readonly book: SweepBook;
   readonly broadcaster: Pick<Broadcaster, 'rejectionOf'>;
   readonly isLight: () => boolean;
-  /** Returns what the wallet's free coins can pay in fees. */
+  /** Returns the amount that the wallet's free UTXOs can pay in fees. */
   readonly coinsSat: () => Sat;
 }
 
-/** The owner asks for this feerate for the commitment with this txid. */
+/** The owner's request to bump the commitment `txid` to this feerate. */
 export interface Asked {
   readonly txid: DisplayTxid;
   readonly feeratePerKw: number;
 }
 
-/** What the chain has answered for one channel. The next block may change its answers, so they hold for one height. */
+/** The broadcast results for one channel. They are valid for one height, since the next block may change them. */
 interface Trial {
   readonly height: number;
-  /** The channel has had two ways since this height. */
+  /** Both strategies have been available since this height. */
   readonly sinceHeight: number;
-  /** The mempool takes no child for the commitment that follows it, whatever the fee. */
+  /** True if the mempool rejects the CPFP transaction of the follow strategy regardless of its fee. */
   isBlocked: boolean;
-  /** A replacement was refused, so the next one assumes that its rivals pay this much. */
+  /** The assumed total fee of the conflicting transactions. It is raised each time our replacement is rejected. */
   displacedSat: Sat;
-  /** The replacement has been chosen at this height, by the node or for the owner. */
+  /** True if the replace strategy was chosen at this height, automatically or for a manual fee bump. */
   wasChosen?: true;
-  /** The last child that the chain refused. */
+  /** The last CPFP transaction that was rejected. */
   refused?: { readonly txid: DisplayTxid; readonly rejection: Rejection };
-  /** A light node has offered the replacement at this height. It hears no refusal, so it does that only once. */
+  /**
+   * The height at which a light node broadcast the replacement. A light node sees no rejections, so it tries only once.
+   */
   offeredHeight: number | undefined;
 }
 
 /**
- * Chooses the cheapest way to the chain that the mempool accepts, for a channel whose funding is spent there. One way
- * follows the mempool: it pays for the peer's commitment, or for a splice and a commitment on it. The other replaces
- * all that by our own commitment with its child.
+ * Chooses the cheapest way to confirm a force close when a mempool transaction already spends the funding output. There
+ * are two strategies:
+ * - Follow: fee-bump the peer's commitment, or the splice together with a commitment that spends it.
+ * - Replace: evict those transactions with our own commitment and its CPFP transaction.
  *
- * Only the mempool knows what descendants a replacement must outbid, and whether it can replace them at all. A refusal
- * costs nothing, so the offer doubles until it is taken, or until it is the dearer way or exceeds its budget.
+ * Only the mempool knows which descendants a replacement must outbid, and whether they are replaceable at all. A
+ * rejection costs nothing, so we double our bid until it is accepted, exceeds its budget, or costs more than following.
  */
 export class WayChooser {
   readonly #options: WayChooserOptions;
@@ -64,7 +67,7 @@ export class WayChooser {
     this.#options = options;
   }
 
-  /** Returns the request with the chosen way as each channel's `bump`. */
+  /** Returns the request with each channel's `bump` set according to the chosen strategy. */
   choose(request: SweepRequest, estimates: FeeEstimates, asked?: Asked): SweepRequest {
     const { height } = request;
     this.#trials = new Map(request.bumps.map(({ channelIndex }) => [channelIndex, this.#trial(channelIndex, height)]));
@@ -75,13 +78,13 @@ export class WayChooser {
     return { ...request, bumps };
   }
 
-  /** Takes the chain's answers to the chosen ways. Returns true if another round would choose differently. */
+  /** Records the broadcast results of the chosen strategies. Returns true if another round would choose differently. */
   review(request: SweepRequest, chosen: SweepRequest): boolean {
     const changes = request.bumps.map((each, place) => this.#review(each, chosen.bumps[place]?.bump ?? each.bump));
     return changes.includes(true);
   }
 
-  /** Returns why the chain refused this child of a replacement. */
+  /** Returns the rejection of this CPFP transaction of the replace strategy. */
   refusalOf(txid: DisplayTxid): Rejection | undefined {
     return [...this.#trials.values()].find(({ refused }) => refused?.txid === txid)?.refused?.rejection;
   }
@@ -93,7 +96,7 @@ export class WayChooser {
     return { height, sinceHeight, isBlocked: false, displacedSat: 0n, offeredHeight: known?.offeredHeight };
   }
 
-  /** Returns the replacement if it is the way to take. */
+  /** Returns our own commitment if replacing is the better strategy. */
   #replacement(
     { channelIndex, bump, replacement }: ChannelBump,
     height: number,
@@ -104,8 +107,8 @@ export class WayChooser {
     if (replacement?.anchor === undefined || bump.anchor === undefined || trial === undefined) return undefined;
     const own = { ...replacement, displacedSat: maxOf(replacement.displacedSat ?? 0n, trial.displacedSat) };
     const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, { height, estimates });
-    // A way with a child stays. No package replaces a splice with two descendants, and the owner may have chosen it.
-    // A light node's ways take turns, so there that holds for one block only.
+    // Keep a strategy that already has a CPFP transaction. The owner may have chosen it, and no package can replace a
+    // splice with two descendants. A light node alternates between the strategies, so it keeps each for one block only.
     const isLight = this.#options.isLight();
     const isOutbidding = (this.#childOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
     if (isOutbidding && (!isLight || trial.wasChosen)) return own;
@@ -118,14 +121,14 @@ export class WayChooser {
     const haste = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, haste, budgetFeerates(replacing));
     const isDearer = displacingFeerate(replacing) > feeratePerKw;
-    // The node would pay for a splice of its own anyway, so it may spend as much to replace that.
+    // We would have to fee-bump our own splice anyway, so we may spend the same amount to replace it.
     const savedSat = bump.splice?.hasPeerPart === false ? childSat(following, feeratePerKw) : 0n;
     const mostSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
     if (!isAsked && isDearer && childSat(replacing, feeratePerKw) > mostSat) return undefined;
-    // For the same price the mempool stays as it is.
+    // If both strategies cost about the same, prefer to follow the mempool.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
-    // The peer's commitment may be the dearer one, and yet the only one that a node without coins can pay for.
+    // Without enough UTXOs we can only fee-bump the peer's commitment, from our balance output, even if it costs more.
     const lacksCoins = bump.balance !== undefined && this.#options.coinsSat() < priceSat(replacing, feeratePerKw);
     if ((!isCheaper || lacksCoins) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
     trial.wasChosen = true;
@@ -161,7 +164,9 @@ export class WayChooser {
   }
 }
 
-/** In the turn of a light node's own commitment, the owner's fee must outbid the splice that the Bitcoin peers show. */
+/**
+ * When the owner fee-bumps a light node's own commitment, the fee must outbid the splice that the Bitcoin peers report.
+ */
 function ownTurn({ bump, other, replacement }: ChannelBump, asked: Asked | undefined): CommitmentBump | undefined {
   if (replacement !== undefined || asked?.txid !== bump.ownTxid || other?.splice === undefined) return undefined;
   return { ...bump, displacedSat: other.splice.feeSat };
@@ -170,5 +175,7 @@ function ownTurn({ bump, other, replacement }: ChannelBump, asked: Asked | undef
 const childSat = (job: Job, feeratePerKw: number): Sat =>
   needsNoChild(job, feeratePerKw) ? 0n : costSat(job, Math.max(feeratePerKw, displacingFeerate(job)));
 
-/** The HTLCs of our commitment need transactions that the wallet pays for, and those of the peer's do not. */
+/**
+ * The cost includes the wallet-funded HTLC transactions, which our commitment needs and the peer's commitment does not.
+ */
 const priceSat = (job: Job, feeratePerKw: number): Sat => childSat(job, feeratePerKw) + followingSat(job, feeratePerKw);

@@ -8,21 +8,21 @@ import type { ChannelClaim, Sweep } from './sweep.ts';
 /** An example of the script to which sweeps pay (P2WPKH), for its length. */
 export const PAYOUT = Uint8Array.of(0, 20, ...new Uint8Array(20));
 
-/** Whether the claim takes from a peer that cheated. All of it is then a gain. */
+/** Returns true if the claim spends a revoked output, in which case its whole value is a gain. */
 export function isPenalty({ witness: { kind } }: Claim): boolean {
   return kind === 'revoked_delayed' || kind === 'revoked_htlc';
 }
 
-/** Whether a channel that was closed honestly cannot end before somebody has taken the claim's output. */
+/** Returns true if a channel that closed without a breach stays unresolved until the claim's output is spent. */
 export const holdsUpClose = ({ witness: { kind } }: Claim): boolean =>
   ['delayed', 'to_remote', 'htlc_timeout', 'htlc_success', 'htlc_transaction'].includes(kind);
 
-/** Whether all that the claim brings may be paid in fees: without the transaction, nothing of it is ours. */
+/** Returns true if the claim's whole value may go to fees, because we would otherwise lose all of it. */
 const isAllOrNothing = (claim: Claim): boolean => isPenalty(claim) || claim.isLastChance === true;
 
 /**
- * Returns the most that a transaction may pay for these claims. Unless the wallet adds coins, an output above dust must
- * be left. `mayTakeAll` says for which claims all of the value may be paid.
+ * Returns the maximum fee for these claims. Unless the wallet adds UTXOs, an output above the dust limit must remain.
+ * `mayTakeAll` selects the claims whose whole value may go to fees.
  */
 export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNothing): Sat {
   const budget = claims.reduce((sum, claim) => sum + budgetSat(valueSat(claim), mayTakeAll(claim)), 0n);
@@ -33,12 +33,15 @@ export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNo
 /** Whether the wallet must pay the claim's fee: an HTLC transaction's whole input goes into an output that the peer signed. */
 export const isFundedByWallet = (claim: Claim): boolean => remainderSat(claim) === 0n;
 
-/** Returns what the claim brings us. The output of an HTLC transaction is ours too, and that of a stream is the payer's. */
+/**
+ * Returns the claim's value to us. This includes the paired output of an HTLC transaction, but not the paired output of
+ * a stream channel's close, which belongs to the payer.
+ */
 export const valueSat = (claim: Claim): Sat => (isFundedByWallet(claim) ? claim.amountSat : remainderSat(claim));
 
 /**
- * Whether taking the output is worth its part of the fee. The output of an HTLC transaction must be swept in turn
- * before it is ours. The budget, which is half of the value, leaves room for that.
+ * Returns true if the output is worth the fee that it adds to a batch. The output of an HTLC transaction needs a second
+ * sweep, which the budget of half of the value leaves room for.
  */
 export function isEconomical(claim: Claim, feeratePerKw: number): boolean {
   const output = claim.pairedOutput === undefined ? 0 : outputWeight(claim.pairedOutput.script);
@@ -51,8 +54,8 @@ export function isWorthAlone(claim: Claim, feeratePerKw: number): boolean {
 }
 
 /**
- * Whether stream channels were paid more since the transaction was made, and that is worth the fee of a replacement. The
- * output of each channel's payer has the index of its claim.
+ * Returns true if the stream channels have earned enough since the sweep was built to justify an RBF attempt. Each
+ * payer's output has the same index as the channel's input.
  */
 export function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
   const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {

@@ -28,12 +28,12 @@ export class AddressBook {
   readonly #signer: OnchainSigner;
   readonly #network: Network;
   readonly #gapLimit: number;
-  /** Each chain's addresses that may be given out, as last computed. That takes a walk over all payments. */
+  /** Caches the range of addresses that may be given out on each chain, since computing it scans all payments. */
   readonly #safe: [IndexRange, IndexRange] = [
     safeRange([], gapOfChain(0, RESTORE_GAP)),
     safeRange([], gapOfChain(1, RESTORE_GAP)),
   ];
-  /** Each chain's scripts by their index, as far as `watched` has read them. */
+  /** Caches each chain's scripts by index. `watched` extends the cache. */
   readonly #scripts: [Uint8Array[], Uint8Array[]] = [[], []];
 
   /** `gapLimit` is the number of addresses that are watched beyond the last one in use (BIP44). */
@@ -45,8 +45,8 @@ export class AddressBook {
   }
 
   /**
-   * Returns the chain's next address. Before that, it writes that the address was given out. If a restore from the seed
-   * might not find that one, it returns an unpaid one again.
+   * Marks the chain's next address as given out, and returns it. If a restore from the seed might not find a new
+   * address, reuses an unpaid address instead.
    */
   next(chain: 0 | 1): WalletAddress {
     const index = this.#store.nextIndex(chain);
@@ -61,9 +61,9 @@ export class AddressBook {
   }
 
   /**
-   * Returns the change address to which channels pay out. It stays the same until a block pays to it. Otherwise
-   * transactions that are replaced again and again would leave a gap of unused addresses, and a restore from the seed
-   * would not look beyond it.
+   * Returns the change address to which channels pay out. The address changes only after a payment to it confirms.
+   * Otherwise repeated RBF attempts would leave a gap of unused addresses, and a restore from the seed would not look
+   * beyond it.
    */
   payout(): WalletAddress {
     const index = this.#store.payoutIndex();
@@ -73,7 +73,7 @@ export class AddressBook {
     return fresh;
   }
 
-  /** Notes that the chain has a transaction for an address. Returns whether more addresses are watched than before. */
+  /** Marks an address as used by a transaction. Returns true if this extends the set of watched addresses. */
   markUsed({ chain, index }: AddressPath): boolean {
     return index >= this.#store.nextIndex(chain) && this.#giveOut({ chain, index });
   }
@@ -87,7 +87,10 @@ export class AddressBook {
     return watched < wanted;
   }
 
-  /** Watches a gap of addresses from now on. The lost wallet may have given them out, and they may be paid any time. */
+  /**
+   * Permanently watches `gap` unused addresses. The lost wallet may have given them out, so they may be paid at any
+   * time.
+   */
   watchForRestore(gap: number): void {
     this.#store.widenRestoreGap(gap);
     for (const chain of [0, 1] as const) this.watchGap(chain);
@@ -128,7 +131,7 @@ export class AddressBook {
     return this.watchGap(chain, index + 1);
   }
 
-  /** Goes round the safe addresses, so that each one waits as long as possible before it is given out again. */
+  /** Cycles through the addresses that a restore would find, so that each address is reused as late as possible. */
   #reuse(chain: 0 | 1): WalletAddress {
     const { first, end } = this.#safe[chain];
     let index = this.#store.reusedIndex(chain);

@@ -4,7 +4,7 @@ import type { AddressPath } from '../keys/signer-api.ts';
 const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
 const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
 
-/** The rows of the wallet's addresses: which are watched, and which were given out. This class decides nothing. */
+/** Stores which of the wallet's addresses are watched and which were given out. It contains no policy. */
 export class AddressStore {
   readonly #database: Database;
 
@@ -22,7 +22,7 @@ export class AddressStore {
     this.#database.run(`UPDATE wallet_state SET ${NEXT_COLUMN[chain]} = ?`, index);
   }
 
-  /** Returns the index from which the search for an address to give out again goes on. */
+  /** Returns the index at which the next search for a reusable address starts. */
   reusedIndex(chain: 0 | 1): number {
     return this.#database.get<{ next: number }>(`SELECT ${REUSED_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
   }
@@ -40,7 +40,9 @@ export class AddressStore {
     this.#database.run('UPDATE wallet_state SET restore_gap = MAX(restore_gap, ?)', gap);
   }
 
-  /** Returns the indexes that were paid with at least so many confirmations, in the order of the blocks. */
+  /**
+   * Returns the indexes of the addresses whose payments have at least `confirmations` confirmations, in block order.
+   */
   paidIndexes(chain: 0 | 1, confirmations: number): number[] {
     return this.#database
       .all<{ address_index: number }>(
@@ -100,7 +102,7 @@ export class AddressStore {
     this.#database.run('UPDATE wallet_state SET payout_index = ?', index);
   }
 
-  /** Whether a block holds a payment to the address. */
+  /** Returns true if the address has received a confirmed payment. */
   isPaid({ chain, index }: AddressPath): boolean {
     return (
       this.#database.get(

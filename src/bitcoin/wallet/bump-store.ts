@@ -12,8 +12,8 @@ export interface OwnTransaction {
 }
 
 /**
- * The rows that raising a fee needs: transactions without a block, their ancestors, and which of them may be replaced.
- * This class decides nothing.
+ * Provides the data for fee bumps: unconfirmed transactions, their ancestors, and which transactions may be replaced.
+ * It contains no policy.
  */
 export class BumpStore {
   readonly #database: Database;
@@ -34,7 +34,7 @@ export class BumpStore {
     return { transaction, weight: transaction.weight(), feeSat: row.fee_sat };
   }
 
-  /** Returns the txids of the transaction's ancestors that are in no block either. */
+  /** Returns the txids of the transaction's unconfirmed ancestors. */
   unconfirmedAncestors(txid: DisplayTxid): string[] {
     return this.#txids(
       `WITH RECURSIVE earlier(txid) AS (
@@ -47,7 +47,7 @@ export class BumpStore {
     );
   }
 
-  /** Returns the txids of the unconfirmed transactions that spend outputs of this one and may still be in a block. */
+  /** Returns the txids of the transaction's unconfirmed children that can still confirm. */
   children(txid: DisplayTxid): string[] {
     return this.#txids(
       `SELECT DISTINCT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
@@ -57,9 +57,9 @@ export class BumpStore {
   }
 
   /**
-   * Returns the transaction that was made to pay for this one, if it is in the block of that height, or in no block if
-   * the height is undefined. Until it is confirmed, the wallet spends nothing else of this one, so no other transaction
-   * can be meant.
+   * Returns the CPFP transaction of `txid` that confirmed at `blockHeight`, or that is unconfirmed if `blockHeight` is
+   * undefined. Any such child must be a CPFP transaction, since the wallet creates no other spend of `txid` before it
+   * confirms.
    */
   payingChild(txid: DisplayTxid, blockHeight: number | undefined): PayingChild | undefined {
     const [child] = this.#database.all<{ txid: DisplayTxid }>(
@@ -73,8 +73,8 @@ export class BumpStore {
   }
 
   /**
-   * Returns the fees of the children that were made only to pay for this transaction, in a block or not. Such a child
-   * has one output, which pays its fee, and was made before a block held its parent.
+   * Returns the total fee of this transaction's CPFP transactions, confirmed or not. We recognise a CPFP transaction by
+   * two properties: its only output is change, and it was created before its parent confirmed.
    */
   childFeeSat(txid: DisplayTxid): Sat {
     const rows = this.#database.all<{ raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(

@@ -6,8 +6,8 @@ import type { Coin } from './records.ts';
 import type { WalletOptions } from './types.ts';
 
 /**
- * Decides which unconfirmed change a new transaction may spend. HTLCs depend on our zero-conf fundings before a block holds
- * them, so each of these must stay valid, and a child must be able to raise its fee.
+ * Decides which unconfirmed change a new transaction may spend. HTLCs depend on our zero-conf funding transactions
+ * before they confirm, so each of these transactions must stay valid and must remain bumpable by CPFP.
  */
 export class ChildRule {
   readonly #coins: Coins;
@@ -25,8 +25,9 @@ export class ChildRule {
   }
 
   /**
-   * Each zero-conf funding keeps one coin for a child of its own. A child of a later transaction would not do: Bitcoin Core
-   * takes a parent that it has dropped, or that a peer has given all descendants, only with a direct child.
+   * Excludes one change output of each zero-conf funding transaction, which is kept for CPFP. A more distant descendant
+   * would not work: Bitcoin Core needs a direct child to bump a parent that was evicted or has reached its descendant
+   * limit.
    */
   spendableChange(isForZeroConf: boolean): Coin[] {
     const change = this.#coins.ownChange();
@@ -37,8 +38,9 @@ export class ChildRule {
   }
 
   /**
-   * The chain of unconfirmed transactions needs room for the funding and its child. It must hold no fee bump: a block may
-   * take the version that a bump has replaced, and a child has no second coin with which its own fee could be raised.
+   * Returns true if a zero-conf funding transaction may spend the change of `txid`. The unconfirmed chain needs room
+   * for the funding transaction and its CPFP transaction, and must contain no fee bump. After RBF, the replaced version
+   * may still confirm. A CPFP transaction has no second output through which it could be bumped itself.
    */
   #carriesZeroConf(txid: DisplayTxid): boolean {
     const chain = [txid, ...this.#bumps.unconfirmedAncestors(txid)];

@@ -26,7 +26,7 @@ const MAX_WEIGHT = 400_000;
 /** BOLT 3, "Dust Limits": the limit of P2WPKH, which our change pays to. */
 export const CHANGE_DUST_SAT = 294n;
 
-/** Returns the largest weight of a transaction that spends P2WPKH coins to outputs with scripts of these lengths. */
+/** Returns the maximum weight of a transaction with P2WPKH inputs and with output scripts of these lengths. */
 export function transactionWeight(inputCount: number, scriptLengths: readonly number[]): number {
   const outputs = scriptLengths.reduce((sum, length) => sum + outputWeight(length), 0);
   // These are the version and the lock time, the two counts, and the segwit marker and flag.
@@ -56,13 +56,13 @@ export function dustLimit(script: Uint8Array): Sat {
 }
 
 /**
- * Chooses coins for the payments and their fee. Throws `WalletError` `insufficient_funds` (details `neededSat`,
+ * Selects UTXOs for the payments and their fee. Throws `WalletError` `insufficient_funds` (details `neededSat`,
  * `availableSat`), `transaction_too_large`, or `invalid_amount` for amounts that cannot be counted exactly.
  */
 export function selectCoins(coins: readonly Coin[], payments: readonly Payment[], feeratePerKw: number): Selection {
   const lengths = payments.map(({ script }) => script.length);
   const amountSat = sumOf(payments);
-  // coinselect counts in whole numbers. With weight units for bytes and millisatoshis for values, the feerate is one
+  // coinselect needs integers. We pass sizes in weight units and values in msat, which makes the feerate an integer
   // too.
   const { inputs } = coinSelect(
     coins.map((coin) => ({ coin, value: toMsatNumber(coin.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
@@ -78,7 +78,7 @@ export function selectCoins(coins: readonly Coin[], payments: readonly Payment[]
   if (inputs === undefined) throw insufficientFunds(coins, amountSat, lengths, feeratePerKw);
   const most = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
   if (inputs.length > most) {
-    // To avoid change, coinselect may take many small coins where fewer large ones would fit.
+    // To avoid change, coinselect may select many small UTXOs where fewer large ones would fit.
     const largest = largestFirst(coins).slice(0, most);
     if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectCoins(largest, payments, feeratePerKw);
   }
@@ -91,7 +91,7 @@ export function selectCoins(coins: readonly Coin[], payments: readonly Payment[]
 }
 
 /**
- * Chooses all coins that are worth their own fee, and pays them to one script. `keptSat` is left as change: 0, or an
+ * Selects all UTXOs that are worth their own fee, and pays them to one script. `keptSat` is left as change: 0, or an
  * amount above dust. Throws as `selectCoins` does.
  */
 export function selectAll(coins: readonly Coin[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
@@ -103,7 +103,7 @@ export function selectAll(coins: readonly Coin[], script: Uint8Array, feeratePer
   return { coins: worthy, feeSat, changeSat: keptSat };
 }
 
-/** Returns the coins that are worth more than the fee of their own input. */
+/** Returns the UTXOs that are worth more than the fee of their own input. */
 export function worthyCoins(coins: readonly Coin[], feeratePerKw: number): Coin[] {
   const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);
   return coins.filter(({ amountSat }) => amountSat > inputFeeSat);
@@ -112,14 +112,14 @@ export function worthyCoins(coins: readonly Coin[], feeratePerKw: number): Coin[
 export const largestFirst = <T extends { readonly amountSat: Sat }>(coins: readonly T[]): T[] =>
   coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
 
-/** Returns the most coins that nodes relay in one transaction to scripts of these lengths. */
+/** Returns the maximum number of inputs in a standard transaction with output scripts of these lengths. */
 export function maxInputs(scriptLengths: readonly number[]): number {
   const count = Math.floor((MAX_WEIGHT - transactionWeight(0, scriptLengths)) / INPUT_WEIGHT);
-  // The count of the inputs grows by two bytes, which may take the room of the last one.
+  // The varint for the input count grows by two bytes, which may leave no room for the last input.
   return Math.max(0, transactionWeight(count, scriptLengths) > MAX_WEIGHT ? count - 1 : count);
 }
 
-/** Returns what the coins leave for scripts of these lengths and the change, after the fee. It may be negative. */
+/** Returns the value of the UTXOs minus the fee of a transaction with these outputs and change. It may be negative. */
 export function netSat(coins: readonly Coin[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
   return sumOf(coins) - feeFor(transactionWeight(coins.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
 }
@@ -170,7 +170,9 @@ function outputWeight(scriptLength: number): number {
   return 4 * (8 + countSize(scriptLength) + scriptLength);
 }
 
-/** Returns the part of the weight that does not depend on which coins are chosen. It allows for all of them. */
+/**
+ * Returns the weight without inputs and outputs. The varint for the input count is sized as if all UTXOs were selected.
+ */
 function fixedWeight(inputCount: number, outputCount: number): number {
   return transactionWeight(inputCount, []) - inputCount * INPUT_WEIGHT + 4 * (countSize(outputCount) - countSize(0));
 }

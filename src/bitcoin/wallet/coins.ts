@@ -6,14 +6,14 @@ import type { WalletBalance, WalletOptions } from './types.ts';
 /** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
 export const MAX_UNCONFIRMED_CHAIN = 25;
 
-/** Returns the coins that are not among `taken`. */
+/** Returns the UTXOs that are not among `taken`. */
 export function without<T extends Outpoint>(coins: readonly T[], taken: readonly Outpoint[]): T[] {
   const keyOf = ({ txid, outputIndex }: Outpoint): string => `${txid}:${outputIndex}`;
   const keys = new Set(taken.map(keyOf));
   return coins.filter((coin) => !keys.has(keyOf(coin)));
 }
 
-/** The wallet's unspent outputs, and which of them can be spent for what. */
+/** Lists the wallet's UTXOs, filtered by how they may be spent. */
 export class Coins {
   readonly #store: WalletStore;
   readonly #contestedUtxos: () => readonly Outpoint[];
@@ -27,14 +27,14 @@ export class Coins {
     return this.#store.coins();
   }
 
-  /** Returns the coins that are in blocks, mature and not reserved. */
+  /** Returns the UTXOs that are confirmed, mature and not reserved. */
   confirmed(): Coin[] {
     return this.free().filter((coin) => coin.blockHeight !== undefined && !this.#isImmature(coin));
   }
 
   /**
-   * Returns the unconfirmed coins that are not reserved and that nobody else can take back. Their chains of unconfirmed
-   * transactions are short enough for one more to be relayed.
+   * Returns the unreserved, unconfirmed UTXOs whose transactions nobody else can double-spend. Excludes UTXOs whose
+   * unconfirmed chain has reached the mempool's ancestor limit.
    */
   ownChange(): Coin[] {
     const unconfirmed = this.free().filter((coin) => coin.blockHeight === undefined);
@@ -62,7 +62,7 @@ export class Coins {
     return blockHeight === undefined ? 0 : (this.#store.tip().height ?? blockHeight) - blockHeight + 1;
   }
 
-  /** Returns the coins that are not reserved, in a block or not. */
+  /** Returns the unreserved UTXOs, confirmed or not. */
   free(): Coin[] {
     return this.all().filter((coin) => coin.reference === undefined);
   }

@@ -26,10 +26,7 @@ import type { WalletStore } from './store.ts';
 import { buildTransaction, REPLACEABLE, signInputs, type SpendableCoin } from './transaction-builder.ts';
 import type { FeeBump, PaidTransaction, Urgency, WaitingPackage } from './types.ts';
 
-/**
- * These texts say why the fee of a transaction cannot be raised if it has no output for a child to spend, and what to
- * do instead.
- */
+/** Error messages for a transaction that has no output for CPFP to spend. */
 const NO_CHANGE =
   'has no change that could pay a higher fee: wait until feerates fall, or ask the receiver to spend it with a ' +
   'higher fee';
@@ -44,11 +41,11 @@ export interface FeeBumperOptions {
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
   readonly addFunds: (request: FundsRequest) => FundedInputs;
-  /** Finds a channel's mutual close that waits for a block, by its txid. */
+  /** Looks up an unconfirmed mutual close by its txid. */
   readonly waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
 }
 
-/** The transaction that raises the fee, and how it can be replaced in turn. */
+/** A fee bump, with the data needed to bump it again by RBF. */
 export type MadeBump = FeeBump & { readonly replaceable: Replaceable };
 
 /** A withdrawal that is to be replaced. */
@@ -58,10 +55,7 @@ interface Old extends OwnTransaction {
   readonly coins: readonly SpendableCoin[];
 }
 
-/**
- * Makes transactions that raise the fee of others. It records nothing, and runs within the caller's database
- * transaction.
- */
+/** Builds RBF and CPFP fee bumps. It records nothing, and runs within the caller's database transaction. */
 export class FeeBumper {
   readonly #options: FeeBumperOptions;
 
@@ -79,7 +73,7 @@ export class FeeBumper {
     return bump;
   }
 
-  /** Returns undefined unless the transaction is all the wallet's own, and waits for a block. */
+  /** Returns undefined unless the transaction is unconfirmed and all its inputs belong to the wallet. */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
     const { store, bumps } = this.#options;
     const isWaiting = (each: DisplayTxid): boolean => {
@@ -104,7 +98,7 @@ export class FeeBumper {
     };
   }
 
-  /** Unless the owner asks, a withdrawal keeps its txid if its change can pay for a child. */
+  /** An automatic fee bump prefers CPFP, so that a withdrawal keeps its txid. A manual fee bump prefers RBF. */
   #bump(txid: DisplayTxid, feeratePerKw: number, isByOwner: boolean): MadeBump {
     const own = this.#waiting(txid);
     const { bumps, coins } = this.#options;
@@ -114,16 +108,16 @@ export class FeeBumper {
     const [free] = largestFirst((isClose ? coins.free() : coins.ownChange()).filter((coin) => coin.txid === txid));
     const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
     if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
-      // A channel that is being opened may spend the change. After a replacement its funding could never confirm.
+      // A channel that is being opened may spend the change. RBF would invalidate its funding transaction.
       if (coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
       return this.#replace({ ...own, txid, replaceable, coins: this.#coinsOf(own.transaction) }, feeratePerKw);
     }
-    // A second child would pay for the transaction once more, beside the first.
+    // Bump the existing CPFP transaction. A second one would pay for the parent twice.
     const paying = children.find((child) => this.#onlyPays(child));
     if (paying !== undefined) return this.#bump(paying, feeratePerKw, isByOwner);
     if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
-    // A higher fee of the child pays for its parent as well.
+    // Fee-bumping the child also raises the package feerate of its parent.
     const [child] = children;
     if (child !== undefined && this.#paid(child) === undefined) {
       const why = `the change of ${txid} is spent by ${child}, which has inputs of others, as a splice has`;
@@ -133,7 +127,7 @@ export class FeeBumper {
     throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
   }
 
-  /** Makes several coins of one, and pays for the unconfirmed transactions that the coin comes from. */
+  /** Splits one UTXO into several. The fee also brings the UTXO's unconfirmed ancestors up to the feerate. */
   split({ coin, pieces, feeratePerKw, leastFeeSat }: SplitRequest): PaidTransaction {
     const { store, addresses, signer } = this.#options;
     const output = store.output(coin);
@@ -154,7 +148,7 @@ export class FeeBumper {
     return { transaction, feeSat: output.amountSat - valueOf(transaction) };
   }
 
-  /** Tells whether a transaction does nothing but pay for its parent, and can be replaced. */
+  /** Returns true if the transaction exists only for CPFP, and can be replaced. */
   #onlyPays(txid: DisplayTxid): boolean {
     const { bumps, coins } = this.#options;
     const isOneOutput = bumps.replaceable(txid) !== undefined && this.#paid(txid)?.transaction.outs.length === 1;
@@ -189,10 +183,10 @@ export class FeeBumper {
       : { ...close, weight: close.transaction.weight() };
   }
 
-  /** Makes a child that spends the change and pays for its parent. */
+  /** Builds a CPFP transaction that spends the parent's change. */
   #child(parent: OwnTransaction, change: Outpoint & { readonly amountSat: Sat }, feerate: number): MadeBump {
     const parents = [parent, ...this.#ancestors(change.txid)];
-    // Ancestors that pay more get into a block by themselves, and so do not help the parent.
+    // Ancestors with a higher feerate confirm by themselves, so their fees do not help the parent.
     const missingSat = maxOf(missingOf(parents, feerate), missingOf([parent], feerate));
     if (missingSat <= 0n) throw tooLow(change.txid, feerateOf(parents) + 1);
     const input = { ...change, sequence: REPLACEABLE, weight: INPUT_WEIGHT };
@@ -274,7 +268,10 @@ export class FeeBumper {
     return { coins, outputs: [...outputs, feeOutput], feeOutput, weight: funds.weight };
   }
 
-  /** Returns the lowest feerate at which this fee pays for the transaction and for what its ancestors lack. */
+  /**
+   * Returns the lowest target feerate at which an RBF attempt would pay `feeSat`, including any shortfall of its
+   * ancestors.
+   */
   #leastFeerate(txid: DisplayTxid, feeSat: Sat, weight: number): number {
     const ancestors = this.#ancestors(txid);
     const alone = feerateOf([{ weight, feeSat }]) + 1;
@@ -287,7 +284,7 @@ export class FeeBumper {
     return this.#options.bumps.unconfirmedAncestors(txid).flatMap((ancestor) => this.#paid(ancestor) ?? []);
   }
 
-  /** Returns the coins that a transaction spends, if all are the wallet's. */
+  /** Returns the UTXOs that a transaction spends. All of them must belong to the wallet. */
   #coinsOf(transaction: Transaction): SpendableCoin[] {
     const { store, addresses } = this.#options;
     return transaction.ins.map(({ hash, index }) => {
@@ -309,12 +306,14 @@ interface Replacement {
 
 type Paid = Pick<OwnTransaction, 'weight' | 'feeSat'>;
 
-/** Returns by how much the transactions together pay less than the feerate, in satoshis. Negative if they pay more. */
+/**
+ * Returns the extra fee that the transactions together need to reach the feerate. Negative if they exceed the feerate.
+ */
 function missingOf(transactions: readonly Paid[], feeratePerKw: number): Sat {
   return transactions.reduce((sum, { weight, feeSat }) => sum + feeFor(weight, feeratePerKw) - feeSat, 0n);
 }
 
-/** Returns the common feerate of transactions, rounded down. */
+/** Returns the package feerate of transactions, rounded down. */
 function feerateOf(transactions: readonly Paid[]): number {
   const weight = transactions.reduce((sum, paid) => sum + paid.weight, 0);
   return Number((transactions.reduce((sum, { feeSat }) => sum + feeSat, 0n) * 1_000n) / BigInt(weight));

@@ -6,12 +6,12 @@ import type { FeeReserve } from './types.ts';
 
 export const RESERVE_PER_CHANNEL_SAT = 10_000n;
 const MAX_RESERVE_SAT = 100_000n;
-/** The wallet wants this many coins, and a coin that it makes for the reserve has this amount if the change allows it. */
+/** The target number of UTXOs in the wallet, and the usual amount of a reserve UTXO that is split off the change. */
 const RESERVE_COINS = 3;
 const USUAL_COIN_SAT = 50_000n;
 /**
- * So many UTXOs fit into one CPFP transaction. That of a zero-fee commitment has at most 1,000 vB (BIP 431, rule 5). With
- * anchors it may need Bitcoin Core's CPFP carve-out, which allows 10,000 vB.
+ * The maximum number of wallet inputs in a CPFP transaction. For a zero-fee commitment, the size limit is 1,000 vB (BIP
+ * 431, rule 5). For an anchor commitment, it is the 10,000 vB of Bitcoin Core's CPFP carve-out.
  */
 export const MAX_FEE_INPUTS: Readonly<Record<ChannelFormat, number>> = { anchors: 140, zero_fee: 12 };
 
@@ -19,8 +19,8 @@ type Amount = { readonly amountSat: Sat };
 
 /**
  * Returns how much the wallet keeps for channels with anchors, in satoshis. Their commitments pay little, and their
- * HTLC transactions no fee (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"), so the wallet pays when they must be
- * in a block in time. The amounts are lnd's.
+ * HTLC transactions no fee (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"), so the wallet must fee-bump them to
+ * meet deadlines. The amounts are lnd's.
  */
 export function feeReserveSat(anchorChannels: number): Sat {
   const wantedSat = RESERVE_PER_CHANNEL_SAT * BigInt(anchorChannels);
@@ -28,8 +28,8 @@ export function feeReserveSat(anchorChannels: number): Sat {
 }
 
 /**
- * Returns how much the `maxInputs` largest of these UTXOs can pay in fees. The reserve allows for the inputs of a few, and
- * each further one pays for its own. So the tiny UTXOs that anybody can send add next to nothing.
+ * Returns how much the `maxInputs` largest UTXOs can pay in fees. The reserve already includes the cost of a few
+ * inputs, and the cost of each further input is deducted. So tiny UTXOs, which anybody can send us, add almost nothing.
  */
 export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, maxInputs: number): Sat {
   const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
@@ -38,14 +38,14 @@ export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, max
   return sumOf(usable) - inputSat * BigInt(Math.max(usable.length - RESERVE_COINS, 0));
 }
 
-/** Returns how many UTXOs can pay for the commitment of any of these formats. */
+/** Returns the maximum number of fee inputs that works for all of these commitment formats. */
 export const maxFeeInputs = (formats: readonly ChannelFormat[]): number =>
   MAX_FEE_INPUTS[formats.includes('zero_fee') ? 'zero_fee' : 'anchors'];
 
 /**
- * Returns the amounts of the coins that a transaction should add to the wallet, out of `changeSat`. With several coins,
- * channels can close side by side, and the next payment need not make the whole reserve unconfirmed. `left` are the
- * coins that the transaction leaves alone. It adds `leastCount` coins in any case, if the change allows that.
+ * Returns the amounts of the extra reserve UTXOs to split off `changeSat`. With several UTXOs, channels can close in
+ * parallel, and the next payment need not make the whole reserve unconfirmed. `left` lists the UTXOs that the
+ * transaction does not spend. The result has at least `leastCount` entries if the change is large enough.
  */
 export function reserveCoins(
   reserveSat: Sat,
@@ -69,7 +69,7 @@ export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): stri
   return `the wallet has ${availableSat} of the ${neededSat} sat that it needs for fees when channels close`;
 }
 
-/** The error of a payment that would use the reserve. `sendableSat` can be paid without it. */
+/** Builds the error for a payment that would use the reserve. `sendableSat` is the most that can be sent instead. */
 export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = false): WalletError {
   const advice = hasChange
     ? 'deposit more, or wait until a block holds the change of earlier transactions,'

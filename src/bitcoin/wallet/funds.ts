@@ -17,13 +17,13 @@ import type { Coin } from './records.ts';
 import { paysSingles, Singles } from './singles.ts';
 import { REPLACEABLE, unsignedTransaction } from './transaction-builder.ts';
 
-/** A transaction that needs coins to pay its fee. */
+/** A transaction that needs wallet UTXOs to pay its fee. */
 export interface Shortage {
-  /** The inputs that it has, each with its largest weight. */
+  /** The existing inputs, each with its maximum weight. */
   readonly inputs: readonly { readonly amountSat: Sat; readonly weight: number }[];
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
-  /** The fee beyond what the feerate asks for the weight. */
+  /** An extra fee on top of the fee for the transaction's own weight. */
   readonly extraFeeSat: Sat;
   readonly leastFeeSat?: (weight: number) => Sat;
   readonly needsChange?: boolean;
@@ -32,7 +32,7 @@ export interface Shortage {
 /** `weight` is the largest weight of the signed transaction. */
 export type AddedFunds = Selection & { readonly weight: number };
 
-/** Makes a transaction that coins of `confirmed` pay for: see `SweepWallet.addFunds`. */
+/** Builds a transaction whose fee is paid from the UTXOs in `confirmed`: see `SweepWallet.addFunds`. */
 export function withFunds(
   { lockTime, keep, singlesSat = [], ...shortage }: FundsRequest,
   confirmed: readonly Coin[],
@@ -51,7 +51,10 @@ export function withFunds(
   return { transaction, feeSat, weight, coins: added };
 }
 
-/** Chooses as `selectFunds` does. If need be, a UTXO that holds any of `singlesSat` pays only with what it has beyond them. */
+/**
+ * Like `selectFunds`, but keeps each amount of `singlesSat` available in a single UTXO. If such a UTXO must be spent,
+ * only its excess pays the fee, and the reserved amount returns as change.
+ */
 function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Coin[], others: Coin[]): AddedFunds {
   const [all, usual] = [[...first, ...others], selectFunds(shortage, first, others)];
   if (paysSingles([...without(all, usual.coins), { amountSat: usual.changeSat }], singlesSat)) return usual;
@@ -64,11 +67,10 @@ function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Coi
 }
 
 /**
- * Chooses coins to add, or none if the inputs suffice.
+ * Selects UTXOs to add, or none if the inputs suffice.
  *
- * Coins of `first` come before any of `others`, in their order. Of `others` it takes as few as possible. Coins that are
- * not worth their fee are left out. The transaction has change if that is worth an output, and always if it has no
- * other output.
+ * The UTXOs in `first` are used first, in order, followed by as few of `others` as possible. UTXOs that are not worth
+ * their fee are left out. The transaction has change if the change is not dust, and always if it has no other output.
  *
  * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`) and `transaction_too_large`.
  */
@@ -91,7 +93,7 @@ export function selectFunds(shortage: Shortage, first: readonly Coin[], others: 
   while (!suffices()) {
     const largest = rest.pop();
     if (largest === undefined) throw insufficientFunds(shortage, [...first, ...others]);
-    // The last coin is the smallest that suffices, so that large ones are left for later.
+    // For the last input, use the smallest UTXO that suffices, so that large UTXOs remain available.
     choose(suffices(largest) ? (rest.find(suffices) ?? largest) : largest);
   }
   const result = complete(shortage, chosen.length, chosenSat);
@@ -100,7 +102,10 @@ export function selectFunds(shortage: Shortage, first: readonly Coin[], others: 
   return { ...result, coins: chosen };
 }
 
-/** Returns the transaction with so many coins of this sum, or undefined if they do not suffice. */
+/**
+ * Returns the fee, change and weight after adding `coinCount` UTXOs worth `coinsSat`, or undefined if they do not
+ * suffice.
+ */
 function complete(shortage: Shortage, coinCount: number, coinsSat: Sat): Omit<AddedFunds, 'coins'> | undefined {
   const { inputs, outputs } = shortage;
   const leftSat = sumOf(inputs) + coinsSat - sumOf(outputs);

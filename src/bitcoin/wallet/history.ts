@@ -5,13 +5,13 @@ import type { Outpoint } from './records.ts';
 /** A transaction as the wallet's history shows it. */
 export interface Movement {
   readonly txid: DisplayTxid;
-  /** Undefined while no block holds the transaction. */
+  /** Undefined while the transaction is unconfirmed. */
   readonly blockHeight: number | undefined;
   /** The time in the block's header; undefined if it is not known yet. */
   readonly blockTimeMs: number | undefined;
-  /** The amount of its outputs that are the wallet's, change included. */
+  /** The total of the transaction's outputs to the wallet, including change. */
   readonly receivedSat: Sat;
-  /** The amount of the wallet's outputs that it spends. */
+  /** The total of the wallet UTXOs that the transaction spends. */
   readonly spentSat: Sat;
   /** Known if all inputs are the wallet's. */
   readonly feeSat: Sat | undefined;
@@ -22,11 +22,11 @@ export interface Movement {
 export interface MovementQuery {
   readonly limit: number;
   readonly offset: number;
-  /** The `next` of an earlier page, at whose end this one begins. */
+  /** The `next` value of the previous page. */
   readonly cursor?: string | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
-  /** Leaves out all other transactions. */
+  /** Restricts the result to these transactions. */
   readonly txids?: readonly DisplayTxid[] | undefined;
 }
 
@@ -51,8 +51,8 @@ interface MovementRow {
 const HEIGHT = 'COALESCE(t.block_height, 2147483647)';
 
 /**
- * The wallet's history, newest first. Transactions that gave way to others never happened, so they are left out. What
- * all others received, minus what they spent, is the wallet's balance.
+ * The wallet's history, newest first, without replaced or double-spent transactions. The received amounts minus the
+ * spent amounts add up to the wallet's balance.
  */
 export class WalletHistory {
   readonly #database: Database;
@@ -68,7 +68,7 @@ export class WalletHistory {
       conditions.push(condition);
       parameters.push(...values);
     };
-    // An unconfirmed transaction has no time yet: it belongs to the present.
+    // An unconfirmed transaction has no block time, so it counts as happening now.
     if (sinceMs !== undefined) add('(t.block_height IS NULL OR b.unix_time >= ?)', Math.ceil(sinceMs / 1_000));
     if (untilMs !== undefined) add('b.unix_time <= ?', Math.floor(untilMs / 1_000));
     if (txids !== undefined) add('t.txid IN (SELECT value FROM json_each(?))', JSON.stringify(txids));
@@ -100,8 +100,8 @@ export class WalletHistory {
   }
 
   /**
-   * Says how the wallet came to know a transaction: the node recorded it before it was broadcast, or only a block showed
-   * it. Returns undefined if the transaction has nothing to do with the wallet or with cold storage.
+   * Returns `node` if the node recorded the transaction before broadcasting it, and `block` if the wallet first saw it
+   * in a block. Returns undefined if the transaction involves neither the wallet nor cold storage.
    */
   sourceOf(txid: DisplayTxid): 'node' | 'block' | undefined {
     if (this.#database.get('SELECT 1 FROM wallet_recorded WHERE txid = ?', txid) !== undefined) return 'node';
@@ -110,21 +110,25 @@ export class WalletHistory {
     return this.#database.get(sql, txid, txid) && 'block';
   }
 
-  /** Returns what each transaction in a block has paid to cold storage. The wallet need not have had a part in it. */
+  /**
+   * Returns the amount that each confirmed transaction paid to cold storage, even if it does not involve the wallet.
+   */
   paidToCold(): Map<DisplayTxid, Sat> {
     const sql = 'SELECT txid, SUM(amount_sat) AS paid_sat FROM wallet_cold_outputs GROUP BY txid';
     const rows = this.#database.all<{ txid: DisplayTxid; paid_sat: Sat }>(sql);
     return new Map(rows.map((row) => [row.txid, row.paid_sat]));
   }
 
-  /** Returns the wallet's transaction that spends an output, which need not be the wallet's. One in a block comes first. */
+  /**
+   * Returns the wallet transaction that spends an output, preferring a confirmed spend. The output need not be ours.
+   */
   spenderOf({ txid, outputIndex }: Outpoint): DisplayTxid | undefined {
     const sql = `SELECT txid FROM wallet_inputs JOIN wallet_transactions t USING (txid)
       WHERE spent_txid = ? AND spent_index = ? AND conflict_height IS NULL ORDER BY ${HEIGHT}, t.rowid DESC`;
     return this.#database.get<{ txid: DisplayTxid }>(sql, txid, outputIndex)?.txid;
   }
 
-  /** Adds up the coins that the wallet had after a block: those that blocks had made by then, and not spent. */
+  /** Returns the wallet's confirmed balance as of the block at `height`. */
   coinsSatAt(height: number): Sat {
     const sql = `SELECT SUM(amount_sat) AS coins_sat FROM wallet_transactions t JOIN wallet_outputs o USING (txid)
       WHERE t.block_height <= ? AND NOT EXISTS (

@@ -10,7 +10,7 @@ import type { ReservationStore } from './reservation-store.ts';
 import type { WalletStore } from './store.ts';
 
 /**
- * Keeps the wallet's transactions as the chain has them, through reorgs. It runs within the caller's database
+ * Keeps the wallet's transactions in sync with the chain, including reorgs. It runs within the caller's database
  * transaction.
  */
 export class Ledger {
@@ -27,8 +27,7 @@ export class Ledger {
   }
 
   /**
-   * Takes the chain's events strictly in order. Otherwise it throws `WalletError` `block_out_of_order` before it
-   * writes.
+   * Applies a chain event. If the event is out of order, throws `WalletError` `block_out_of_order` and writes nothing.
    */
   handle(event: ChainEvent): void {
     if (event.type === 'blockConnected') this.#connect(event.block);
@@ -36,8 +35,8 @@ export class Ledger {
   }
 
   /**
-   * Adds a transaction that no block holds yet, if it is ours or pays us. Other transactions without a block that spend
-   * the same outputs give way to it. Idempotent.
+   * Adds an unconfirmed transaction if it spends from or pays to the wallet. It displaces any unconfirmed transactions
+   * that conflict with it. Idempotent.
    */
   addUnconfirmed(transaction: Transaction): void {
     const txid = transaction.getId();
@@ -57,7 +56,7 @@ export class Ledger {
 
   #connect(block: Block): void {
     this.#expect(block.height, block.previousHash, 1);
-    // Most blocks find no transaction waiting, and then no input of theirs can be in conflict with one.
+    // Usually the wallet has no unconfirmed transaction, so we can skip checking the block for conflicts.
     const hasUnconfirmed = this.#store.hasUnconfirmed();
     // The block is scanned again if an address came into use. More addresses are then watched, and this very block may
     // pay to one of them.
@@ -79,7 +78,7 @@ export class Ledger {
 
   #disconnect(block: BlockRef): void {
     this.#expect(block.height, block.hash, 0);
-    // A coinbase belongs to its block alone. It and its descendants can never be in another one.
+    // A coinbase is valid only in its own block, so neither it nor its descendants can confirm again.
     for (const txid of this.#store.coinbasesAt(block.height)) this.#delete(txid);
     this.#store.disconnect(block.height);
     this.#settleRivalries();
@@ -99,10 +98,10 @@ export class Ledger {
     );
   }
 
-  /** A block has spent these outputs, so all other transactions that spend them are void, with their descendants. */
+  /** Marks all transactions that conflict with this confirmed transaction as invalid, along with their descendants. */
   #markConflicts(transaction: Transaction, height: number): void {
     const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
-    // A txid is a hash of the whole transaction, and most transactions of a block need none.
+    // Computing a txid hashes the whole transaction, so do it only if there is a possible conflict.
     if (rivals.size > 0) rivals.delete(transaction.getId());
     for (const rival of rivals) {
       for (const txid of [rival, ...this.#store.descendants(rival)]) this.#store.setConflict(txid, height);
@@ -110,9 +109,9 @@ export class Ledger {
   }
 
   /**
-   * Decides which of several unconfirmed transactions that spend the same outputs counts. Such rivals are, for example,
-   * a sweep and its replacement after a reorg. The one that was recorded last, or given back by a block last, counts,
-   * since miners have that one. The others and their descendants are kept aside in case it is replaced or removed.
+   * Resolves conflicts among unconfirmed transactions, such as a sweep and its RBF attempt after a reorg. The
+   * transaction that was most recently recorded or reorged out wins, since miners have that version. The losers and
+   * their descendants stay stored, in case the winner is replaced or removed.
    */
   #settleRivalries(): void {
     this.#store.replaceDisplaced();

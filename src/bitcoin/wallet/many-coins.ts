@@ -1,4 +1,4 @@
-/** Helps a wallet that has more coins than one transaction can spend. */
+/** Helps a wallet that has more UTXOs than one transaction can spend. */
 import type { Sat } from '../../../protocols/units.ts';
 import {
   CHANGE_DUST_SAT,
@@ -16,8 +16,8 @@ import { Singles } from './singles.ts';
 import type { MergeRequest } from './types.ts';
 
 /**
- * Adds to the error `transaction_too_large` an amount that one transaction can send to these scripts. `keptSat` of the
- * coins must stay in the wallet.
+ * Extends a `transaction_too_large` error with the amount that a single transaction can send to these scripts, while
+ * leaving `keptSat` in the wallet.
  */
 export function withSendable(
   error: WalletError,
@@ -32,7 +32,7 @@ export function withSendable(
     maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]),
   );
   const missingSat = keptSat - (sumOf(coins) - sumOf(largest));
-  // Change below dust goes to the fee, and would then be missing from what is kept.
+  // Change below the dust limit would go to the fee, and leave less than `keptSat` in the wallet.
   const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
   const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
   if (sendableSat <= 0n) return error;
@@ -41,8 +41,8 @@ export function withSendable(
 }
 
 /**
- * Chooses the smallest coins, as many as one transaction takes. Their sum is its change. `numLeft` counts those that
- * found no room. Throws `WalletError` `nothing_to_merge`.
+ * Selects the smallest UTXOs for consolidation into one change output, as many as fit into one transaction. `numLeft`
+ * counts the UTXOs that did not fit. Throws `WalletError` `nothing_to_merge`.
  */
 export function selectMerge(
   confirmed: readonly Coin[],
@@ -72,12 +72,12 @@ export function selectMerge(
 }
 
 /**
- * Leaves out coins for the fee reserve. Only confirmed coins can pay for a channel that closes, and a merge at a low
- * feerate may wait for days. The coins come with the largest first.
+ * Excludes enough UTXOs to cover the fee reserve. Only confirmed UTXOs can pay for a force close, and a consolidation
+ * at a low feerate may stay unconfirmed for days. The UTXOs must be sorted largest first.
  */
 function withoutReserve(coins: readonly Coin[], reserveSat: Sat): readonly Coin[] {
   if (reserveSat <= 0n) return coins;
-  // The largest coins stay, since a close at high feerates may need more than the reserve.
+  // Keep the largest UTXOs, since a close at high feerates may need more than the reserve.
   let keptSat = 0n;
   const last = coins.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
   return last < 0 ? [] : coins.slice(last + 1);

@@ -9,8 +9,8 @@ import { WalletError } from './errors.ts';
 const MAX_BYTES = 65_000;
 
 /**
- * Keeps the transactions that made the wallet's coins. A peer with whom this node builds a transaction wants to see them
- * (BOLT 2, "The tx_add_input Message").
+ * Stores the transactions that created the wallet's UTXOs. Interactive transaction construction sends them to the peer
+ * as `prevtx` (BOLT 2, "The tx_add_input Message").
  */
 export class Parents {
   readonly #database: Database;
@@ -20,7 +20,7 @@ export class Parents {
     this.#database = database;
   }
 
-  /** Keeps a transaction of others that pays the wallet. The wallet has its own ones anyway. */
+  /** Stores a third party's transaction that pays the wallet. The wallet's own transactions are already stored. */
   keep(transaction: Transaction): void {
     const raw = withoutWitnesses(transaction);
     if (raw.length > MAX_BYTES) return;
@@ -28,8 +28,8 @@ export class Parents {
   }
 
   /**
-   * Returns the transaction of one of the wallet's coins. One that an earlier version did not keep is read from its
-   * block. Rejects with `WalletError` `transaction_too_large`, or as the chain does.
+   * Returns the transaction that created a wallet UTXO. If it is not stored, it is read from its block. Rejects with
+   * `WalletError` `transaction_too_large`, or with the chain backend's error.
    */
   async find(hash: Txid, chain: Pick<Chain, 'blockAt' | 'follow'>): Promise<Uint8Array> {
     const txid = displayTxid(hash);

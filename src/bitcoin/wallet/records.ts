@@ -7,7 +7,7 @@ export interface Coin extends AddressPath {
   readonly txid: DisplayTxid;
   readonly outputIndex: number;
   readonly amountSat: Sat;
-  /** Undefined while no block holds the output. */
+  /** Undefined while the output is unconfirmed. */
   readonly blockHeight: number | undefined;
   readonly isCoinbase: boolean;
   /** The reference under which the output is reserved. */
@@ -36,21 +36,21 @@ export interface StoredTransaction {
   readonly outputs: readonly (OwnOutput & { readonly outputIndex: number })[];
 }
 
-/** A transaction can be replaced by one that pays a higher fee. That one takes the fee from here. */
+/** Marks a transaction as replaceable by RBF, and says which output pays the higher fee. */
 export interface Replaceable {
   /** The output from which the fee is taken, if there is one: the change, or the payment if everything was sent. */
   readonly feeOutput: number | undefined;
   readonly sendsAll: boolean;
-  /** The transaction is itself a replacement, or a child that pays for its parent. */
+  /** True if the transaction is itself an RBF attempt or a CPFP transaction. */
   readonly isBump?: boolean;
 }
 
 export interface HistoryEntry {
   readonly txid: DisplayTxid;
   readonly blockHeight: number | undefined;
-  /** The transaction brought us this much (positive) or cost us this much (negative, with the fee). */
+  /** The net change to our balance, including the fee. It is negative for a spend. */
   readonly netSat: Sat;
   readonly feeSat: Sat | undefined;
-  /** Whether another transaction took its place, in a block or as a replacement that waits for one. */
+  /** True if a conflicting transaction, confirmed or not, has replaced this transaction. */
   readonly conflicted: boolean;
 }

@@ -6,8 +6,8 @@ import { WalletError } from './errors.ts';
 const SHOWN_STEP_PER_KW = 25;
 
 /**
- * Rejects with `WalletError` `invalid_feerate` if the owner of a light node names a feerate that its Bitcoin peers do
- * not relay. bitcoind refuses such a transaction aloud, but peers drop it in silence.
+ * Rejects with `WalletError` `invalid_feerate` if the owner of a light node requests a feerate that its Bitcoin peers
+ * do not relay. bitcoind would return an error for such a transaction, but peers drop it silently.
  */
 export async function checkRelayed(
   chain: Pick<Chain, 'floorFeeratePerKw' | 'light'>,

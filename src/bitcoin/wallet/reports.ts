@@ -9,11 +9,11 @@ export interface ReportParts {
   readonly store: WalletStore;
   readonly addresses: AddressBook;
   readonly history: WalletHistory;
-  /** Finds a channel's mutual close that waits for a block, by its txid. */
+  /** Looks up an unconfirmed mutual close by its txid. */
   readonly waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
 }
 
-/** Describes the wallet's transactions to the money feed, fee estimates and backups. It changes nothing. */
+/** Read-only queries about the wallet's transactions, for the event log, fee estimates and backups. */
 export class WalletReports {
   readonly #parts: ReportParts;
 
@@ -21,7 +21,7 @@ export class WalletReports {
     this.#parts = parts;
   }
 
-  /** Returns the height of the lowest block that holds a transaction of the wallet, if there is one. */
+  /** Returns the height of the wallet's earliest confirmed transaction, if any. */
   firstHeight(): number | undefined {
     return this.#parts.store.firstHeight();
   }
@@ -43,8 +43,8 @@ export class WalletReports {
   }
 
   /**
-   * Returns the amount for whose sake a transaction waits for a block: what it pays to others or, in a mutual close and
-   * a payment to oneself, to this wallet. Returns 0 if the wallet does not know it.
+   * Returns the amount that an unconfirmed transaction pays to others. For a mutual close or a payment to ourselves,
+   * returns the amount paid to this wallet instead. Returns 0 for an unknown transaction.
    */
   amountOf(txid: DisplayTxid): Sat {
     const { store, addresses, waitingClose } = this.#parts;

@@ -1,7 +1,7 @@
 import type { Database } from '../../common/storage/database.ts';
 import type { Outpoint } from './records.ts';
 
-/** The rows of coins that are reserved for transactions in the making. This class decides nothing. */
+/** Stores the UTXO reservations of transactions under construction. It contains no policy. */
 export class ReservationStore {
   readonly #database: Database;
 
@@ -10,7 +10,7 @@ export class ReservationStore {
     this.#database = database;
   }
 
-  /** `changeIndex` is that of the change address that the reserving transaction uses. */
+  /** `changeIndex` is the index of the change address that the transaction uses. */
   reserve({ txid, outputIndex }: Outpoint, reference: string, changeIndex: number | undefined): void {
     this.#database.run(
       'INSERT INTO wallet_reservations (txid, output_index, reference, change_index) VALUES (?, ?, ?, ?)',
@@ -27,7 +27,7 @@ export class ReservationStore {
   }
 
   /**
-   * Frees the coins that are reserved under a reference. Change addresses that only this reservation used are given out
+   * Frees the UTXOs that are reserved under a reference. Change addresses that only this reservation used are given out
    * again. Otherwise abandoned transactions would leave a gap of unused addresses, and a restore from the seed would
    * not look beyond it.
    */

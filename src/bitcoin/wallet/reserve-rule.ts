@@ -12,7 +12,7 @@ import type { Coin, Outpoint } from './records.ts';
 import { paysSingles } from './singles.ts';
 import type { WalletOptions } from './types.ts';
 
-/** What a new transaction does to the wallet's coins. */
+/** The effect of a new transaction on the wallet's UTXOs. */
 export interface Spending {
   readonly coins: readonly Outpoint[];
   /** The transaction pays this back to the wallet. */
@@ -26,18 +26,19 @@ type ReserveOptions = Pick<
 >;
 
 /**
- * Decides what a transaction of the wallet leaves of the fee reserve. Every payment, funding and splice is judged by
- * `leftSat`, a splice also by `sparesHtlcs`, and every fee bump by `checkBump`.
+ * Checks that wallet transactions preserve the fee reserve. `leftSat` checks every payment, funding transaction and
+ * splice. `sparesHtlcs` is an extra check for splices, and `checkBump` checks fee bumps.
  *
- * The reserve is confirmed coins. A transaction that takes such coins must leave enough coins that are confirmed at the
- * latest when it is. Its own change is among these, so a wallet with one coin can pay. The change of a transaction that
- * pays a lower feerate is not, since that one may wait for weeks or be in no mempool.
+ * The reserve consists of confirmed UTXOs. A transaction that spends confirmed UTXOs must leave enough UTXOs that
+ * confirm no later than the transaction itself. Its own change counts, so a wallet with a single UTXO can still pay.
+ * The change of a transaction with a lower feerate does not count, since it may stay unconfirmed for weeks or be
+ * evicted.
  */
 export class ReserveRule {
   readonly #coins: Coins;
   readonly #bumps: BumpStore;
   readonly #options: ReserveOptions;
-  /** Each HTLC asks for these, so they are kept until the next write. */
+  /** Cached until the next write, since the check of every HTLC needs the UTXOs. */
   #utxos: readonly Coin[] | undefined;
 
   constructor(coins: Coins, bumps: BumpStore, options: ReserveOptions) {
@@ -50,12 +51,12 @@ export class ReserveRule {
     return this.#options.reserveSat?.() ?? 0n;
   }
 
-  /** Returns what the HTLCs in flight need of the wallet, or undefined if the wallet serves no channels. */
+  /** Returns the funds needed to enforce the HTLCs in flight, or undefined if the wallet serves no channels. */
   enforcement(heldSat?: HeldSat): Enforcement | undefined {
     return this.#options.enforcement?.(heldSat);
   }
 
-  /** Returns the part of the reserve that the HTLCs in flight need, without those of one channel. */
+  /** Returns the part of the reserve that the HTLCs in flight need, optionally excluding one channel. */
   htlcNeedSat(exceptChannelIndex: number = -1): Sat {
     const { neededSat = 0n, shares } = this.enforcement() ?? {};
     return neededSat - (shares?.get(exceptChannelIndex)?.neededSat ?? 0n);
@@ -64,7 +65,7 @@ export class ReserveRule {
   /** Returns the free confirmed UTXOs that one transaction could spend for its fee. */
   utxos(): readonly Coin[] {
     const utxos = this.#utxos ?? largestFirst(this.#coins.confirmed()).slice(0, MAX_FEE_INPUTS.anchors);
-    // An open transaction may still spend them, or be rolled back.
+    // Do not cache inside a database transaction, which may still spend the UTXOs or be rolled back.
     if (!this.#options.database.inTransaction) this.#utxos = utxos;
     return utxos;
   }
@@ -74,14 +75,14 @@ export class ReserveRule {
     return this.worthSat(this.utxos());
   }
 
-  /** Must be called whenever the wallet's coins may change. */
+  /** Must be called whenever the wallet's UTXOs may change. */
   coinsChanged(): void {
     this.#utxos = undefined;
   }
 
   /**
-   * Returns what these UTXOs can pay in fees. If they lack what zero-fee channels need in single UTXOs, only the largest
-   * counts. That is less than these channels need, so every comparison with the reserve then fails.
+   * Returns the amount that these UTXOs can pay in fees. Zero-fee channels need each amount of `singlesSat` in a single
+   * UTXO. If that is not the case, only the largest UTXO is counted, which makes every reserve check fail.
    */
   worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
@@ -90,12 +91,12 @@ export class ReserveRule {
     return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
   }
 
-  /** Returns what the wallet can pay in fees after a transaction of the sweeper, whose change counts. */
+  /** Returns the amount that the wallet can pay in fees after a sweep, counting the sweep's change. */
   afterSweepSat({ coins, changeSat }: Spending, singlesSat: readonly Sat[]): Sat {
     return this.worthSat([...without(this.#coins.confirmed(), coins), { amountSat: changeSat }], singlesSat);
   }
 
-  /** Returns the confirmed coins that a transaction leaves alone if it can: the smallest that make up the reserve. */
+  /** Returns the smallest confirmed UTXOs that cover the reserve. Coin selection avoids them if possible. */
   keptCoins(): Coin[] {
     const reserveSat = this.neededSat();
     const singlesSat = this.singlesSat();
@@ -109,8 +110,8 @@ export class ReserveRule {
   }
 
   /**
-   * Tells whether a splice of this channel that takes these coins leaves what the HTLCs of all other channels may need. Its
-   * change does not count, since the peer can keep a splice out of the blocks.
+   * Returns true if a splice of this channel can spend these UTXOs and still leave the HTLC reserve of all other
+   * channels. The splice's change does not count, since the peer can prevent a splice from confirming.
    */
   sparesHtlcs(coins: readonly Outpoint[], channelIndex: number): boolean {
     const others = [...(this.enforcement()?.shares ?? [])].filter(([index]) => index !== channelIndex);
@@ -118,11 +119,11 @@ export class ReserveRule {
     return this.worthSat(without(this.#coins.confirmed(), coins), singlesSat) >= this.htlcNeedSat(channelIndex);
   }
 
-  /** Returns what counts for the reserve after the transaction. */
+  /** Returns the funds that count towards the reserve after the transaction. */
   leftSat({ coins, changeSat, feeratePerKw }: Spending): Sat {
     const confirmed = this.#coins.confirmed();
     const left = without(confirmed, coins);
-    // A transaction that takes no confirmed coin leaves the reserve no later than it was.
+    // A transaction that spends no confirmed UTXO does not delay the reserve, so all unconfirmed change counts.
     const isTimely = ({ txid }: Outpoint): boolean =>
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#coins.ownChange(), coins).filter(isTimely);
@@ -136,8 +137,9 @@ export class ReserveRule {
   }
 
   /**
-   * Throws `WalletError` `fee_reserve` if a fee bump adds confirmed coins that HTLCs in flight may need. A bump may use the
-   * rest of the reserve, and its own change: the transaction that it pays for may be what holds the reserve up.
+   * Throws `WalletError` `fee_reserve` if a fee bump spends confirmed UTXOs that HTLCs in flight may need. The bump's
+   * own change counts as remaining. A bump may use the rest of the reserve, since the reserve may be tied up in the
+   * very transaction being bumped.
    */
   checkBump({ ins }: Transaction, changeSat: Sat): void {
     const coins = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
@@ -151,7 +153,7 @@ export class ReserveRule {
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
   }
 
-  /** Adds to an error about too few coins that more come with the block of a dual funding, if they do. */
+  /** Extends an insufficient-funds error with any change that becomes spendable when a dual-funded channel confirms. */
   explained(error: WalletError): WalletError {
     const isShort = error.code === 'insufficient_funds' || error.code === 'fee_reserve';
     const awaitedChangeSat = isShort ? (this.#options.awaitedChangeSat?.() ?? 0n) : 0n;
@@ -164,7 +166,7 @@ export class ReserveRule {
     return this.#options.reserveFeeratePerKw?.() ?? 0;
   }
 
-  /** Tells whether miners take a waiting transaction no later than one with this feerate. */
+  /** Returns true if an unconfirmed transaction and all its unconfirmed ancestors pay at least this feerate. */
   #confirmsBy(txid: DisplayTxid, feeratePerKw: number): boolean {
     return [txid, ...this.#bumps.unconfirmedAncestors(txid)].every((each) => {
       const paid = this.#bumps.ownTransaction(each);

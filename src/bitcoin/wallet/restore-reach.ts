@@ -1,29 +1,33 @@
 /**
- * Says which addresses a restore from the seed finds. It reads the blocks in order, and watches a gap of addresses
- * beyond the last one that it has seen paid (BIP44, "Address gap limit"). The wallet gives out no address beyond that.
+ * Computes which addresses a restore from the seed finds. A restore reads the blocks in order, and watches a gap of
+ * addresses beyond the last one that it has seen paid (BIP44, "Address gap limit"). The wallet gives out no address
+ * beyond that.
  */
 
-/** A restore watches so many addresses to receive at, beyond the last one that was paid. */
+/** The number of receive addresses that a restore watches beyond the last paid address. */
 export const RESTORE_GAP = 20_000;
 
 /**
- * A payment lets the wallet give out further addresses once it has so many confirmations. A reorg could otherwise put a
- * payment to one of those before it.
+ * A payment needs this many confirmations before it extends the range of addresses that may be given out. Otherwise a
+ * reorg could move it behind a payment to one of the new addresses, which a restore would then miss.
  */
 export const SETTLED_CONFIRMATIONS = 6;
 
-/** Returns a chain's part of a gap. Change needs a tenth, since nearly all of its addresses are paid. */
+/**
+ * Returns the gap limit of a BIP44 chain. The change chain needs only a tenth, since nearly all its addresses get paid.
+ */
 export const gapOfChain = (chain: 0 | 1, gap: number): number => (chain === 0 ? gap : Math.ceil(gap / 10));
 
-/** The indexes from `first` up to, but without, `end`. */
+/** The indexes from `first` (inclusive) to `end` (exclusive). */
 export interface IndexRange {
   readonly first: number;
   readonly end: number;
 }
 
 /**
- * Returns the addresses that may be given out, after payments to `paid` in this order. They fill half of the gap: the
- * other half is for a deeper reorg, and for wallets of versions that gave out addresses without a limit.
+ * Returns the address indexes that may be given out, given the indexes `paid` in order of payment. The range covers
+ * half of the gap limit. The other half is a margin for deep reorgs, and for older wallets that gave out addresses
+ * without a limit.
  */
 export function safeRange(paid: readonly number[], gap: number): IndexRange {
   const first = paid.reduce((next, index) => (index >= next && index < next + gap ? index + 1 : next), 0);

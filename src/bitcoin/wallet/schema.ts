@@ -3,8 +3,8 @@ import type { Migration } from '../../common/storage/database.ts';
 /**
  * The wallet's tables. Txids are hex in display order.
  *
- * Whether an output is unspent is not stored, since blocks come and go. It is unspent while no transaction without a
- * `conflict_height`, which may still be in a block, has it as an input.
+ * An output counts as spent while a transaction without a `conflict_height` has it as an input. Reorgs can change this,
+ * so triggers derive `is_spent` from the other tables.
  */
 export const walletMigrations: readonly Migration[] = [
   {

@@ -12,7 +12,7 @@ export class Singles {
     this.#utxos = utxos;
   }
 
-  /** Keeps the amount in the largest UTXO that has so much left, and tells whether there is one. */
+  /** Reserves the amount in the largest UTXO with enough unreserved value. Returns false if there is no such UTXO. */
   keep(amountSat: Sat): boolean {
     if (amountSat === 0n) return true;
     const [utxo] = largestFirst(this.#utxos.filter((each) => each.amountSat - this.keptSat(each) >= amountSat));

@@ -42,7 +42,7 @@ export interface SpenderOptions {
   readonly children: ChildRule;
 }
 
-/** Makes the payments of users and the fundings of channels. It runs within the caller's database transaction. */
+/** Builds on-chain payments and channel funding transactions. It runs within the caller's database transaction. */
 export class Spender {
   readonly #options: SpenderOptions;
 
@@ -62,7 +62,7 @@ export class Spender {
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
     const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
-    // The fee for more outputs must come from what the reserve does not need.
+    // The fee for the extra outputs must not come out of the reserve.
     if (spareSat < feeSat || selection.changeSat < 2n * feeSat + total(amountsSat))
       return this.#complete(outputs, selection, reference);
     const paid = { ...selection, feeSat: selection.feeSat + feeSat, changeSat: selection.changeSat - feeSat };
@@ -72,7 +72,7 @@ export class Spender {
   sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
     this.#check([], feeratePerKw, reference);
     const confirmed = this.#options.coins.confirmed();
-    // No confirmed coin stays, so the change holds the whole reserve.
+    // All confirmed UTXOs are spent, so the change must cover the whole reserve.
     const reserveSat = this.#options.reserve.neededSat();
     const keptSat = reserveSat === 0n ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
     const selection = this.#namingSendable([script], feeratePerKw, () =>
@@ -92,7 +92,10 @@ export class Spender {
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
-  /** Runs a selection. Its error names an amount that would go if it needs too many coins, and change that is to come. */
+  /**
+   * Runs a coin selection and adds advice to its errors: the sendable amount if the transaction is too large, or the
+   * expected change if funds are insufficient.
+   */
   #namingSendable(scripts: readonly Uint8Array[], feeratePerKw: number, select: () => Selection): Selection {
     try {
       return select();
@@ -109,7 +112,7 @@ export class Spender {
       return selectAll(coins, script, feerate, keptSat);
     } catch (error) {
       if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      // This throws if the coins do not suffice even without the reserve. If they do, the reserve is the reason.
+      // This call throws if the UTXOs are insufficient even without the reserve. Otherwise the reserve is the cause.
       selectAll(coins, script, feerate, 0n);
       throw reserveError(this.#options.reserve.neededSat(), 0n);
     }
@@ -134,7 +137,7 @@ export class Spender {
     }
   }
 
-  /** Chooses coins so that the reserve stays confirmed, if that is possible. Change pays no fee before a block holds it. */
+  /** Selects UTXOs so that the reserve stays confirmed if possible, since unconfirmed change cannot fund a fee bump. */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const confirmed = this.#options.coins.confirmed();
     const { reserve } = this.#options;
@@ -149,7 +152,10 @@ export class Spender {
     }
   }
 
-  /** Adds UTXOs if only a larger change can have what zero-fee channels need in single UTXOs. */
+  /**
+   * Zero-fee channels need their reserves in single UTXOs. If the usual selection breaks this rule, adds inputs so that
+   * the change covers those reserves.
+   */
   #keepingSingles(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const usual = this.#sparingReserve(outputs, feeratePerKw, isZeroConf);
     const singlesSat = this.#options.reserve.singlesSat();
@@ -162,7 +168,7 @@ export class Spender {
     }
   }
 
-  /** Chooses coins as if the least change were one more payment. */
+  /** Selects UTXOs that leave at least `minSat` of change, by treating the change as one more payment. */
   #withChange(outputs: readonly Payment[], feeratePerKw: number, minSat: Sat, isZeroConf: boolean): Selection {
     const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: minSat };
     const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw, isZeroConf);
@@ -185,7 +191,9 @@ export class Spender {
     }
   }
 
-  /** Returns what a selection leaves beyond the reserve. Throws `WalletError` `fee_reserve` if it leaves less. */
+  /**
+   * Returns the surplus over the reserve after a selection. Throws `WalletError` `fee_reserve` if there is a deficit.
+   */
   #spareSat(outputs: readonly Payment[], selection: Selection, feeratePerKw: number): Sat {
     const { coins, reserve } = this.#options;
     const reserveSat = reserve.neededSat();
@@ -194,20 +202,20 @@ export class Spender {
     const lengths = outputs.map(({ script }) => script.length);
     const isWithChange = selection.coins.some(({ blockHeight }) => blockHeight === undefined);
     const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
-    // Where the change would wait for a slower transaction, only the confirmed coins can be sent.
+    // If the change would depend on a parent with a lower feerate, only the confirmed UTXOs can be sent.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
       : netSat(worthyCoins(coins.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
     throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), coins.ownChange().length > 0));
   }
 
-  /** Returns the coins that a selection leaves alone, in a block or not. */
+  /** Returns the UTXOs, confirmed or not, that a selection does not spend. */
   #untouched(selection: Selection): Coin[] {
     const { coins } = this.#options;
     return without([...coins.confirmed(), ...coins.ownChange()], selection.coins);
   }
 
-  /** Returns the coins for the reserve that are to be cut from the change, and what their outputs add to the fee. */
+  /** Returns the amounts of the reserve UTXOs to split off the change, and the extra fee for their outputs. */
   #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, leastCount = 0) {
     const { reserve } = this.#options;
     const untouched = this.#untouched(selection);
@@ -221,7 +229,7 @@ export class Spender {
     return isPossible ? { amountsSat, feeSat } : { amountsSat: [], feeSat: 0n };
   }
 
-  /** `reserveSat` are the amounts of further coins for the wallet, which come out of the selection's change. */
+  /** `reserveSat` lists the amounts of extra reserve UTXOs, which are split off the selection's change. */
   #complete(
     payments: readonly Payment[],
     selection: Selection,

@@ -1,13 +1,16 @@
 import type { Database } from '../../common/storage/database.ts';
 
-/** A call that has used a key. With neither answer nor failure, it has not ended, or the node stopped during it. */
+/**
+ * A call that used an idempotency key. If `answer` and `failure` are both null, the call is still running or was
+ * interrupted by a shutdown.
+ */
 export interface KeyedCall {
   readonly terms: string;
   readonly answer: string | null;
   readonly failure: string | null;
 }
 
-/** Keeps the idempotency keys of calls that spend the wallet's coins, and how each call ended. */
+/** Stores the idempotency keys of calls that spend on-chain funds, with the outcome of each call. */
 export class SpendingKeys {
   readonly #database: Database;
 

@@ -16,11 +16,11 @@ interface CoinRow {
 
 const COIN_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase, reference';
 
-/** The `conflict_height` of a transaction that gives way to one that itself waits for a block. */
+/** The `conflict_height` of a transaction that was replaced by another unconfirmed transaction. */
 const DISPLACED = -1;
 const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transactions)';
 
-/** The rows of the wallet's transactions and coins. This class decides nothing. */
+/** Stores the wallet's transactions and UTXOs. It contains no policy. */
 export class WalletStore {
   readonly #database: Database;
 
@@ -40,7 +40,7 @@ export class WalletStore {
     this.#database.run('UPDATE wallet_state SET tip_height = ?, tip_hash = ?', height, hash);
   }
 
-  /** Returns the height of the lowest block that holds one of the transactions. */
+  /** Returns the height of the earliest confirmed transaction. */
   firstHeight(): number | undefined {
     const sql = 'SELECT MIN(block_height) AS height FROM wallet_transactions';
     return this.#database.get<{ height: number | null }>(sql)?.height ?? undefined;
@@ -83,7 +83,7 @@ export class WalletStore {
       .map(toCoin);
   }
 
-  /** Writes a transaction, or what is new about a known one, and ends its conflict. */
+  /** Inserts or updates a transaction, and clears its conflict mark. */
   putTransaction(transaction: StoredTransaction): void {
     const { txid, blockHeight, isCoinbase, feeSat, raw } = transaction;
     this.#database.run(
@@ -126,7 +126,7 @@ export class WalletStore {
     );
   }
 
-  /** Notes for good that the node recorded the transaction itself. */
+  /** Permanently notes that the node recorded the transaction before it was broadcast. */
   setRecorded(txid: DisplayTxid): void {
     this.#database.run('INSERT OR IGNORE INTO wallet_recorded (txid) VALUES (?)', txid);
   }
@@ -144,7 +144,7 @@ export class WalletStore {
       : { blockHeight: row.block_height ?? undefined, conflicted: row.conflict_height !== null };
   }
 
-  /** Returns the height of the block that has spent the coins of the transaction otherwise, if there is one. */
+  /** Returns the height at which a double spend of the transaction's inputs confirmed, if any. */
   conflictHeight(txid: DisplayTxid): number | undefined {
     return this.#database.get<{ conflict_height: number }>(
       'SELECT conflict_height FROM wallet_transactions WHERE txid = ? AND conflict_height > 0',
@@ -152,19 +152,19 @@ export class WalletStore {
     )?.conflict_height;
   }
 
-  /** Tells whether any transaction has no block, be it one that is in conflict. */
+  /** Returns true if any transaction is unconfirmed, including conflicted transactions. */
   hasUnconfirmed(): boolean {
     return this.#database.get('SELECT 1 FROM wallet_transactions WHERE block_height IS NULL LIMIT 1') !== undefined;
   }
 
-  /** Tells whether a payment from somebody else's coins waits for a block again, after a reorg. */
+  /** Returns true if a reorg has made an incoming payment from a third party unconfirmed again. */
   hasForeignUnconfirmed(): boolean {
     const sql = `SELECT 1 FROM wallet_transactions WHERE block_height IS NULL AND conflict_height IS NULL
                  AND fee_sat IS NULL AND txid NOT IN (SELECT txid FROM wallet_recorded) LIMIT 1`;
     return this.#database.get(sql) !== undefined;
   }
 
-  /** Returns the txids of the transactions without a block that spend the output. */
+  /** Returns the txids of the unconfirmed transactions that spend the output. */
   unconfirmedSpenders({ txid, outputIndex }: Outpoint): string[] {
     return this.#txids(
       `SELECT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
@@ -185,7 +185,7 @@ export class WalletStore {
     );
   }
 
-  /** Counts the transaction and its ancestors without a block, and says whether all of them are ours alone. */
+  /** Counts the transaction and its unconfirmed ancestors. `isOwn` is true if all their inputs belong to the wallet. */
   unconfirmedAncestry(txid: DisplayTxid): { readonly count: number; readonly isOwn: boolean } {
     const row = this.#database.get<{ count: number; foreign_count: number }>(
       `WITH RECURSIVE earlier(txid) AS (
@@ -210,7 +210,7 @@ export class WalletStore {
     );
   }
 
-  /** Marks an unconfirmed transaction as in conflict with one that itself waits for a block. */
+  /** Marks an unconfirmed transaction as replaced by another unconfirmed transaction. */
   displace(txid: DisplayTxid): void {
     this.#database.run(
       `UPDATE wallet_transactions SET conflict_height = ${DISPLACED}
@@ -224,7 +224,10 @@ export class WalletStore {
     this.#database.run(`UPDATE wallet_transactions SET conflict_height = NULL WHERE conflict_height = ${DISPLACED}`);
   }
 
-  /** Returns the pairs of unconfirmed transactions without a conflict that spend the same output, the latest first. */
+  /**
+   * Returns the pairs of unconfirmed transactions that spend the same output and are not yet marked as conflicted,
+   * latest first.
+   */
   rivalries(): { readonly standing: string; readonly rival: string }[] {
     return this.#database.all(
       `SELECT DISTINCT a.txid AS standing, b.txid AS rival
@@ -269,7 +272,7 @@ export class WalletStore {
       .map(({ raw }) => raw);
   }
 
-  /** Returns the latest transactions first, with those without a block before all others. */
+  /** Returns the transactions newest first, starting with the unconfirmed ones. */
   history(limit: number): HistoryEntry[] {
     return this.#database
       .all<{

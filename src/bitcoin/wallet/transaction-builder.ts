@@ -13,13 +13,13 @@ import type { Outpoint, OwnOutput } from './records.ts';
 /** BIP 125: this sequence allows a replacement that pays more. */
 export const REPLACEABLE = 0xfffffffd;
 
-/** An output of the wallet with all that its witness needs. */
+/** A wallet output, with the data needed to sign for it. */
 export type SigningCoin = OwnOutput & { readonly script: Uint8Array };
 export type SpendableCoin = SigningCoin & Outpoint;
 
 /**
- * Returns a signed transaction of these coins and outputs. They are in BIP 69's order, so nobody can tell which output
- * is the change. `lockTime` is the chain's height, so miners gain nothing by mining an older block again for the fee.
+ * Builds and signs a transaction. Inputs and outputs are sorted by BIP 69, so that their order does not reveal the
+ * change. `lockTime` is the current height, which discourages fee sniping.
  */
 export function buildTransaction(
   coins: readonly SpendableCoin[],
@@ -54,7 +54,7 @@ export function unsignedTransaction(
 }
 
 /**
- * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `coins` has the coin of each input, or
+ * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `coins` has the UTXO of each input, or
  * undefined where the input belongs to others.
  */
 export function signInputs(

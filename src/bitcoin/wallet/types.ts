@@ -10,23 +10,23 @@ import type { Outpoint, Replaceable } from './records.ts';
 
 /** The wallet's balance. Each unspent output counts in exactly one field. */
 export interface WalletBalance {
-  /** Coins in blocks that are free to spend. */
+  /** Confirmed funds that are free to spend. */
   readonly confirmedSat: Sat;
   readonly unconfirmedSat: Sat;
-  /** Coins reserved for transactions in the making, with the change that these give back. */
+  /** UTXOs reserved for transactions under construction, including the part that will return as change. */
   readonly reservedSat: Sat;
-  /** Coins mined less than 100 blocks ago. */
+  /** Coinbase outputs with fewer than 100 confirmations. */
   readonly immatureSat: Sat;
 }
 
-/** The amount that is kept for the fees of channels that end on chain. */
+/** The amount that is reserved for the fees of force closes. */
 export interface FeeReserve {
   readonly neededSat: Sat;
-  /** What the free confirmed coins can pay in fees now: see `worthForFees`. */
+  /** The amount that the free confirmed UTXOs can pay in fees now: see `worthForFees`. */
   readonly availableSat: Sat;
 }
 
-/** A transaction of the wallet that pays for another one by spending its output. */
+/** A CPFP transaction of the wallet. */
 export interface PayingChild {
   readonly txid: DisplayTxid;
   readonly feeSat: Sat;
@@ -38,12 +38,12 @@ export interface UnspentCoin {
   readonly outputIndex: number;
   readonly amountSat: Sat;
   readonly address: string;
-  /** 0 while no block holds the transaction. */
+  /** 0 while the transaction is unconfirmed. */
   readonly confirmations: number;
   readonly reserved: boolean;
 }
 
-/** A signed transaction whose coins are reserved under `reference`. */
+/** A signed transaction whose inputs are reserved under `reference`. */
 export interface FundedTransaction {
   readonly transaction: Transaction;
   readonly txid: DisplayTxid;
@@ -59,7 +59,7 @@ export interface FundedTransaction {
 export interface FundingRequest {
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
-  /** The transaction funds a zero-conf channel, so it gets a coin with which a child can raise its fee. */
+  /** Set for the funding transaction of a zero-conf channel, which needs a change output for CPFP. */
   readonly needsChange?: boolean;
   /** Names the reservation. No other present reservation may have the same name. */
   readonly reference: string;
@@ -67,14 +67,14 @@ export interface FundingRequest {
 
 export interface SendRequest {
   readonly address: string;
-  /** `all` means every free confirmed coin that is worth its fee, minus the fee and the fee reserve. */
+  /** `all` means every free confirmed UTXO that is worth its fee, minus the fee and the fee reserve. */
   readonly amountSat: Sat | 'all';
   readonly feeratePerKw: number;
   readonly reference: string;
 }
 
 export interface MergeRequest {
-  /** Only smaller coins are merged. By default their size does not matter. */
+  /** Only UTXOs below this amount are merged. By default there is no limit. */
   readonly belowSat?: Sat | undefined;
   readonly feeratePerKw: number;
   readonly reference: string;
@@ -82,7 +82,7 @@ export interface MergeRequest {
 
 /** The only output of a merge is its change. */
 export interface Merge extends FundedTransaction {
-  /** So many more coins would have been merged, if one transaction had room for them. */
+  /** The number of eligible UTXOs that did not fit into the transaction. */
   readonly numLeft: number;
 }
 
@@ -92,27 +92,25 @@ export interface PaidTransaction {
   readonly feeSat: Sat;
 }
 
-/** A deadline depends on the transaction whose fee is raised. The bump may use the whole reserve, up to its budget. */
+/** Marks a fee bump as needed to meet a deadline. Such a bump may use the whole reserve, up to its budget. */
 export interface Urgency {
   readonly budgetSat: Sat;
 }
 
-/** A transaction of the wallet that waits for a block, together with its unconfirmed ancestors. */
+/** An unconfirmed wallet transaction, together with its unconfirmed ancestors. */
 export interface WaitingPackage {
   readonly weight: number;
   readonly feeSat: Sat;
-  /** Miners get this feerate for the transaction, with the help of its best descendant. */
+  /** The transaction's effective feerate, including CPFP by its best descendant. */
   readonly feeratePerKw: number;
   readonly numAncestors: number;
-  /** These of its unconfirmed ancestors have none themselves. */
+  /** The unconfirmed ancestors whose own parents are all confirmed. */
   readonly firstAncestors: readonly DisplayTxid[];
 }
 
 /** The recorded transaction that raises another one's fee, ready to be broadcast. */
 export interface FeeBump {
-  /**
-   * `replacement`: it replaces `bumpedTxid` (BIP 125). `child`: it spends the change of `bumpedTxid` and pays for both.
-   */
+  /** `replacement` replaces `bumpedTxid` by RBF (BIP 125). `child` spends the change of `bumpedTxid` for CPFP. */
   readonly kind: 'replacement' | 'child';
   /** The transaction that the caller named, or the last of its descendants. */
   readonly bumpedTxid: DisplayTxid;
@@ -130,28 +128,29 @@ export interface WalletOptions {
   readonly network: string;
   /** The number of addresses that are watched on each chain beyond those given out (BIP44: 20). */
   readonly gapLimit?: number;
-  /** The amount that payments leave for the fees of channels. The default is 0. */
+  /** Returns the fee reserve for channels, which payments must leave in the wallet. The default is 0. */
   readonly reserveSat?: () => Sat;
-  /** Says what the HTLCs in flight need of the reserve. By default there are none. */
+  /** Returns the funds needed to enforce the HTLCs in flight. By default no HTLCs are assumed. */
   readonly enforcement?: (heldSat?: HeldSat) => Enforcement;
-  /** So many UTXOs can pay for a commitment of any of the node's channels: see `maxFeeInputs`. */
+  /** Returns the maximum number of fee inputs that works for all of the node's channels: see `maxFeeInputs`. */
   readonly maxFeeInputs?: () => number;
-  /** The txids of the node's own zero-conf fundings that wait for a block. By default there are none. */
+  /** Returns the txids of our unconfirmed zero-conf funding transactions. By default there are none. */
   readonly zeroConfFundings?: () => readonly DisplayTxid[];
   /** A peer can still spend these UTXOs by a transaction that this node has signed. By default there are none. */
   readonly contestedUtxos?: () => readonly Outpoint[];
-  /** The change that dual fundings make of reserved coins once a block holds them. The default is 0. */
+  /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
   readonly awaitedChangeSat?: () => Sat;
-  /** The feerate that the reserve is made for. The default is 0, at which every coin counts. */
+  /** Returns the feerate that the reserve is sized for. The default is 0, at which every UTXO is economical. */
   readonly reserveFeeratePerKw?: () => number;
   /**
-   * The mutual closes of channels that wait for a block. They may pay this wallet, which cannot know their fees itself.
+   * Returns the unconfirmed mutual closes with their fees. They may pay this wallet, which cannot compute those fees
+   * itself.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
   readonly cold?: ColdWallet | undefined;
 }
 
-/** A transaction of the wallet in a block, with its outputs that pay the wallet. */
+/** A confirmed wallet transaction, with its outputs that pay the wallet. */
 export interface BlockMovement extends Movement {
   readonly outputs: readonly { readonly outpoint: string; readonly address: string; readonly amountSat: Sat }[];
 }

@@ -52,13 +52,13 @@ export type { WalletAddress } from './address-book.ts';
 export type * from './types.ts';
 
 /**
- * The on-chain wallet (BIP84, P2WPKH). It is synchronous, and all its state is in the database. The writes of a method
- * are part of the open database transaction, or of one of their own.
+ * The on-chain wallet (BIP84, P2WPKH). It is synchronous, and all its state is in the database. Each method writes
+ * within the open database transaction, or opens its own.
  *
- * `fundTransaction` or `buildSend` signs a transaction and reserves its coins. Then either `release` frees them, or
+ * `fundTransaction` or `buildSend` signs a transaction and reserves its UTXOs. Then either `release` frees them, or
  * `recordTransaction` records the transaction, right before it is broadcast. `abandonTransaction` undoes that if the
- * chain refuses the transaction. The sweeper reserves nothing: it calls `addFunds`, `signInputs` and
- * `recordTransaction` in one database transaction.
+ * broadcast is rejected. The sweeper reserves nothing: it calls `addFunds`, `signInputs` and `recordTransaction` in one
+ * database transaction.
  */
 export class Wallet implements SweepWallet {
   readonly #database: Database;
@@ -114,7 +114,7 @@ export class Wallet implements SweepWallet {
     this.cold = new ColdAddresses(database, cold);
   }
 
-  /** Returns an address to receive at. It was never given out before, unless it says so. */
+  /** Returns a receive address. It is a fresh address unless `isReused` is set. */
   newAddress(): WalletAddress {
     return this.#write(() => this.#addresses.next(0));
   }
@@ -124,7 +124,7 @@ export class Wallet implements SweepWallet {
     atomically(this.#database, () => this.#addresses.watchForRestore(gap));
   }
 
-  /** Returns the gap that a restore of this wallet needs, if an earlier version went beyond the usual one. */
+  /** Returns the gap limit that a restore of this wallet needs, or undefined if the default is enough. */
   widerGapNeeded(): number | undefined {
     return this.#addresses.widerGapNeeded();
   }
@@ -133,7 +133,7 @@ export class Wallet implements SweepWallet {
     return this.#write(() => this.#addresses.payout().script);
   }
 
-  /** Takes the chain's events, one after the other. Throws `WalletError` `block_out_of_order`. */
+  /** Applies a chain event. Throws `WalletError` `block_out_of_order` if an event was skipped. */
   handleChainEvent(event: ChainEvent): void {
     this.#write(() => {
       this.#ledger.handle(event);
@@ -141,14 +141,17 @@ export class Wallet implements SweepWallet {
     });
   }
 
-  /** Returns undefined while a stranger's payment may be double-spent: the scripts of its inputs are unknown. */
+  /**
+   * Returns the scripts to match against block filters. Returns undefined while a third party's payment is unconfirmed,
+   * since we do not know its input scripts and so need full blocks to detect a double spend.
+   */
   watchedScripts(): Uint8Array[] | undefined {
     return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched().concat(this.cold.watched());
   }
 
   /**
-   * Goes back to a block, after which the chain's events begin again, as a restore needs it. Known transactions are
-   * found again.
+   * Rewinds to a block so that the later blocks can be rescanned, as in a restore. The rescan finds known transactions
+   * again.
    */
   rewindTo({ height, hash }: BlockRef): void {
     this.#write(() => this.#store.setTip(height, hash));
@@ -162,29 +165,26 @@ export class Wallet implements SweepWallet {
     return outs.some(({ script }) => this.owns(script));
   }
 
-  /** Whether the wallet counts on the outputs of an unconfirmed transaction. */
+  /** Returns true if the transaction is unconfirmed and can still confirm. */
   expects(txid: DisplayTxid): boolean {
     const known = this.#store.transaction(txid);
     return known !== undefined && known.blockHeight === undefined && !known.conflicted;
   }
 
-  /**
-   * Returns the height of the block that has spent the coins of an unconfirmed transaction otherwise. Undefined if there
-   * is none.
-   */
+  /** Returns the height at which a double spend of this transaction's inputs confirmed, if any. */
   conflictHeight(txid: DisplayTxid): number | undefined {
     return this.#store.conflictHeight(txid);
   }
 
   /**
-   * Returns the wallet's transaction that pays for a channel's closing transaction. It is in the block of that height,
-   * or in no block if the height is undefined.
+   * Returns the wallet's CPFP transaction for a closing transaction. The result is confirmed at `blockHeight`, or
+   * unconfirmed if `blockHeight` is undefined.
    */
   payingChild(txid: DisplayTxid, blockHeight: number | undefined): PayingChild | undefined {
     return this.#bumps.payingChild(txid, blockHeight);
   }
 
-  /** Returns what the wallet's children have paid, or offer to pay, for one of its transactions. */
+  /** Returns the total fee of the wallet's CPFP transactions for `txid`, confirmed or not. */
   childFeeSat(txid: DisplayTxid): Sat {
     return this.#bumps.childFeeSat(txid);
   }
@@ -202,10 +202,7 @@ export class Wallet implements SweepWallet {
     return this.#coins.balance();
   }
 
-  /**
-   * Returns the amount needed for the fees of channels, and the amount available. If less is available than needed, an
-   * alarm is due.
-   */
+  /** Returns the required fee reserve for channels, and the amount available. A shortfall calls for an alarm. */
   feeReserve(): FeeReserve {
     const { reserve } = this;
     return { neededSat: reserve.neededSat(), availableSat: reserve.worthSat(reserve.utxos(), reserve.singlesSat()) };
@@ -232,13 +229,13 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns a signed transaction to these outputs, with change if that is worth an output.
+   * Returns a signed transaction to these outputs, with change unless that would be dust.
    *
-   * The coins stay reserved, also over restarts, until the transaction is recorded or released. It spends confirmed
-   * coins, and if these do not suffice also the unconfirmed change that `ChildRule` allows. It leaves the fee reserve.
+   * The inputs stay reserved, even across restarts, until the transaction is recorded or released. Selection prefers
+   * confirmed UTXOs, and falls back to the unconfirmed change that `ChildRule` allows. The fee reserve is preserved.
    * Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
-   * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large`
-   * (details `sendableSat`), `reservation_exists`.
+   * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large` (details
+   * `sendableSat`), `reservation_exists`.
    */
   fundTransaction(request: FundingRequest): FundedTransaction {
     return this.#write(() => this.#spender.fund(request));
@@ -255,14 +252,14 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns a signed transaction that makes one coin of many, and reserves them. Throws `WalletError`
+   * Returns a signed transaction that consolidates UTXOs, and reserves its inputs. Throws `WalletError`
    * `nothing_to_merge`, `invalid_feerate`, `reservation_exists`.
    */
   buildMerge(request: MergeRequest): Merge {
     return this.#write(() => this.#spender.merge(request));
   }
 
-  /** Runs calls of this wallet and takes back what they did, to know what they would cost. */
+  /** Runs wallet calls as a dry run: returns their result, and rolls back their writes. */
   rehearse<T>(work: () => T): T {
     return rehearse(this.#database, work);
   }
@@ -293,7 +290,7 @@ export class Wallet implements SweepWallet {
     signInputs(transaction, this.coinsSpentBy(transaction), this.#signer);
   }
 
-  /** Returns the wallet's coin for each input, or undefined where the input belongs to others. */
+  /** Returns the wallet's UTXO for each input, or undefined where the input belongs to others. */
   coinsSpentBy({ ins }: Transaction): (SigningCoin | undefined)[] {
     return ins.map(({ hash, index }) => {
       const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
@@ -302,15 +299,16 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Records a transaction that is about to be broadcast: its coins are spent, and its change can be used from now on. A
-   * transaction without a block that spends the same coins gives way to it. It may also be a transaction of others that
-   * pays us. Idempotent.
+   * Records a transaction that is about to be broadcast. Its inputs count as spent, its change becomes usable, and it
+   * displaces any conflicting unconfirmed transaction. A third party's payment to us may be recorded too. Idempotent.
    */
   recordTransaction(transaction: Transaction): void {
     this.#write(() => this.#ledger.addUnconfirmed(transaction));
   }
 
-  /** Records a payment that may later be replaced by one with a higher fee. `isBump` says that it has a rival now. */
+  /**
+   * Records a payment that may later be fee-bumped by RBF. `isBump` means that it already replaces another transaction.
+   */
   recordWithdrawal({ transaction, txid, changeIndex, outputIndexes }: Withdrawal, sendsAll: boolean, isBump = false) {
     const replaceable: Replaceable = { feeOutput: sendsAll ? outputIndexes[0] : changeIndex, sendsAll, isBump };
     this.#write(() => {
@@ -319,12 +317,12 @@ export class Wallet implements SweepWallet {
     });
   }
 
-  /** Removes a recorded transaction that no block holds, and its descendants. Their coins are free again. */
+  /** Removes an unconfirmed transaction and its descendants, which frees their inputs. */
   abandonTransaction(txid: DisplayTxid): void {
     this.#write(() => this.#ledger.removeUnconfirmed(txid));
   }
 
-  /** Abandons a transaction that the wallet counts on, unless another one builds on it, such as a channel's funding. */
+  /** Abandons an unconfirmed transaction unless it has a descendant, such as a funding transaction. */
   abandonUnlessSpent(txid: DisplayTxid): void {
     if (this.expects(txid) && this.#store.descendants(txid).length === 0) this.abandonTransaction(txid);
   }
@@ -333,12 +331,12 @@ export class Wallet implements SweepWallet {
    * Raises the fee of an unconfirmed transaction whose inputs are all the wallet's, so that it and its ancestors pay
    * the feerate.
    *
-   * A withdrawal is replaced: its change pays, and more confirmed coins if that does not suffice. Any other
-   * transaction, such as the funding of a channel, gets a child that spends its change. The mutual close of a channel
-   * gets a child that spends its payment to this wallet. `ReserveRule.checkBump` limits what it takes of the reserve.
+   * A withdrawal is bumped by RBF, paid from its change and from more confirmed UTXOs if needed. Any other transaction,
+   * such as a funding transaction, is bumped by CPFP on its change. A mutual close is bumped by CPFP on its output to
+   * this wallet. `ReserveRule.checkBump` limits the use of the fee reserve.
    *
-   * The new transaction is recorded. The caller must broadcast it together with those that it spends, since the mempool
-   * may have dropped them.
+   * The new transaction is recorded. The caller must broadcast it together with its unconfirmed parents, since the
+   * mempool may have dropped them.
    *
    * Throws `WalletError` `unknown_transaction`, `not_bumpable`, `fee_too_low` (details `leastFeeratePerKw`),
    * `invalid_feerate`, `insufficient_funds`, `fee_reserve`, `transaction_too_large`, and `BudgetExceededError`.
@@ -356,7 +354,7 @@ export class Wallet implements SweepWallet {
     });
   }
 
-  /** Undoes a fee bump that the chain refused, and restores the transaction that it replaced. */
+  /** Undoes a fee bump whose broadcast was rejected, and restores the transaction that it replaced. */
   undoBump({ txid, bumpedTxid, replaced }: FeeBump): void {
     this.#write(() => {
       const isChildOfClose = replaced === undefined && this.#waitingClose(bumpedTxid) !== undefined;
@@ -367,25 +365,22 @@ export class Wallet implements SweepWallet {
     });
   }
 
-  /** Reserves these coins, which must be unspent and free. */
+  /** Reserves these UTXOs, which must not be reserved already. */
   reserveCoins(coins: readonly Outpoint[], reference: string): void {
     this.#write(() => coins.forEach((coin) => this.#reservations.reserve(coin, reference, undefined)));
   }
 
-  /** Frees the coins that are reserved under a reference. Does nothing if there are none. */
+  /** Frees the UTXOs that are reserved under a reference. Does nothing if there are none. */
   release(reference: string): void {
     this.#write(() => this.#reservations.release(reference));
   }
 
-  /** Returns the references under which coins are reserved. */
+  /** Returns the references under which UTXOs are reserved. */
   reservations(): string[] {
     return this.#reservations.references();
   }
 
-  /**
-   * Returns our own transactions that wait for a block, parents first. They are broadcast again after a restart or a
-   * reorg.
-   */
+  /** Returns our own unconfirmed transactions, parents first. They are broadcast again after a restart or a reorg. */
   unconfirmedTransactions(): Transaction[] {
     return this.#store.unconfirmedRaw().map((raw) => Transaction.fromBuffer(raw));
   }

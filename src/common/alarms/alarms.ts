@@ -31,8 +31,8 @@ export interface AlarmsOptions {
 }
 
 /**
- * The limit for alarms of one code at once. More would tell the owner nothing new. Each code has its own, since strangers
- * can cause some alarms, and these must not take the place of one about money.
+ * The maximum number of active alarms per code. The limit is per code so that alarms which an attacker can trigger
+ * cannot crowd out alarms about funds.
  */
 const MAX_ALARMS = 1_000;
 
@@ -77,7 +77,7 @@ export class Alarms<Code extends string = AlarmCode> {
     this.#options.onChange?.(alarm, false);
   }
 
-  /** Returns the way to raise the alarms of a feature, with its advice for each. */
+  /** Returns an interface through which a feature raises its own alarms, with default advice for each code. */
   of<Own extends string>(advice: Readonly<Record<Own, string>>): Pick<Alarms<Own>, 'raise' | 'clear' | 'list'> {
     const all = this as Alarms<string>;
     return {

@@ -3,7 +3,7 @@ import type { Alarms } from './alarms.ts';
 /** The key of these alarms: a node has one chain. */
 const KEY = 'chain';
 
-/** Each kind of daemon says what it cannot do without a chain. */
+/** The consequence of each chain problem, for each kind of daemon. */
 const consequences = {
   node: {
     waiting: 'the node waits for its chain and cannot see the deadlines of HTLCs',
@@ -20,8 +20,8 @@ const consequences = {
 } as const;
 
 /**
- * Raises alarms when the node cannot rely on its chain. Each method takes what is wrong, or undefined when the problem
- * is over.
+ * Raises alarms when the node cannot rely on its chain. Each method takes a description of the problem, or undefined
+ * when the problem is over.
  */
 export class ChainAlarms {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -47,7 +47,7 @@ export class ChainAlarms {
     this.#set('chain_old', this.#says.old, reason);
   }
 
-  /** The backend gives blocks, but no transaction can reach the miners through it. */
+  /** The backend delivers blocks, but cannot broadcast transactions. */
   cannotBroadcast(reason: string | undefined): void {
     this.#set('cannot_broadcast', this.#says.cannotBroadcast, reason);
   }

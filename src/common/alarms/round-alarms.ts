@@ -1,9 +1,6 @@
 import type { AlarmCode, Alarms } from './alarms.ts';
 
-/**
- * Raises the alarms that one round of checks finds a reason for, and clears those of the round before that have none
- * any more.
- */
+/** Raises alarms in rounds of checks. An alarm is cleared when a later round does not raise it again. */
 export class RoundAlarms {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
   #standing = new Map<string, { readonly code: AlarmCode; readonly key: string }>();

@@ -19,7 +19,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** The system's clock for a caller that awaits the timer, which therefore keeps the process alive. */
+/** The system's clock, with timers that keep the process alive. Use it when the caller awaits the timer. */
 export const foregroundClock: Clock = {
   now: () => Date.now(),
   setTimer(delayMs, callback) {

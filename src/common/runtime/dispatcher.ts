@@ -1,8 +1,9 @@
 /**
- * Invariants of a turn. The structure of this file and of the `Gate` keeps them, so none needs a check at run time.
+ * Invariants of a turn. The structure of this file and of the `Gate` guarantees them, so none needs a check at run
+ * time.
  *
  * 1. All changes of a turn are written in one database transaction, or none is.
- * 2. No message, broadcast or answer of a turn leaves before that transaction is durable.
+ * 2. No message, broadcast or API response of a turn is sent before that transaction is durable.
  * 3. After a discarded turn, every participant is back in its stored state.
  * 4. A peer's messages are handled in the order of their arrival, also when their turn is repeated.
  * 5. The dispatcher repeats an event at most once, so a fault cannot make it loop.
@@ -20,11 +21,13 @@ import {
 
 export interface DispatcherOptions {
   readonly database: Pick<Database, 'reading' | 'transaction'>;
-  /** Calls `run` soon, but never at once: events that arrive in between share the turn and its one write to disk. */
+  /**
+   * Calls `run` soon, but never synchronously. Events that arrive in the meantime share one turn and one disk write.
+   */
   readonly schedule: (run: () => void) => void;
 }
 
-/** The parts of the node that take part in turns, and those that hear how a turn ended. */
+/** The participants in turns, and the callbacks for failed turns. */
 export interface TurnHandlers {
   readonly channels: TurnParticipant<ChannelTurnEvent>;
   readonly payments: TurnParticipant<PaymentsEvent>;
@@ -34,11 +37,11 @@ export interface TurnHandlers {
   readonly others?: readonly Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>[];
   /** Called when a turn was discarded. Nothing of it was written or sent. */
   readonly onDiscarded: (error: unknown) => void;
-  /** Called when an action after the commit threw, which is a fault. The other actions ran all the same. */
+  /** Called when an `afterCommit` action has thrown, which is a bug. The other actions still run. */
   readonly onReleaseFailed: (error: unknown) => void;
 }
 
-/** The turn could not be written, so nothing that was asked for in it happened. */
+/** The turn could not be committed, so none of its requests took effect. */
 export class TurnDiscardedError extends RunnelError {
   constructor(cause: unknown) {
     const reason = cause instanceof Error ? cause.message : String(cause);
@@ -49,34 +52,34 @@ export class TurnDiscardedError extends RunnelError {
 interface Work {
   readonly run: (turn: Turn) => void;
   /**
-   * Called if the turn is discarded. Work without this function runs once more, since nobody else would ask for it
-   * again.
+   * Called if the turn is discarded. Work without this callback is retried once, since it has no caller that could
+   * retry.
    */
   readonly discarded?: (error: unknown) => void;
   readonly isRetry?: boolean;
   readonly mayWait?: boolean;
   readonly isUrgent?: boolean;
-  /** Urgent work does not pass this event. It may say that a channel must not broadcast its commitment. */
+  /** Urgent work must not overtake this event, since the event may forbid a channel to broadcast its commitment. */
   readonly isBarrier?: boolean;
 }
 
 /** This limit bounds how long a commit is delayed while peers keep sending. */
 const MAX_EVENTS_PER_TURN = 256;
 /**
- * A turn takes at most so many requests that may wait, such as new payments. If it took a whole burst, payer and payee
- * would work on it one after the other, and each would be idle half of the time.
+ * The maximum number of deferrable requests, such as new payments, in one turn. If a turn processed a whole burst,
+ * payer and payee would work alternately instead of in parallel.
  */
 const MAX_REQUESTS_PER_TURN = 16;
 
 /**
- * The dispatcher is the node's only queue of events. In each turn it gives external events to their actors in the order
- * of arrival (but see `inTurn`), and lets everything that follows happen synchronously. It writes all of it in one
- * database transaction, and only then lets anything leave. So a crash can never make the node forget what it has
- * promised to a peer.
+ * The node's only event queue. In each turn, the dispatcher delivers external events to their actors in order of
+ * arrival (but see `inTurn`), and processes all resulting events synchronously. It writes all changes in one database
+ * transaction, and only then sends any output. So a crash can never make the node forget a state that it has committed
+ * to with a peer.
  *
- * If an actor throws or the write fails, the whole turn is discarded, and its actors come back from disk. A channel
- * whose actor threw or broke an invariant is frozen. The other events of that turn, such as a peer's message or the end
- * of its connection, are handled once more, each in a turn of its own.
+ * If an actor throws or the write fails, the whole turn is discarded, and its actors are reloaded from disk. A channel
+ * whose actor threw or broke an invariant is frozen. The turn's other events, such as a peer's message or
+ * disconnection, are retried once, each in a separate turn.
  */
 export class Dispatcher {
   readonly #options: DispatcherOptions;
@@ -90,8 +93,8 @@ export class Dispatcher {
   }
 
   /**
-   * Begins with turns. Events that were queued before wait for this call, so that handlers can be made that need the
-   * dispatcher.
+   * Starts processing turns, including any events already queued. This is separate from the constructor because the
+   * handlers depend on the dispatcher.
    */
   start(handlers: TurnHandlers): void {
     this.#handlers = handlers;
@@ -108,16 +111,16 @@ export class Dispatcher {
   }
 
   /**
-   * Runs `work` in a turn, and resolves with its result once the turn is written. It may not be durable yet, so only
-   * outputs that pass the `Gate` may tell of it. Rejects with `TurnDiscardedError` if the turn is discarded, or with the
-   * `RunnelError` that `work` threw. In the second case the turn continues, so `work` must throw before it changes
-   * anything.
+   * Runs `work` in a turn, and resolves with its result once the turn is written. The write may not be durable yet, so
+   * the result may leave the node only through the `Gate`. Rejects with `TurnDiscardedError` if the turn is discarded,
+   * or with the `RunnelError` that `work` threw. In the second case the turn continues, so `work` must throw before it
+   * changes anything.
    *
-   * Requests that `mayWait` keep their order among themselves. In a burst of them, other events go first. They run once
-   * more if an `ActorFaultError` discards their turn, so they must change nothing that `reset` does not undo.
+   * Requests with `mayWait` stay in order among themselves, but other events may overtake a burst of them. They are
+   * retried once if an `ActorFaultError` discards their turn, so `reset` must be able to undo all their changes.
    *
-   * Work that `isUrgent`, such as a block, goes first if the next turn is full without it. It passes the messages of
-   * peers, as it would if the network were slower, but no event of `submit` and no other urgent work.
+   * Work with `isUrgent`, such as a block, jumps the queue if the next turn is already full. It overtakes peer
+   * messages, as it would on a slower network. It never overtakes events from `submit` or other urgent work.
    */
   inTurn<T>(work: (turn: Turn) => T, { mayWait = false, isUrgent = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -136,7 +139,7 @@ export class Dispatcher {
     });
   }
 
-  /** Ends all turns. Queued events are dropped, as a crash would drop them. */
+  /** Stops processing turns. Queued events are dropped, as a crash would drop them. */
   stop(): void {
     this.#stopped = true;
     const dropped = this.#queue;
@@ -166,8 +169,8 @@ export class Dispatcher {
       const works = this.#takeTurn();
       const isBusy = this.#queue.length > 0 && works[0]?.isRetry !== true;
       if (this.#options.database.reading(() => this.#runTurn(handlers, works)) && !isBusy) continue;
-      // Other tasks of the process run first: the turn's messages have to leave. After a discarded turn the next one
-      // may be discarded too, again and again if the disk is full.
+      // Yield to the event loop so that the turn's messages can be sent. This also avoids a busy loop when every turn
+      // fails, for example on a full disk.
       this.#scheduleDrain();
       return;
     }
@@ -228,12 +231,12 @@ export class Dispatcher {
       const runsAgain = ({ discarded, isRetry, mayWait }: Work): boolean =>
         isRetry !== true && (discarded === undefined || (isRepeated && mayWait === true));
       for (const work of works) if (!runsAgain(work)) work.discarded?.(error);
-      // These events go before all later ones, since their order matters.
+      // Put the retried events at the front of the queue to preserve their order.
       this.#queue.unshift(...works.filter(runsAgain).map((work) => ({ ...work, isRetry: true })));
       handlers.onDiscarded(error);
       return false;
     }
-    // An action that fails must not stop the others, since all of them belong to a turn that is written.
+    // A failing action must not prevent the others, since the turn is already committed.
     const release = (action: () => void): void => {
       try {
         action();

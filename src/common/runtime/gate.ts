@@ -1,6 +1,6 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
-/** Thrown for an output that will never leave, since the commits before it may be lost. */
+/** Thrown for a message or response that will never be sent, because the commits that it depends on may be lost. */
 export class GateClosedError extends RunnelError {
   constructor(code = 'leadership_lost', cause = 'this daemon stopped leading') {
     super(code, `${cause} before the outcome was safe, so the outcome is unknown`);
@@ -14,16 +14,17 @@ interface Held {
 }
 
 /**
- * Holds all that leaves the node until every commit before it is acknowledged, and keeps its order. So the node never
- * tells anybody what its successor would not know. PostgreSQL acknowledges commits; SQLite's need no waiting.
+ * Delays each output of the node (message, broadcast or response) until all earlier commits are acknowledged, and
+ * preserves their order. So the node never reveals state that its successor after a failover would lack. Only
+ * PostgreSQL needs acknowledgements, since SQLite commits are durable at once.
  */
 export class Gate {
-  /** A turn waits at most this long for the acknowledgement of the one before. */
+  /** The maximum time that a turn waits for the previous turn's commit to be acknowledged. */
   readonly patienceMs: number;
   #written = 0;
   #acknowledged = 0;
   #held: Held[] = [];
-  /** The outputs before this index have left. */
+  /** The outputs before this index have been released. */
   #next = 0;
   /** Says why the gate has closed. */
   #closed: GateClosedError | undefined;
@@ -32,7 +33,7 @@ export class Gate {
     this.patienceMs = patienceMs;
   }
 
-  /** Whether an output would leave at once. */
+  /** True if an output would be released immediately. */
   get isOpen(): boolean {
     return this.#closed === undefined && this.#acknowledged >= this.#written && this.#next === this.#held.length;
   }
@@ -44,7 +45,7 @@ export class Gate {
     else this.#held.push({ position: this.#written, output, dropped });
   }
 
-  /** Is `after` for an output with a result. Rejects with `GateClosedError` if the gate closes first. */
+  /** Like `after`, for an output with a result. Rejects with `GateClosedError` if the gate closes first. */
   through<T>(output: () => Promise<T>): Promise<T> {
     if (this.isOpen) return output();
     return new Promise((resolve, reject) =>
@@ -60,12 +61,12 @@ export class Gate {
     return this.through(() => Promise.resolve());
   }
 
-  /** Notes a commit that is not acknowledged yet. Positions rise. */
+  /** Records a commit that is not acknowledged yet. Positions must increase. */
   wrote(position: number): void {
     this.#written = position;
   }
 
-  /** Releases what waited for the commits up to this position. Throws what an output throws. */
+  /** Releases the outputs that were waiting for commits up to this position. Errors from an output propagate. */
   acknowledge(position: number): void {
     this.#acknowledged = Math.max(this.#acknowledged, position);
     for (let held = this.#held[this.#next]; held !== undefined; held = this.#held[this.#next]) {
@@ -77,7 +78,7 @@ export class Gate {
     this.#next = 0;
   }
 
-  /** Drops what waits and all that comes later, as a crash would. */
+  /** Drops all pending and future outputs, as a crash would. */
   close(reason = new GateClosedError()): void {
     this.#closed = reason;
     const held = this.#held.slice(this.#next);

@@ -14,6 +14,6 @@ export function hostOf(address: string): string {
   return [...groups, ...zeros, ...after].slice(0, 4).join(':');
 }
 
-/** Whether a text is a loopback address. A host name such as `127.example` is none. */
+/** Returns true for a loopback IP address. A host name such as `127.example` does not match. */
 export const isThisMachine = (address: string): boolean =>
   address === '::1' || /^127(?:\.\d{1,3}){3}$/.test(hostOf(address));

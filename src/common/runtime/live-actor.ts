@@ -25,13 +25,14 @@ export class LiveActor<Event, Effect, State, Data> {
     return this.#chart.getSnapshot().context.data;
   }
 
-  /** The chart is in a final state: the actor can leave the memory and stay on disk alone. */
+  /** True if the statechart is in a final state, so the actor can be dropped from memory. */
   get isFinished(): boolean {
     return this.#chart.getSnapshot().hasTag('finished');
   }
 
   /**
-   * Gives the event to the chart and returns its effects. Throws what the chart threw, and then the turn is discarded.
+   * Sends the event to the statechart and returns its effects. Rethrows the statechart's errors, which discard the
+   * turn.
    */
   send(event: Event): readonly Effect[] {
     this.#effects = [];

@@ -1,9 +1,12 @@
-/** This one goes on while a test fakes the global timers. Pages share this file, so it cannot import Node's module. */
+/**
+ * The real `setImmediate`, which keeps working when a test fakes the global timers. It is looked up at run time because
+ * browsers load this file too.
+ */
 const realImmediate = globalThis.process?.getBuiltinModule?.('node:timers').setImmediate;
 
 let waiting = 0;
 
-/** Resolves once the other tasks of a process have had their turn. A browser's worker has none, and goes on at once. */
+/** Yields to the event loop. A browser worker has no other tasks to yield to, so there it resolves at once. */
 export function letOthersWork(): Promise<void> {
   if (!('setImmediate' in globalThis)) return Promise.resolve();
   waiting += 1;
@@ -15,5 +18,8 @@ export function letOthersWork(): Promise<void> {
   });
 }
 
-/** Tells whether work waits in `letOthersWork`. A simulation that is to be repeatable runs no timer meanwhile. */
+/**
+ * Returns true while a `letOthersWork` call is pending. To stay deterministic, the simulation fires no timer during
+ * that time.
+ */
 export const isWorkWaiting = (): boolean => waiting > 0;

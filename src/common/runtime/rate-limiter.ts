@@ -13,8 +13,8 @@ interface Bucket {
 }
 
 /**
- * Token buckets by key. The number of buckets is limited: a key whose bucket made room for others begins with a full
- * one again.
+ * Token buckets by key. The number of buckets is limited, and a key whose bucket was evicted starts again with a full
+ * bucket.
  */
 export class RateLimiter {
   readonly #clock: Clock;
@@ -40,7 +40,7 @@ export class RateLimiter {
     return true;
   }
 
-  /** Gives back tokens that turned out to be well spent. */
+  /** Refunds tokens, for a request that turned out to be legitimate. */
   giveBack(key: string, tokens: number): void {
     const bucket = this.#buckets.get(key);
     if (bucket !== undefined) bucket.tokens = Math.min(this.#rate.burst, bucket.tokens + tokens);

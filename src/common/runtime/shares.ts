@@ -1,4 +1,4 @@
-/** A number of messages, and their size. A limit is reached by either of the two. */
+/** A count of messages and their total size. A limit is reached when either value reaches it. */
 interface Load {
   messages: number;
   bytes: number;
@@ -7,8 +7,8 @@ interface Load {
 const MIB = 1024 * 1024;
 
 /**
- * One peer may have as many messages as a turn takes. Node ids cost nothing, so all strangers together get no more than
- * one peer does, and nothing of the share of the peers with channels.
+ * The limits on queued messages. One peer may queue as many as fit into a turn. Node ids are free to create, so all
+ * peers without a channel share one such quota. Peers with channels have a separate, larger pool.
  */
 export const SHARES = {
   each: { messages: 256, bytes: MIB },
@@ -17,7 +17,7 @@ export const SHARES = {
 } as const satisfies Record<string, Load>;
 
 interface Share extends Load {
-  /** The sum that this peer counts towards. */
+  /** The total load of the pool that this peer belongs to. */
   readonly sum: Load;
   readonly sumLimit: Load;
   emptied?: { readonly promise: Promise<void>; readonly resolve: () => void };
@@ -26,10 +26,10 @@ interface Share extends Load {
 const reaches = (load: Load, limit: Load): boolean => load.messages >= limit.messages || load.bytes >= limit.bytes;
 
 /**
- * Counts the messages of each peer, and says which peer has to wait.
+ * Counts each peer's queued messages, and decides when to apply backpressure to a peer.
  *
- * A peer waits only for its own messages. So while a sum is full, each peer still gets one message through at a time,
- * and the sum is exceeded by at most one message for each peer.
+ * A peer waits only for its own messages to be processed. So even when its pool is full, each peer can send one message
+ * at a time, and the pool exceeds its limit by at most one message per peer.
  */
 export class Shares<Peer> {
   readonly #isKept: (peer: Peer) => boolean;
@@ -37,7 +37,10 @@ export class Shares<Peer> {
   readonly #kept: Load = { messages: 0, bytes: 0 };
   readonly #strangers: Load = { messages: 0, bytes: 0 };
 
-  /** `isKept` says whether the node has a channel with the peer. It is asked for the first message of a series. */
+  /**
+   * `isKept` returns true if the node has a channel with the peer. It is called when the peer's queue becomes
+   * non-empty.
+   */
   constructor(isKept: (peer: Peer) => boolean) {
     this.#isKept = isKept;
   }
@@ -50,7 +53,7 @@ export class Shares<Peer> {
     count(this.#shares.get(peer) ?? this.#open(peer), 1, bytes);
   }
 
-  /** Takes back one call of `add`. */
+  /** Undoes one call of `add`. */
   remove(peer: Peer, bytes: number): void {
     const share = this.#shares.get(peer);
     if (share === undefined) return;
@@ -58,7 +61,7 @@ export class Shares<Peer> {
     if (share.messages === 0) this.#close(peer, share);
   }
 
-  /** Takes back all calls of `add`. */
+  /** Undoes all calls of `add`. */
   clear(): void {
     for (const [peer, share] of this.#shares) {
       count(share, -share.messages, -share.bytes);
@@ -66,7 +69,10 @@ export class Shares<Peer> {
     }
   }
 
-  /** Returns undefined if the peer may go on. Otherwise the promise resolves once none of its messages counts. */
+  /**
+   * Returns undefined if the peer is within its limits. Otherwise returns a promise that resolves when its queue is
+   * empty.
+   */
   waitFor(peer: Peer): Promise<void> | undefined {
     const share = this.#shares.get(peer);
     if (share === undefined || !(reaches(share, SHARES.each) || reaches(share.sum, share.sumLimit))) return undefined;

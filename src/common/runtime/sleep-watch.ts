@@ -2,8 +2,8 @@ import type { Clock } from './clock.ts';
 
 const LOOK_INTERVAL_MS = 10_000;
 /**
- * The clock may be this far from where it is expected. A busy process is late by less, and within this time a ping
- * finds a dead link anyway.
+ * The tolerance for clock jumps. A busy process lags by less than this, and a ping detects a dead connection within
+ * this time anyway.
  */
 const JUMP_MS = 60_000;
 
@@ -15,8 +15,8 @@ export interface SleepWatchOptions {
 }
 
 /**
- * Notices a sleep, a jump of the clock and a change of network. After each, connections may be dead without a sign.
- * Timers stand still while a machine sleeps, so a sleep shows as a jump of the clock between two looks.
+ * Detects a system sleep, a clock jump or a network change, each of which may silently kill connections. Timers pause
+ * while a machine sleeps, so a sleep appears as a clock jump between two checks.
  */
 export class SleepWatch {
   readonly #options: SleepWatchOptions;
@@ -38,7 +38,10 @@ export class SleepWatch {
     this.#cancelTimer();
   }
 
-  /** Looks at the clock, and returns whether it has jumped. A request may come before any timer, and must call this. */
+  /**
+   * Returns true if the clock has jumped. Request handlers must call this, since after a sleep they may run before any
+   * timer.
+   */
   check(): boolean {
     if (this.#seenMs === undefined) return false;
     const { clock, onWake } = this.#options;

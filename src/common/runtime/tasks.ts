@@ -5,7 +5,7 @@ type Work = () => void;
 /** A timer of the system fires at once if its delay exceeds 2^31 ms, so `at` waits in steps of at most this length. */
 const LONGEST_WAIT_MS = 24 * 60 * 60_000;
 
-/** Owns the timers of one part. After `stop` none of them runs, and new ones are ignored. */
+/** Owns the timers of one component. After `stop` none of them runs, and new ones are ignored. */
 export class Tasks {
   readonly #clock: Clock;
   readonly #run: (work: Work) => void;
@@ -13,13 +13,13 @@ export class Tasks {
   readonly #stopping = new AbortController();
   readonly #onStop = new Set<() => void>();
 
-  /** `run` gets each work that is due, and may give it a turn of its own. */
+  /** `run` executes each callback that is due, and may wrap it in a turn. */
   constructor(clock: Clock, run: (work: Work) => void = (work) => work()) {
     this.#clock = clock;
     this.#run = run;
   }
 
-  /** Aborts at `stop`, with its reason. */
+  /** A signal that is aborted when `stop` is called, with the reason passed to `stop`. */
   get signal(): AbortSignal {
     return this.#stopping.signal;
   }
@@ -28,7 +28,7 @@ export class Tasks {
     return this.signal.aborted;
   }
 
-  /** Returns tasks that have names of their own, and stop with these. */
+  /** Returns a child instance with separate timer names, which stops when this instance stops. */
   child(): Tasks {
     const child = new Tasks(this.#clock, this.#run);
     if (this.isStopped) child.stop(this.signal.reason);
@@ -36,13 +36,19 @@ export class Tasks {
     return child;
   }
 
-  /** Runs `work` once after a delay, in place of what waits under that name. The result cancels by that name. */
+  /**
+   * Runs `work` once after a delay, replacing any timer with the same name. The returned function cancels the timer of
+   * that name.
+   */
   after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
     this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
     return () => this.cancel(name);
   }
 
-  /** Runs `work` once when the clock shows `atMs`, or soon if that has passed. A timer of this name and time stays. */
+  /**
+   * Runs `work` once at `atMs`, or soon if that time has passed. Does nothing if a timer with the same name and time
+   * exists.
+   */
   at(name: string, atMs: number, work: Work): void {
     if (this.timeOf(name) === atMs) return;
     const delayMs = Math.min(Math.max(0, atMs - this.#clock.now()), LONGEST_WAIT_MS);
@@ -71,7 +77,7 @@ export class Tasks {
     });
   }
 
-  /** Returns when the timer of this name is due, or undefined if none waits. */
+  /** Returns when the timer of this name is due, or undefined if there is no such timer. */
   timeOf(name: string): number | undefined {
     return this.#timers.get(name)?.atMs;
   }
@@ -118,6 +124,6 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
-/** Returns a wait that is doubled so many times, and no longer than `longest`. */
+/** Exponential backoff: returns `wait` times 2^`doublings`, capped at `longest`. */
 export const backoff = (wait: number, longest: number, doublings = 1): number =>
   Math.min(wait * 2 ** doublings, longest);

@@ -21,7 +21,7 @@ export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
 export type PaymentsEvent =
   | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
   | { readonly type: 'blockHeight'; readonly height: number }
-  /** The turn's other events are done, so channels that were full or paused may take queued payments. */
+  /** Sent after the turn's other events, so that channels that were full or quiescent can accept queued payments. */
   | { readonly type: 'continueQueued' };
 
 /**
@@ -45,7 +45,7 @@ export interface TurnParticipant<E> {
   endTurn?(turn: Turn): void;
   /** Writes what changed in this turn. Called inside the turn's transaction. */
   persist(): void;
-  /** Called when the turn is written, before anything leaves. It must not throw. */
+  /** Called when the turn is written, before any output is sent. It must not throw. */
   committed?(): void;
   /**
    * Called when the turn was discarded: drops the state in memory and loads it from disk. If `isRepeated`, one actor was

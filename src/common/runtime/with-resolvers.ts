@@ -1,4 +1,4 @@
-/** Does what `Promise.withResolvers` does, which Node.js has only from version 22 on. */
+/** A polyfill for `Promise.withResolvers`, which needs Node.js 22. */
 export function withResolvers<T>(): PromiseWithResolvers<T> {
   let resolve!: PromiseWithResolvers<T>['resolve'];
   let reject!: PromiseWithResolvers<T>['reject'];

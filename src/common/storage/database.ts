@@ -28,32 +28,30 @@ export interface Database {
   execute(script: string): void;
   /**
    * Runs `work` (synchronous) between BEGIN IMMEDIATE and COMMIT. Once this returns, everything that `work` wrote is on
-   * the disk, or will be before the node's `Gate` lets anything leave. If `work` throws or the write fails, everything is rolled back and the error is passed on. Transactions
-   * cannot be nested: to combine writes, combine functions.
+   * the disk, or will be before the node's `Gate` releases any output. If `work` throws or the write fails, everything
+   * is rolled back and the error is passed on. Transactions cannot be nested: to combine writes, combine functions.
    */
   transaction<T>(work: () => T): T;
   /**
    * Runs `work` (synchronous), whose reads share one lock on the file. A read by itself takes and releases that lock,
-   * which costs several times as much as finding a row. Writes and transactions in `work` are what they are elsewhere.
+   * which costs several times as much as finding a row. Writes and transactions in `work` behave as usual.
    */
   reading<T>(work: () => T): T;
-  /**
-   * Runs those of a component's migrations that the database has not seen. New ones may only be added at the end of the
-   * list.
-   */
+  /** Runs a component's pending migrations. New migrations may only be appended to the list. */
   migrate(component: string, migrations: readonly Migration[]): void;
   /** Closes the database for good. An open transaction is rolled back. Further calls do nothing. */
   close(): void;
 }
 
 /**
- * A database in memory can return to an earlier state without a copy. Its mark is an open transaction, so SQLite's own
- * rollback, as of a full database, takes back all since the mark. The failed transaction then throws `storage_io`.
+ * An in-memory database that can return to a marked state without copying. The mark is an open transaction. So if
+ * SQLite rolls back by itself, for example when it is full, all writes since the mark are lost, and the failed
+ * transaction throws `storage_io`.
  */
 export interface RewindableDatabase extends Database {
   /** Remembers the present state. `PRAGMA foreign_keys` has no effect until `rewind`. */
   mark(): void;
-  /** Takes back all that was written since `mark`, and forgets the mark. Returns false if there was none any more. */
+  /** Rolls back all writes since `mark`, and removes the mark. Returns false if the mark no longer existed. */
   rewind(): boolean;
 }
 
@@ -76,7 +74,7 @@ export function expectEnded(result: unknown, path: string): void {
 export const lastRowId = (database: Pick<Database, 'get'>): number =>
   database.get<{ id: number }>('SELECT last_insert_rowid() AS id')?.id ?? 0;
 
-/** Thrown out of a transaction to roll it back, with what its work returned. */
+/** Thrown to roll back a dry run. It carries the result of the work. */
 class Rehearsed<T> extends Error {
   readonly result: T;
 
@@ -86,7 +84,7 @@ class Rehearsed<T> extends Error {
   }
 }
 
-/** Runs `work` and then takes back all that it wrote. Throws what `work` throws. No transaction may be open. */
+/** Runs `work` and rolls back all its writes. Errors from `work` propagate. Must not be called inside a transaction. */
 export function rehearse<T>(database: Pick<Database, 'transaction'>, work: () => T): T {
   try {
     return database.transaction((): T => {

@@ -1,4 +1,7 @@
-/** Packs bytes or text as raw deflate (RFC 1951): natively in Node.js, and by fflate elsewhere. Each reads what the other wrote. */
+/**
+ * Compresses bytes or text with raw deflate (RFC 1951), using zlib in Node.js and fflate elsewhere. The two are
+ * compatible.
+ */
 import { deflateSync, inflateSync } from 'fflate/browser';
 import { nodeZlib } from '../../../protocols/platform.ts';
 
@@ -14,7 +17,7 @@ export interface DeflateOptions {
 export const deflateBytes = (bytes: Uint8Array, options: DeflateOptions = {}): Uint8Array =>
   nodeZlib?.deflateRawSync(bytes, options) ?? deflateSync(bytes, options);
 
-/** Throws if the bytes are damaged. The window is always the largest, since fflate writes with that one. */
+/** Throws if the data is corrupt. Always uses the largest window size, since fflate compresses with that size. */
 export const inflateBytes = (bytes: Uint8Array, { dictionary, chunkSize }: DeflateOptions = {}): Uint8Array =>
   nodeZlib?.inflateRawSync(bytes, { dictionary, chunkSize }) ?? inflateSync(bytes, { dictionary });
 

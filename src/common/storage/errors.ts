@@ -68,7 +68,7 @@ const ERRNO_CODES: Readonly<Record<string, StorageErrorCode>> = {
   EDQUOT: 'storage_full',
 };
 
-/** An older copy is never the cure: a node would broadcast revoked commitments, and a paywall would honour spent credit. */
+/** Never restore an older copy: a node would broadcast revoked commitments, and a paywall would honour spent credit. */
 export const AFTER_DAMAGE: string =
   'never put an older copy in its place: "After an accident" in docs/operating/backup.md says what to do';
 
@@ -101,13 +101,16 @@ export function toStorageError(error: unknown, path: string, doing: string): Sto
   );
 }
 
-/** Returns the number of an operating system's error. Errors of node:fs carry an `errno` number, SQLite's do not. */
+/** Maps an operating system error to our code. Errors from node:fs carry an `errno`, and SQLite's errors do not. */
 function errnoCode(error: unknown): StorageErrorCode | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) return undefined;
   return ERRNO_CODES[String(error.code)] ?? 'storage_io';
 }
 
-/** The native driver gives only SQLite's message for an error that it meets while it reads all rows of a statement. */
+/**
+ * Maps SQLite's messages to result codes. The native driver omits the code if an error occurs while it fetches all
+ * rows.
+ */
 const RESULT_CODES: Readonly<Record<string, number>> = { 'disk I/O error': 10, 'database disk image is malformed': 11 };
 
 /** Returns SQLite's result code of an error. */

@@ -1,30 +1,30 @@
-/** Something that is written together with all that waits at the same time. */
+/** An item to be written in one transaction with all other pending items. */
 export interface Entry {
   /** Called once the entry is on disk. */
   written(): void;
-  /** Called if it could not be written. Nothing of it is on disk, or the disk itself is in doubt. */
+  /** Called if the write failed. The entry is either not on disk or, after a disk failure, in an unknown state. */
   failed(error: unknown): void;
 }
 
 export interface GroupCommitOptions<T extends Entry> {
   /** Writes the entries in one transaction. */
   readonly write: (entries: readonly T[]) => void;
-  /** Resolves when all that was written before the call is on the disk. Without it, `write` must reach the disk. */
+  /** Resolves when all earlier writes are durable. If this option is absent, `write` itself must be durable. */
   readonly sync?: () => Promise<void>;
-  /** Calls back soon, but never at once. */
+  /** Calls back soon, but never synchronously. */
   readonly schedule: (run: () => void) => void;
   /** Returns a promise if more entries are about to come. It resolves just before they do. */
   readonly coming?: (() => Promise<unknown> | undefined) | undefined;
-  /** When so many entries wait, they are written without waiting for more. */
+  /** Once this many entries are pending, they are written without waiting for more. */
   readonly enough?: number;
-  /** A transaction takes at most so many entries. */
+  /** The maximum number of entries per transaction. */
   readonly most?: number;
 }
 
 /**
  * Gathers entries while the disk is busy, and then writes all of them at once. A disk takes some milliseconds for one
- * entry and hardly more for hundreds, so requests a second depend on the processor alone. Entries reach the disk in the
- * order in which they came.
+ * entry and hardly more for hundreds, so throughput is limited only by the CPU. Entries reach the disk in the order in
+ * which they came.
  */
 export class GroupCommit<T extends Entry> {
   readonly #options: GroupCommitOptions<T>;
@@ -36,7 +36,7 @@ export class GroupCommit<T extends Entry> {
     this.#options = options;
   }
 
-  /** The number of entries that wait. */
+  /** The number of pending entries. */
   get size(): number {
     return this.#waiting.length;
   }
@@ -47,12 +47,12 @@ export class GroupCommit<T extends Entry> {
     if (this.#hasEnough) this.#stopGathering();
   }
 
-  /** Resolves when nothing waits any more. */
+  /** Resolves when no entries are pending. */
   async idle(): Promise<void> {
     while (this.#running !== undefined) await this.#running;
   }
 
-  /** Writes all that waits, now. */
+  /** Writes all pending entries now. */
   flush(): void {
     while (this.size > 0) void this.#commit();
   }
@@ -63,14 +63,15 @@ export class GroupCommit<T extends Entry> {
 
   async #run(): Promise<void> {
     const { schedule, sync, coming } = this.#options;
-    // Requests that arrived together end in the same turn of the event loop, and share the first write.
+    // Requests that arrived together finish in the same iteration of the event loop, and share the first write.
     await this.#gather(schedule);
     while (this.size > 0) {
-      // A commit costs the processor as much as several requests, so a small group waits once for those that are near.
+      // A commit costs as much CPU time as several requests, so a small batch waits once for entries that are about to
+      // arrive.
       const near = this.#hasEnough ? undefined : coming?.();
       if (near !== undefined) await this.#gather((stop) => Promise.allSettled([near]).then(() => schedule(stop)));
       await this.#commit();
-      // The process does its other work between two transactions. With `sync`, it has done so meanwhile.
+      // Yield to the event loop between transactions. With `sync`, the commit has already yielded.
       if (sync === undefined && this.size > 0) await this.#gather(schedule);
     }
     this.#running = undefined;

@@ -1,8 +1,8 @@
 import type { Database, Migration } from './database.ts';
 
 /**
- * One row says how far a node's database has come. All its fields share a page, so a page of another time cannot agree
- * with some of them and not with the others.
+ * A single row records the database's latest commit. All its fields are on one page, so they stay consistent with each
+ * other even if that page is stale.
  */
 export const lastCommitMigrations: readonly Migration[] = [
   {
@@ -39,7 +39,7 @@ export const migrateLastCommit = (database: Database): void => database.migrate(
 export const lastCommitOf = (database: Database): LastCommit | undefined =>
   hasTable(database, 'last_commit') ? database.get<LastCommit>('SELECT * FROM last_commit') : undefined;
 
-/** Makes the database one whose commits nobody has counted, as it must be when it leaves its data folder. */
+/** Clears the database's commit tracking. This is required for a database that leaves its data folder. */
 export function forgetLastCommit(database: Database): void {
   if (lastCommitOf(database)?.database_id) database.run('UPDATE last_commit SET database_id = NULL, is_running = 0');
 }

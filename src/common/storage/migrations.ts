@@ -11,8 +11,8 @@ export interface Migration {
 }
 
 /**
- * Runs those of a component's migrations that the database has not seen, all in one transaction. Throws `StorageError`
- * `storage_newer` if the database has seen a migration that the list does not have at the same place.
+ * Runs a component's pending migrations in one transaction. Throws `StorageError` `storage_newer` if an applied
+ * migration is not at the same position in the list.
  */
 export function applyMigrations(database: Database, component: string, migrations: readonly Migration[]): void {
   if (isUpToDate(database, component, migrations)) return;
@@ -38,8 +38,8 @@ export function applyMigrations(database: Database, component: string, migration
 }
 
 /**
- * Tells whether the database has seen all migrations. This only reads, so that a read-only connection can open a
- * database that is up to date.
+ * Returns true if all migrations have been applied. This only reads, so that a read-only connection can open a database
+ * that is up to date.
  */
 function isUpToDate(database: Database, component: string, migrations: readonly Migration[]): boolean {
   const applied = appliedNames(database, component);
@@ -57,7 +57,10 @@ function isUpToDate(database: Database, component: string, migrations: readonly 
   return applied.length === migrations.length;
 }
 
-/** A name with one flipped bit still counts, since the damage is harmless and a refusal would close all channels. */
+/**
+ * Tolerates one flipped bit in the name. Such damage is harmless, and rejecting the database would force all channels
+ * to close.
+ */
 function isNameOf(stored: Uint8Array, name: string): boolean {
   const bytes = new TextEncoder().encode(name);
   const [flips = 0, ...more] = bytes.map((byte, at) => byte ^ (stored[at] ?? 0)).filter((each) => each !== 0);

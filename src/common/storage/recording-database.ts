@@ -2,12 +2,12 @@ import { expectEnded, StorageError, type Database, type SqlParameter } from './d
 import { applyMigrations, type Migration } from './migrations.ts';
 import type { Statement } from './statements.ts';
 
-/** A database that notes the statements of each transaction, so that a log can repeat them. */
+/** A database that records the statements of each transaction, so that they can be replayed from a log. */
 export abstract class RecordingDatabase implements Database {
   readonly path: string;
   protected readonly inner: Database;
   #statements: Statement[] = [];
-  /** Tells whether a script of this transaction has failed. No log could repeat the part of it that ran. */
+  /** True if a multi-statement script failed in this transaction. A partly executed script cannot be replayed. */
   #isTorn = false;
 
   constructor(inner: Database) {
@@ -38,7 +38,8 @@ export abstract class RecordingDatabase implements Database {
       this.#statements.push({ sql, parameters: this.kept(parameters), outcome: result.changes });
       return result;
     } catch (error) {
-      // The caller may go on, and a statement with `OR FAIL` keeps what it did before it failed.
+      // Record the failed statement too. The caller may continue, and a statement with `OR FAIL` keeps its partial
+      // changes.
       if (error instanceof StorageError && error.code === 'storage_constraint')
         this.#statements.push({ sql, parameters: this.kept(parameters), outcome: 'refused' });
       throw error;
@@ -64,10 +65,13 @@ export abstract class RecordingDatabase implements Database {
 
   abstract close(): void;
 
-  /** Returns the parameters as they are noted. */
+  /** Returns the parameters in the form in which they are recorded. */
   protected abstract kept(parameters: readonly SqlParameter[]): readonly SqlParameter[];
 
-  /** Runs `work` in a transaction, and at its end `record`, with what it wrote. If either throws, nothing is kept. */
+  /**
+   * Runs `work` in a transaction, and passes its statements to `record` before the commit. If either throws, rolls
+   * back.
+   */
   protected recording<T>(work: () => T, record: (statements: readonly Statement[]) => void): T {
     return this.inner.transaction(() => {
       try {

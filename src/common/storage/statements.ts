@@ -1,6 +1,6 @@
 /**
- * Turns the statements of a transaction into bytes and back, and runs them again. The bytes are the length of a JSON
- * text in four bytes, that text, and the blobs that it names.
+ * Encodes, decodes and replays the statements of a transaction. The encoding is a 4-byte length, a JSON text of that
+ * length, and then the blobs that the JSON refers to.
  */
 import { concat } from 'uint8arrays/concat';
 import { StorageError, type Database, type SqlParameter } from './database.ts';
@@ -8,13 +8,15 @@ import { StorageError, type Database, type SqlParameter } from './database.ts';
 export interface Statement {
   readonly sql: string;
   readonly parameters: readonly SqlParameter[];
-  /** The number of rows that it changed, or `script` for a migration, or `refused` if it broke a constraint. */
+  /**
+   * The number of rows that the statement changed, or `script` for a migration, or `refused` if it broke a constraint.
+   */
   readonly outcome: number | 'script' | 'refused';
 }
 
-/** A bigint is a list of its digits as text, and a blob a list of its length. */
+/** A bigint is encoded as `[decimal string]`, and a blob as `[length]`. */
 type JsonParameter = null | undefined | boolean | number | string | [string] | [number];
-/** A statement names its text by its index, since a turn repeats a few texts many times. */
+/** A statement refers to its SQL text by index, since a turn repeats a few texts many times. */
 type JsonStatement = [text: number, outcome: Statement['outcome'], parameters: JsonParameter[]];
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -37,7 +39,7 @@ export function encodeStatements(statements: readonly Statement[]): Uint8Array {
   return concat([Uint8Array.of(length >>> 24, length >>> 16, length >>> 8, length), json, ...blobs]);
 }
 
-/** `texts` holds those of the earlier records that shared them. The new ones are added to it. */
+/** `texts` is the table of SQL texts shared with earlier records. This record's new texts are appended to it. */
 export function decodeStatements(bytes: Uint8Array, texts: string[] = []): Statement[] {
   let at = 4 + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   const [newTexts, list] = JSON.parse(decoder.decode(bytes.subarray(4, at))) as [string[], JsonStatement[]];
@@ -49,7 +51,10 @@ export function decodeStatements(bytes: Uint8Array, texts: string[] = []): State
   return list.map(([text, outcome, values]) => ({ sql: texts[text] ?? '', outcome, parameters: values.map(fromJson) }));
 }
 
-/** Runs statements again. Stops at the first one that ends otherwise than it did before, and returns how in words. */
+/**
+ * Replays statements. Stops at the first whose outcome differs from the recorded outcome, and returns a description of
+ * the difference.
+ */
 export function runAgain(database: Database, statements: readonly Statement[]): string | undefined {
   for (const statement of statements) {
     const outcome = outcomeOf(database, statement);

@@ -2,7 +2,7 @@ import type { Clock } from '../runtime/clock.ts';
 import type { Database, SqlParameter } from './database.ts';
 import { StorageError } from './database.ts';
 
-/** Holds one statement that waits to be run, and what the row will hold after it: undefined if the row is deleted. */
+/** A pending statement. `message` is the row's content after the write, or undefined if the row is deleted. */
 interface Write {
   readonly sql: string;
   readonly parameters: readonly SqlParameter[];
@@ -14,18 +14,18 @@ export interface WriteBehindOptions {
   readonly clock: Clock;
   readonly delayMs: number;
   readonly maxWrites: number;
-  /** Called when the disk refuses. The waiting writes are kept and tried again. */
+  /** Called when a write fails. The pending writes are kept and retried. */
   readonly onError: (error: StorageError) => void;
   /** Called when all waiting writes are on disk. */
   readonly onFlushed?: () => void;
 }
 
-/** When this many writes wait, they are written at once. */
+/** Once this many writes are pending, they are flushed without delay. */
 const FLUSH_AT = 1_000;
 
 /**
  * Gathers writes and runs them together a moment later, since a commit costs as much for one row as for hundreds. Use
- * this only for data that a crash may take: gossip, of which peers send the last second's worth again, and estimates.
+ * this only for data that may be lost in a crash, such as estimates, or gossip that peers will send again.
  */
 export class WriteBehind {
   readonly #options: WriteBehindOptions;
@@ -37,7 +37,7 @@ export class WriteBehind {
     this.#options = options;
   }
 
-  /** True if nothing more should be accepted, because the disk does not keep up, or refuses. */
+  /** True if callers should stop adding writes, because the disk is too slow or is failing. */
   get isFull(): boolean {
     return this.#writes.size >= this.#options.maxWrites;
   }
@@ -51,13 +51,12 @@ export class WriteBehind {
   put(key: string, message: Uint8Array | undefined, sql: string, ...parameters: SqlParameter[]): void {
     this.#writes.delete(key);
     this.#writes.set(key, { sql, parameters, message });
-    // This must not write at once, in the middle of the caller's work: writes that belong together are written
-    // together.
+    // Never flush synchronously here, or the caller's related writes could end up in different transactions.
     if (this.#writes.size === FLUSH_AT && !this.#isRefused) this.#flushIn(0);
     else if (this.#cancelTimer === undefined) this.#flushIn(this.#options.delayMs);
   }
 
-  /** Returns what the row of a key will hold, or undefined if no write for the key is waiting. */
+  /** Returns the pending content of a key's row, or undefined if the key has no pending write. */
   get(key: string): { readonly message: Uint8Array | undefined } | undefined {
     return this.#writes.get(key);
   }
@@ -83,7 +82,7 @@ export class WriteBehind {
     }
   }
 
-  /** Runs all waiting writes once more. If the disk refuses, they are not tried again. */
+  /** Flushes the pending writes a last time, without retrying on failure. */
   stop(): void {
     this.flush();
     this.#cancelTimer?.();

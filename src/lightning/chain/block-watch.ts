@@ -17,24 +17,25 @@ interface PendingSplice {
 }
 
 /**
- * Finds the transactions of one block that concern channels: those that make or spend a funding output, and those that
- * spend an output of a channel's ending. One block may hold a whole chain of such transactions, so the outputs of each
- * one found are watched as well.
+ * Finds the transactions in one block that create or spend a funding output, or that spend an output of a channel's
+ * close. A block may contain a whole chain of such transactions, so the outputs of each match are watched too.
  */
 export class BlockWatch {
   /**
-   * Several channels may have the same funding outpoint, since a peer may name any outpoint as its funding. Each of
-   * them is told.
+   * The channels by funding outpoint. Several channels may share one, since a peer can claim any outpoint for a new
+   * channel.
    */
   readonly #fundings = new Map<string, LiveChannel[]>();
-  /** These are the same outputs, and those of pending splices. */
+  /** The outputs whose spend concerns a channel: funding outputs, including those of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
-  /** These outputs of splices that the node did not know may be fundings. Only the witness of a spend tells. */
+  /**
+   * Outputs of unknown splices that may be the new funding output. Only the witness of a later spend can confirm this.
+   */
   readonly #possible = new Map<string, LiveChannel[]>();
-  /** These channels may find a funding that their rows lack, by its script. */
+  /** The channels whose stored state may lack the real funding outpoint, keyed by the funding script to search for. */
   readonly #scripts = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
-  /** Pending splices spend these coins. */
+  /** The pending splices, keyed by the UTXOs that they spend. */
   readonly #coins = new Map<string, PendingSplice[]>();
   readonly #relevant = new Map<LiveChannel, Uint8Array[]>();
 
@@ -43,7 +44,8 @@ export class BlockWatch {
       const { outputs } = channel.data;
       if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
       const openings = [...signedOpenings(channel.data), ...possibleOpenings(channel.data)];
-      // The funding in such a row may change within the block, so the channel gets each output as one that was found.
+      // Skip a channel that is searching for its funding output. That output may change within the block, so
+      // `fundingsFoundIn` reports each candidate instead.
       for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...openings])
         if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingsToWatch(channel.data))
@@ -69,7 +71,7 @@ export class BlockWatch {
     });
   }
 
-  /** Returns the pending splices of which the transaction spends a coin otherwise. */
+  /** Returns the pending splices whose inputs this transaction double-spends. */
   splicesRivalledBy(transaction: Transaction): PendingSplice[] {
     if (this.#coins.size === 0) return [];
     return transaction.ins
@@ -82,7 +84,9 @@ export class BlockWatch {
     for (const outputIndex of outputIndexes) add(this.#possible, keyOf(txid, outputIndex), channel);
   }
 
-  /** Returns those of the followed outputs that the transaction shows to be no funding. */
+  /**
+   * Returns the candidate outputs that this transaction spends without our funding key. They were not funding outputs.
+   */
   ruledOutBy({ ins }: Transaction): { readonly channel: LiveChannel; readonly outpoint: Funding }[] {
     if (this.#possible.size === 0) return [];
     return ins.flatMap((input) =>
@@ -93,8 +97,8 @@ export class BlockWatch {
   }
 
   /**
-   * Notes the transaction for the channels that watch an output which it spends, and watches its own outputs for them.
-   * It ends the channels in `ending`.
+   * Records the transaction for each channel that watches one of its inputs, and watches its outputs for those
+   * channels. `closing` lists the channels that this transaction closes.
    */
   noteSpends(transaction: Transaction, ending: readonly LiveChannel[]): void {
     for (const channel of ending) {
@@ -110,7 +114,7 @@ export class BlockWatch {
     }
   }
 
-  /** The channels whose funding output the transaction makes. */
+  /** The channels whose funding output the transaction creates. */
   fundingsMadeBy(
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly output: Transaction['outs'][number] }[] {
@@ -121,7 +125,7 @@ export class BlockWatch {
     );
   }
 
-  /** Returns the outputs that may be fundings which their channels have lost, and watches them from here on. */
+  /** Returns the outputs that match a channel which is searching for its funding output, and starts watching them. */
   fundingsFoundIn(
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly funding: Funding; readonly output: Transaction['outs'][number] }[] {
@@ -138,7 +142,8 @@ export class BlockWatch {
   }
 
   /**
-   * The block's transactions that concern a channel on its way to its end; undefined if the block does not concern it.
+   * Returns the block's transactions that affect a channel's on-chain resolution, or undefined if the block has no
+   * effect.
    */
   relevantTo(channel: LiveChannel): readonly Uint8Array[] | undefined {
     return this.#relevant.get(channel);

@@ -1,4 +1,4 @@
-/** Tells the sweeper which unconfirmed transactions of a channel it may pay for. */
+/** Determines which unconfirmed transactions of a channel the sweeper may fee-bump. */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { UpstreamExpiryOf } from '../../../machines/onchain/claim-deadlines.ts';
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
@@ -9,7 +9,10 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { weightOf } from '../channels/splicing/splice-plans.ts';
 import type { MempoolView, WaitingSplice } from './mempool-view.ts';
 
-/** Returns our own funding while it waits for a block and HTLCs depend on it. The peer pays for a funding of its own. */
+/**
+ * Returns a fee bump request if HTLCs depend on our unconfirmed funding transaction. We never bump a peer's funding
+ * transaction.
+ */
 export function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): FundingBump | undefined {
   const { isOpener, funding, formerFundings } = channel.data;
   if (!isOpener || funding === undefined || channel.isConfirmed || formerFundings !== undefined) return undefined;
@@ -18,17 +21,22 @@ export function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): F
 }
 
 interface Evicted {
-  /** The peer's commitment on the locked funding that the mempool showed last. */
+  /** The peer's commitment on the locked funding output, as last seen in the mempool. */
   readonly evicted: Transaction | undefined;
-  /** Tells whether the wallet cannot pay for our own commitment. The peer's is then the one that may replace a splice. */
+  /**
+   * Returns true if the wallet cannot fee-bump our own commitment. We then use the peer's commitment to replace a
+   * splice.
+   */
   readonly needsBalance: (bump: CommitmentBump) => boolean;
 }
 
 /**
- * Returns the ways to get a commitment into a block, given what the mempool showed. One follows the mempool: it is the
- * peer's commitment, or a commitment on the splice there. Our commitment on the locked funding could replace that, and
- * the sweeper chooses between the two. If the mempool has neither, the peer's commitment that it has evicted takes
- * their place. A light node passes its height as `turn`.
+ * Returns the options for confirming a commitment, between which the sweeper chooses:
+ * - `bump` follows the mempool. It is the peer's commitment, or a commitment on top of a splice in the mempool. If the
+ *   mempool has neither, it is the peer's evicted commitment if we stored one, and otherwise ours.
+ * - `replacement` is our commitment on the locked funding output, which would replace those transactions.
+ *
+ * A light node passes its block height as `turn`.
  */
 export function commitmentBump(
   channel: LiveChannel,
@@ -61,8 +69,8 @@ export function commitmentBump(
     const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
   }
-  // A Bitcoin peer may show a transaction that no miner has, and nobody says whether the child of a real one is taken.
-  // So the peer's commitments and ours take turns, block by block, and each is offered together with its child.
+  // A light node cannot know which commitment miners have, or whether its CPFP transaction was accepted. So it
+  // alternates between the peer's commitments and ours with each block, and broadcasts each as a package.
   const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
     const spends = mempool.endings(channel, on?.splice);
     const rivals = spends.length > 0 ? channel.rivalTxids : [];

@@ -31,9 +31,8 @@ export const chainMigrations: readonly Migration[] = [
 ];
 
 /**
- * Takes the chain's events into turns. What a block changes in channels, in the wallet and in the node's position in
- * the chain is written in the turn's one transaction. So after a restart the node follows the chain from exactly the
- * block that everything else is at.
+ * Applies chain events in turns. A block's effects on channels, on the wallet and on the node's chain tip are written
+ * in one database transaction. So after a restart, the node resumes from exactly the block that all its state reflects.
  */
 export class ChainFeed {
   readonly #database: Database;
@@ -42,7 +41,7 @@ export class ChainFeed {
   readonly #moneyFeed: Pick<MoneyFeed, 'add'>;
   readonly #channels: ChannelManager;
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
-  /** Tells whether the node has missed the next block while it was away: see `BlockConnected.wasMissed`. */
+  /** Returns true if the next block was mined while the node was offline: see `BlockConnected.wasMissed`. */
   isMissed: () => boolean = () => false;
   #pending: ChainEvent[] = [];
   #tip: BlockRef | undefined;
@@ -89,11 +88,11 @@ export class ChainFeed {
   }
 
   /**
-   * Returns the block after which the node follows the chain. At a first start this is `tip`, which is kept, so that
-   * the next start continues from it.
+   * Returns the block after which the node resumes following the chain. On the first start this is `tip`, which is then
+   * stored.
    *
-   * A channel that was frozen may have dropped an event of a block, such as a revoked commitment. So all
-   * channels go back to its last sound block and see some blocks twice, which changes nothing. Must be called within a turn.
+   * A frozen channel may have missed a chain event, such as a revoked commitment. In that case all channels rewind to
+   * the last block before the freeze. Processing a block twice is harmless. Must be called within a turn.
    */
   startAt(tip: BlockRef): BlockRef {
     if (this.#frozenAt !== undefined) this.rewindTo(this.#frozenAt);
@@ -112,8 +111,8 @@ export class ChainFeed {
   }
 
   /**
-   * Sends commitments to the chain for HTLCs whose deadline passed while the node was away. The peers have had time to
-   * object by now. Must be called within a turn.
+   * Force closes the channels whose HTLC deadlines passed while the node was offline. By now, the peers have had time
+   * to reconnect and report any data loss. Must be called within a turn.
    */
   checkDeadlines(turn: Turn): void {
     if (this.#tip === undefined) return;
@@ -132,9 +131,9 @@ export class ChainFeed {
   }
 
   /**
-   * Tells these channels what a block means for them. `placed` has its transactions by their places in it, at least
-   * those that concern the channels. If later blocks wait (`isBuried`), only the last one tells how deep a funding is, or
-   * that the funding has timed out. That saves a write for each channel and block. Must be called within a turn.
+   * Sends a block's events to these channels. `placed` pairs transactions with their index in the block, and must
+   * include all that concern the channels. While catching up (`isBuried`), funding depth updates and funding timeouts
+   * wait for the last block, which saves a write per channel and block. Must be called within a turn.
    */
   tellChannels(
     channels: readonly LiveChannel[],
@@ -216,7 +215,7 @@ export class ChainFeed {
     this.#frozenAt = this.#savedFrozenAt;
   }
 
-  /** The node reads some blocks twice, so only a transaction that is new to its block is an event of the money feed. */
+  /** The node processes some blocks twice, so only a newly confirmed transaction is added to the event log. */
   #tellWallet(event: ChainEvent): void {
     const { height } = event.block;
     const before = this.#wallet.reports.movementsAt(height);
@@ -260,7 +259,8 @@ export class ChainFeed {
     for (const channel of this.#channels.all()) {
       const { confirmation, fundingSpend } = channel.data;
       if (channel.lifecycle === 'closing') tell(channel, { type: 'blockDisconnected', height }, turn);
-      // The spend is undone first, since the channel may go back to an earlier funding when it loses this one.
+      // Undo the spend first, since the channel may revert to an earlier funding output when the current one is reorged
+      // out.
       if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
         tell(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
       }
@@ -275,14 +275,14 @@ export class ChainFeed {
     }
   }
 
-  /** Tells a channel how deep its funding is now, as long as the channel waits for depth. */
+  /** Notifies a channel of its funding transaction's depth, for as long as the channel needs more confirmations. */
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
     const { confirmation } = channel.data;
     for (const event of rivalsAt(channel.data, height, false)) tell(channel, event, turn);
-    // A block that is read a second time must not be taken for a reorg.
+    // A block that is read a second time must not be mistaken for a reorg.
     const splice = spliceAt(channel.data, height);
     if (splice !== undefined && splice.depth > 1) tell(channel, splice, turn);
-    // The splice may become the funding by that event, and the old funding's output would then be a wrong one.
+    // The event above may lock the splice, and a depth event for the old funding output would then be wrong.
     if (confirmedSplice(channel.data) !== undefined) return;
     if (confirmation === undefined) {
       this.#timeOut(channel, height, turn);
@@ -295,7 +295,7 @@ export class ChainFeed {
 
   #timeOut(channel: LiveChannel, height: number, turn: Turn): void {
     const { openedAtHeight, shortChannelId } = channel.data;
-    // A funding that was in a block before a reorg is not forgotten.
+    // A funding transaction that was confirmed before a reorg never times out.
     if (channel.lifecycle === 'opening' || hasOwnFunds(channel.data) || shortChannelId !== undefined) return;
     if (height - openedAtHeight < FUNDING_TIMEOUT_BLOCKS) return;
     tell(channel, { type: 'fundingTimedOut' }, turn);

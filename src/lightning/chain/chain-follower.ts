@@ -7,7 +7,7 @@ import type { ChainFeed } from './chain-feed.ts';
 
 export interface ChainFollowerOptions {
   readonly chain: Chain;
-  /** The same chain, which repeats a question until it gets an answer: see `persistentChain`. */
+  /** The same backend, with calls retried until they succeed: see `persistentChain`. */
   readonly startChain: Pick<Chain, 'tip'>;
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
@@ -17,39 +17,36 @@ export interface ChainFollowerOptions {
 }
 
 export interface BlockHandlers {
-  /** Called once the turn that took the block is on disk. None of these three may throw. */
+  /** Called once the turn that processed the block is on disk. This handler and the next two must not throw. */
   readonly onBlock: (block: Block) => void;
-  /** Called instead for a block that a light backend skipped. Whole blocks follow it. */
+  /** Called instead of `onBlock` for a block that a light backend skipped. Full blocks always follow. */
   readonly onBlockSkipped: (block: BlockRef) => void;
   readonly onBlockGone: (block: BlockRef) => void;
-  /**
-   * Called when the node has processed all blocks that exist. What depends on the present state of the chain is done
-   * then.
-   */
+  /** Called when the node has reached the chain tip, for work that depends on the current state of the chain. */
   readonly onCurrent: () => void;
-  /** Called after each look at the backend that leaves no block to process, also if it has brought none. */
+  /** Called after each poll of the backend that ends at the tip, even if there was no new block. */
   readonly onCaughtUp?: () => void;
   /** Called when the node can follow the chain no longer: no further block will arrive. */
   readonly onEnd: (error: unknown) => void;
 }
 
 /**
- * A channel whose fault discards a turn is frozen after one attempt. A turn that fails more often than this has a
- * lasting fault.
+ * The retry limit for a block's turn. A channel that fails a turn is frozen at once, so more failures mean a persistent
+ * fault.
  */
 const MAX_ATTEMPTS = 10;
-/** A question for the node's state waits this long for a backend that hangs. */
+/** The timeout of a status query's call to the chain backend. */
 const TIP_PATIENCE_MS = 1_000;
-/** So many skipped blocks share a turn and its write to disk. After a crash they are read again. */
+/** The maximum number of skipped blocks that share one turn and one disk write. After a crash they are read again. */
 const SKIPPED_PER_TURN = 200;
 
-/** Follows the chain from the last block on disk. Each whole block has a turn of its own. */
+/** Follows the chain from the last block on disk. Each full block has a turn of its own. */
 export class ChainFollower {
   readonly #options: ChainFollowerOptions;
   #stop: () => void = () => {};
   #isCurrent = false;
   #isStopped = false;
-  /** These skipped blocks wait for their turn. */
+  /** The skipped blocks that are not processed yet. */
   #skipped: ChainEvent[] = [];
   #askedTip: Promise<BlockRef | undefined> | undefined;
 
@@ -58,8 +55,8 @@ export class ChainFollower {
   }
 
   /**
-   * Resolves when all blocks that exist now are processed. With the height at which it stopped, the node would accept
-   * HTLCs that have expired since, and lose the money that it forwards for them.
+   * Resolves when the node has caught up with the chain. At a stale height, the node would accept HTLCs that have
+   * already expired, and lose the funds that it forwards for them.
    */
   async start(handlers: BlockHandlers): Promise<void> {
     const { chain, startChain, dispatcher, feed, watchedScripts } = this.#options;
@@ -72,8 +69,8 @@ export class ChainFollower {
         reject(error);
         handlers.onEnd(error);
       };
-      // The start ends only here, since a chain that lost blocks in a crash may first end below the height at which the
-      // node stopped.
+      // Wait for the backend to report that we are caught up. If it lost blocks in a crash, its tip may at first be
+      // below ours.
       const caughtUp = (): void => {
         resolve();
         handlers.onCaughtUp?.();
@@ -91,7 +88,7 @@ export class ChainFollower {
   /** The backend's best block; undefined if the backend does not answer at once. */
   async tip(): Promise<BlockRef | undefined> {
     const { chain, clock } = this.#options;
-    // All callers share one question, so that a backend that hangs does not get more and more of them.
+    // All callers share one request, so that requests do not pile up at an unresponsive backend.
     this.#askedTip ??= chain
       .tip()
       .catch(() => undefined)
@@ -133,8 +130,8 @@ export class ChainFollower {
   }
 
   /**
-   * Repeats a turn that was discarded, since the block must not be lost with it. The actor at fault is frozen now, and
-   * the others must see the block.
+   * Retries a discarded turn so that the block is not lost. The faulty actor is now frozen, and the other actors still
+   * need the block.
    */
   async #inLastingTurn(work: (turn: Turn) => void): Promise<void> {
     for (let attempt = 1; ; attempt++) {

@@ -19,15 +19,21 @@ export interface ClosingParts extends PayoutParts {
   readonly peers: Pick<PeerManager, 'isUp' | 'features'>;
 }
 
-/** Returns the cold script of a channel. Its close, its sweeps and its penalties share it until a block pays to it. */
+/**
+ * Returns a channel's cold storage script. The channel's close, sweeps and penalties share it until a payment to it
+ * confirms.
+ */
 export const coldScriptOf = ({ cold }: Pick<Wallet, 'cold'>, { index }: LiveChannel): Uint8Array | undefined =>
   cold.isSet ? cold.scriptFor(`channel-${index}`) : undefined;
 
-/** Returns the cold script for what a channel pays out, or undefined if the wallet is to get it. */
+/** Returns the cold storage script for a channel's payout, or undefined if the payout should go to the wallet. */
 export const coldPayout = (parts: PayoutParts, channel: LiveChannel): Uint8Array | undefined =>
   parts.wallet.cold.isSet && !lacksReserve(parts, channel) ? coldScriptOf(parts.wallet, channel) : undefined;
 
-/** Coins in cold storage pay for no anchor and no HTLC transaction. So payouts first fill the fee reserve, if it has a use. */
+/**
+ * Funds in cold storage cannot pay for fee bumps. So payouts first refill the fee reserve, as long as any channel may
+ * need it.
+ */
 function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): boolean {
   const { confirmedSat, unconfirmedSat } = wallet.balance();
   if (confirmedSat + unconfirmedSat >= wallet.feeReserve().neededSat) return false;
@@ -37,8 +43,8 @@ function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): 
 }
 
 /**
- * Returns the cold script for a cooperative close. Returns undefined if the peer could refuse it, or was promised another
- * (BOLT 2, "Closing Initiation: shutdown"), or if the close would leave the address unpaid.
+ * Returns the cold storage script for a cooperative close. Returns undefined if the peer could reject the script, if we
+ * set an upfront shutdown script (BOLT 2, "Closing Initiation: shutdown"), or if our output would be dust.
  */
 export function coldClosingScript(parts: ClosingParts, channel: LiveChannel): Uint8Array | undefined {
   const { data, nodeId } = channel;

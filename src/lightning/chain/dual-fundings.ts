@@ -24,12 +24,12 @@ import { nameOf } from './endings.ts';
 import type { Funding } from './funding.ts';
 import { raiseReclaim, reclaimFees, recordReclaim } from './reclaiming.ts';
 
-/** After so many blocks, a funding with coins of the peer has to be in our mempool. */
+/** A funding transaction with inputs from the peer must reach our mempool within this many blocks. */
 export const MISSING_BLOCKS = 6;
-/** After so many blocks, it has to be in a block. */
+/** A funding transaction with inputs from the peer must confirm within this many blocks. */
 export const STALLED_BLOCKS = 144;
 
-/** The peer has so long for each of these groups of states of the region `funding`. */
+/** The peer's timeout for each phase of the open. A phase is a group of states in the region `funding`. */
 const PHASES = [
   { states: ['negotiating'], patienceMs: 60_000 },
   { states: ['signing.awaitingCommitment', 'signing.awaitingSignatures'], patienceMs: SIGNING_MINUTES * 60_000 },
@@ -47,12 +47,12 @@ export interface DualFundingsOptions {
 }
 
 /**
- * Keeps a peer from locking our coins in a dual funding (BOLT 2, "Liquidity griefing"). An attempt that stalls before
- * this node has signed is aborted. One that stalls afterwards is voided by spending one of our coins in it otherwise.
+ * Prevents a peer from locking up our UTXOs in a dual-funded open (BOLT 2, "Liquidity griefing"). If an attempt stalls
+ * before we have signed, we abort it. If it stalls afterwards, we double-spend one of our inputs.
  */
 export class DualFundings {
   readonly #options: DualFundingsOptions;
-  /** Each channel that has not settled on its funding is in this one of the timed phases, or in none. */
+  /** The current timed phase, if any, of each dual-funded channel whose funding transaction is not locked yet. */
   readonly #phases = new Map<number, (typeof PHASES)[number] | undefined>();
 
   constructor(options: DualFundingsOptions) {
@@ -70,7 +70,7 @@ export class DualFundings {
     const { index, data, value, lifecycle } = channel;
     const { tasks, wallet, submit } = this.#options;
     const isOpening = isOpeningTogether(data) && !channel.isEnded;
-    // The opener and the accepter limit the time until the channel is stored.
+    // Until the channel is stored, the code that opens or accepts it enforces the timeout.
     if (isOpening ? lifecycle === 'opening' : !this.#phases.has(index)) return;
     if (!holdsCoins(channel)) wallet.release(spliceReference(index));
     const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
@@ -101,7 +101,10 @@ export class DualFundings {
     );
   }
 
-  /** A reorg could bring an attempt back, so a channel with money of ours is remembered until none can. */
+  /**
+   * Abandons a channel whose attempts were all double-spent. If we have funds in it, waits until no reorg can revive an
+   * attempt.
+   */
   #giveUp({ index, data, lifecycle }: LiveChannel, height: number): void {
     const { irrevocableDepth, submit } = this.#options;
     const depth = height + 1 - Math.max(...attemptsOf(data).map(({ rival }) => rival?.blockHeight ?? height));
@@ -110,7 +113,10 @@ export class DualFundings {
       submit(index, { type: 'fundingUnavailable', reason: 'another transaction spent the coins of the funding' });
   }
 
-  /** The channel stays as it is, since its funding may still win. Each attempt has all our coins of the first one. */
+  /**
+   * Double-spends one of our inputs if the open has stalled. This invalidates all attempts, since each reuses our
+   * inputs from the first. The channel's state is unchanged, because its funding transaction may still confirm.
+   */
   async #reclaim(channel: LiveChannel, height: number): Promise<void> {
     const { wallet, chain, funding, logger } = this.#options;
     const attempt = signedOpenings(channel.data).at(-1);
@@ -134,11 +140,13 @@ export class DualFundings {
     const coins = this.#unspentCoins(channel, attempt);
     if (reason === undefined || coins.length === 0) return;
     const wasInBlock = this.#removedAttempt(channel) !== undefined;
-    // The peer can promise any fee in a later attempt that it never signs, so the one in the mempool counts.
+    // Outbid the attempt that is in the mempool. The latest attempt is no guide, since the peer can propose any fee and
+    // never sign.
     const first = recordReclaim(reclaim, isInMempool ? (rival ?? attempt).feeSat : undefined);
     const txid = first.getId();
     logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
-    // That block has ended the reservation of our other coins, which the funding may still spend.
+    // The reorged block released the reservation of our other inputs. Renew it, since the funding transaction may still
+    // confirm.
     if (wasInBlock) wallet.reserveCoins(coins.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
@@ -155,13 +163,16 @@ export class DualFundings {
     return found && found.ins.length === 1 && found.outs.length === 1 && wallet.isPaidBy(found) ? found : undefined;
   }
 
-  /** Returns the attempt that a reorg has removed, while the wallet takes our coins for spent by it. */
+  /** Returns the attempt that was reorged out, if the wallet still counts our UTXOs as spent by it. */
   #removedAttempt({ data }: LiveChannel): DisplayTxid | undefined {
     const txids = signedOpenings(data).map(({ funding }) => displayTxid(funding.txid));
     return txids.find((txid) => this.#options.wallet.expects(txid));
   }
 
-  /** Returns our coins in the attempt, the largest first, or none if the wallet has spent one of them or their change. */
+  /**
+   * Returns our inputs to the attempt, largest first. The list is empty if the wallet has spent any of them or their
+   * change.
+   */
   #unspentCoins(channel: LiveChannel, attempt: Splice): Outpoint[] {
     const unspent = new Set(
       this.#options.wallet.listUnspent().map(({ txid, outputIndex }) => `${txid}:${outputIndex}`),

@@ -1,12 +1,12 @@
 /**
  * Invariants of on-chain resolution. Only the last one is checked at run time. The simulations check the outcome.
  *
- * 1. The node's position in the chain is written in the same transaction as all that the block has changed.
- * 2. What may be claimed is derived anew from the stored channels after each block, so a restart loses no claim.
+ * 1. The node's position in the chain is written in the same database transaction as the block's effects.
+ * 2. Claims are recomputed from the stored channels after each block, so a restart loses no claim.
  * 3. A sweep is stored before it is broadcast.
- * 4. A preimage counts as soon as a block or the mempool shows it. A timeout counts only after `reasonableDepth`
- *    confirmations, and a channel is closed only when all its outputs are irrevocably resolved.
- * 5. A fault in one channel keeps no other channel from its claims.
+ * 4. A preimage counts as soon as it appears in a block or in the mempool. A timeout counts only after
+ *    `reasonableDepth` confirmations, and a channel is closed only when all its outputs are irrevocably resolved.
+ * 5. A fault in one channel does not block the claims of other channels.
  * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
  */
 import type { Transaction } from 'bitcoinjs-lib';
@@ -34,16 +34,22 @@ import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
 import { zeroFeeFundings, type SeenCommitments } from './seen-commitments.ts';
 
-/** Blocks that a funding may be missing after a reorg before an alarm is raised. Most reorgs are over by then. */
+/**
+ * An alarm is raised if a reorged funding transaction stays unconfirmed for this many blocks. Most reorgs are over by
+ * then.
+ */
 const PATIENCE_BLOCKS = 6;
 
 /**
- * While a claim has a deadline or an HTLC that we offered is open, the mempool is read and the claims are broadcast again this often. A peer that evicts a
- * claim by replacement cycling must pay for that each time, and shows its preimage each time.
+ * The interval for polling the mempool and rebroadcasting claims, while a claim has a deadline or an HTLC that we
+ * offered is unresolved. A peer that evicts our claim by replacement cycling must pay for each cycle, and reveals its
+ * preimage each time.
  */
 const LOOK_INTERVAL_MS = 30_000;
 
-/** Returns the expiry of the incoming HTLC for which a channel offered the one with this id, if it is a forward. */
+/**
+ * Given an outgoing HTLC, returns the expiry of the matching incoming HTLC. Returns undefined if it is not a forward.
+ */
 export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
 
 export interface EndingsOptions {
@@ -52,29 +58,29 @@ export interface EndingsOptions {
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
   readonly channels: ChannelManager;
   readonly seen: SeenCommitments;
-  /** Returns what stream channels may claim. */
+  /** Returns the claims of the stream channels. */
   readonly streamClaims: () => readonly ChannelClaim[];
   /** Returns the script to which a channel's penalties pay. */
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
-  /** Returns the script to which a channel's other claims pay, if that is not the wallet's. */
+  /** Returns the payout script for a channel's claims other than penalties, or undefined to pay the wallet. */
   readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
   readonly canRelayCommitment: (channel: LiveChannel) => boolean;
-  /** Tells whether the coins that can pay fees now make up the fee reserve. */
+  /** Returns true if the currently spendable UTXOs cover the fee reserve. */
   readonly hasFeeReserve: () => boolean;
   readonly sweeper: Pick<Sweeper, 'update' | 'status' | 'takesBalance'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
   /**
-   * Whether all blocks are processed. While old ones arrive there is nothing to claim yet: the next block may already
-   * hold the claim.
+   * Returns true if all blocks are processed. We claim nothing while catching up, since a later block may already spend
+   * the output.
    */
   readonly isCurrent: () => boolean;
   /** Calls back soon, so that all channels that one turn changes share one update. */
   readonly schedule: (run: () => void) => void;
 }
 
-/** The alarm for each way in which a channel must not end. */
+/** The alarm for each abnormal state of a channel. */
 const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDetails>> = {
   revoked: {
     code: 'peer_cheated',
@@ -132,9 +138,9 @@ const HALTED =
   'a fault in this node has frozen the channel, and it cannot be stored: it ignores blocks until the next start';
 
 /**
- * Gives the sweeper what ending channels may claim, and the commitments and fundings that wait for a block.
- * This happens after each block and after each turn that changed such a channel. All of it follows from the channels
- * on disk and from what the mempool has shown.
+ * Drives on-chain resolution. After each block, and after each turn that changes a closing channel, it passes all
+ * claims, unconfirmed commitments and unconfirmed funding transactions to the sweeper. These are derived entirely from
+ * the stored channels and from the mempool.
  */
 export class Endings {
   readonly #options: EndingsOptions;
@@ -142,7 +148,7 @@ export class Endings {
   #isWithheld: (commitment: Transaction) => boolean = () => false;
   #isScheduled = false;
   readonly #tasks: Tasks;
-  /** Counts the looks at the mempool, so that a slow answer does not follow a newer one. */
+  /** Numbers the mempool queries, so that a slow response cannot override a newer one. */
   #looks = 0;
   #lastAnswered = 0;
 
@@ -206,7 +212,7 @@ export class Endings {
     if (look < this.#lastAnswered || !isCurrent()) return;
     this.#lastAnswered = look;
     try {
-      // A light node's Bitcoin peers may have made up what they show.
+      // Skip this in light mode, where Bitcoin peers can send forged transactions.
       if (chain.light === undefined) seen.update([...channels.all()], mempool);
     } catch (error) {
       logger.warn({ err: error }, "the peers' commitments in the mempool could not be stored");
@@ -237,7 +243,8 @@ export class Endings {
         const funding = fundingBump(channel, upstreamExpiryOf);
         if (funding !== undefined) fundings.push(funding);
         if (!isEndingOnChain(channel.lifecycle)) continue;
-        // With the preimage nothing is at stake in such an HTLC any more, so outbidding the peer would only pay miners.
+        // Skip HTLCs that the peer is claiming. We now have their preimages, so outbidding the peer would only pay
+        // miners.
         const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
         const ours = channel
           .claimsBeside(upstreamExpiryOf)
@@ -255,22 +262,25 @@ export class Endings {
         const allowed = bump && withoutWithheld(bump, this.#isWithheld);
         if (allowed !== undefined) bumps.push(this.#keepingCold(channel, allowed));
       } catch (error) {
-        // A fault in one channel must not keep the others from their money.
+        // A fault in one channel must not block the claims of the other channels.
         this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
       }
     }
     return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
   }
 
-  /** A CPFP transaction pays to the wallet, so it leaves alone a balance that is to go to cold storage, if it can. */
+  /**
+   * Keeps our balance output out of the CPFP transaction if it is meant for cold storage and not needed for the fee.
+   * The CPFP transaction would send it to the hot wallet.
+   */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
     if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
     return this.#options.sweepScript(channel) ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
   }
 
   /**
-   * Tells whether our balance in the peer's commitment must pay for it, since the wallet cannot. A CPFP transaction that
-   * exists keeps its way of paying, since it has changed the wallet's UTXOs itself.
+   * Returns true if the peer's commitment must be fee-bumped from our balance output, because the wallet cannot pay. An
+   * existing CPFP transaction keeps its source of funds, since that transaction itself distorts the wallet's balance.
    */
   #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
     const { sweeper, hasFeeReserve } = this.#options;
@@ -318,20 +328,23 @@ export class Endings {
     return mayNeedCommitment && !this.#options.canRelayCommitment(channel) ? 'unrelayable' : undefined;
   }
 
-  /** Whether no signed simple close can confirm soon. A peer whose chain is ahead may lock one for a few blocks. */
+  /**
+   * Returns true if none of the signed `option_simple_close` transactions can confirm soon. We tolerate a lock time a
+   * few blocks in the future, since the peer's chain tip may be ahead of ours.
+   */
   #hasOnlyStuckCloses({ isConfirmed, value, data }: LiveChannel): boolean {
     if (!isConfirmed || !matchesState({ closing: 'simple' }, value.lifecycle)) return false;
     const height = this.#options.blockHeight() + PATIENCE_BLOCKS;
     return data.simpleClose?.signed?.every((close) => isStuck(data, close, height)) === true;
   }
 
-  /** Whether a reorg has removed the channel's funding from the chain, apparently for good. */
+  /** Returns true if the funding transaction was reorged out and has not confirmed again within `PATIENCE_BLOCKS`. */
   #isOrphaned({ isConfirmed, lifecycle, data: { shortChannelId } }: LiveChannel): boolean {
     if (isConfirmed || shortChannelId === undefined || lifecycle === 'closing') return false;
     return this.#options.blockHeight() >= scidToParts(shortChannelId).blockHeight + PATIENCE_BLOCKS;
   }
 }
 
-/** The channel's name for people. Its index in this node means nothing to them. */
+/** Returns the channel's name for messages. The internal channel index would mean nothing to users. */
 export const nameOf = ({ data }: LiveChannel): string =>
   data.shortChannelId === undefined ? hexOf(channelIdOf(data)).slice(0, 16) : formatScid(data.shortChannelId);

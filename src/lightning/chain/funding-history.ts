@@ -6,16 +6,16 @@ import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 
-/** Some transactions of a block, by their places in it. */
+/** Selected transactions of a block, keyed by their index in the block. */
 export interface Excerpt {
   readonly height: number;
   readonly transactions: ReadonlyMap<number, Transaction>;
 }
 
 /**
- * Collects what old blocks say about some funding outputs: the transactions that make them, those that spend them, and
- * those that spend the outputs of these. If such an output is spent with one of our funding keys, it was the funding
- * after a splice. A restored channel has no HTLCs, so nothing further concerns it.
+ * Scans old blocks for the history of some funding outputs: the funding transactions, their spends, and the children of
+ * those spends. If a child's witness has one of our funding keys, its parent was a splice, and the scan follows it. A
+ * restored channel has no HTLCs, so no deeper descendants matter.
  */
 export class FundingHistory {
   readonly #fundingTxids: Set<string>;
@@ -29,8 +29,8 @@ export class FundingHistory {
   #tip: BlockRef;
 
   /**
-   * `scripts` are those of the funding outputs and of our `to_remote`, and `fundingKeys` are ours in the Lightning
-   * channels. Each output with one of the `sought` scripts counts as a funding too.
+   * `scripts` lists the funding scripts and our `to_remote` scripts. `fundingKeys` lists our funding keys in the
+   * Lightning channels. Any output that pays to a script in `sought` is treated as a funding output too.
    */
   constructor(
     fundings: readonly Funding[],
@@ -64,7 +64,7 @@ export class FundingHistory {
     return hasTip ? this.#excerpts : [...this.#excerpts, { height, transactions: new Map() }];
   }
 
-  /** Tells whether a block holds the funding, or else an output with the script that is sought in its place. */
+  /** Returns true if the funding transaction, or any transaction that pays to the script `sought`, is confirmed. */
   isConfirmed({ txid }: Funding, sought?: Uint8Array): boolean {
     const isFunding = (transaction: Transaction): boolean =>
       equals(transaction.getHash(), txid) || transaction.outs.some(({ script }) => sought && equals(script, sought));
@@ -84,7 +84,8 @@ export class FundingHistory {
       const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), input }));
       if (spent.some((each) => this.#spendsFunding(each.txid, each.input))) {
         this.#endings.add(txid);
-        // Beside `to_remote`, channels claim only P2WSH. Any other output may be an address that is paid in every block.
+        // Watch only P2WSH outputs, the only type that channels claim besides `to_remote`. Any other output may be a
+        // busy address that matches every block.
         this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
       }
       for (const [outputIndex, { script }] of this.#sought.size === 0 ? [] : transaction.outs.entries()) {

@@ -27,44 +27,43 @@ export interface FundingOptions {
 }
 
 /**
- * The number of blocks after which a refused transaction is no longer offered to the chain; the next start tries it
- * again. Feerates may take longer to fall, so a transaction that the mempool holds, or refuses for its fee alone, is
- * offered for as long as it waits.
+ * A rejected transaction is rebroadcast for this many blocks, and then not until the next start. The limit does not
+ * apply if the transaction is in the mempool or was rejected only for its fee, since feerates may take longer to fall.
  */
 const MAX_OFFERS = 144;
 
-/** A mutual close, a commitment or a splice that waits for a block. */
+/** An unconfirmed mutual close, commitment or splice. */
 interface Ending {
   readonly transaction: Transaction;
   offersLeft: number;
   /**
-   * Whether a higher fee can help: the chain has the transaction, or refused it for its fee alone. Strangers can name
-   * fundings that will never exist, and nothing helps a transaction that spends one.
+   * True if a fee bump can help, because the transaction was accepted or was rejected only for its fee. No fee helps if
+   * it spends a funding output that an attacker has made up.
    */
   isPayable: boolean;
-  /** `SpliceAlarms` watches a splice, since its advice depends on the channel. */
+  /** Splices get their alarms from `SpliceAlarms`, since the advice depends on the channel. */
   readonly isSplice: boolean;
 }
 
-/** The coins of a funding transaction are reserved under the indexes of its channels: `channel-3`, `channel-4-5`. */
+/** The inputs of a funding transaction are reserved under the indexes of its channels: `channel-3`, `channel-4-5`. */
 const referenceOf = (channels: Iterable<number>): string => ['channel', ...channels].join('-');
 
 /** Returns no channels for a reservation that is not for a funding transaction. */
 const channelsOf = (reference: string): number[] =>
   /^channel(-\d+)+$/.test(reference) ? reference.split('-').slice(1).map(Number) : [];
 
-/** Returns the txids of our zero-conf fundings that wait for a block. HTLCs may come to depend on them. */
+/** Returns the txids of our unconfirmed zero-conf funding transactions, on which HTLCs may depend. */
 export const zeroConfFundings = (channels: FundingOptions['channels']): DisplayTxid[] =>
   [...channels.all()].flatMap(({ data: { isOpener, isZeroConf, funding }, isConfirmed }) =>
     isOpener && isZeroConf === true && !isConfirmed && funding !== undefined ? displayTxid(funding.txid) : [],
   );
 
-/** Makes funding transactions for channels, and offers transactions to the chain until a block holds them. */
+/** Builds funding transactions, and rebroadcasts channel and wallet transactions until they confirm. */
 export class Funding {
   readonly #options: FundingOptions;
   readonly #endings = new Map<string, Ending>();
   readonly #unconfirmed: UnconfirmedWatch;
-  /** Only a light chain has this. */
+  /** Set only in light mode. */
   readonly #unrelayed: UnrelayedWatch | undefined;
   /** `watch` was called with this height, and no block has come since. */
   #watchedHeight: number | undefined;
@@ -77,8 +76,8 @@ export class Funding {
   }
 
   /**
-   * Makes one transaction that funds these channels, by their index, and reserves its coins. Each channel gets the
-   * result in a later turn.
+   * Makes one transaction that funds these channels, keyed by channel index, and reserves its inputs. Each channel gets
+   * the result in a later turn.
    */
   fund(requests: ReadonlyMap<number, FundRequest>): void {
     const { wallet, channels, submit } = this.#options;
@@ -100,7 +99,7 @@ export class Funding {
     }
   }
 
-  /** Tells whether the wallet would fund the output with change that waits for a block. */
+  /** Returns true if the wallet would have to spend unconfirmed change to fund the output. */
   needsChange(output: Omit<FundRequest, 'type'>): boolean {
     const { wallet } = this.#options;
     const waiting = new Set(wallet.ownChange().map(({ txid }) => txid));
@@ -115,8 +114,8 @@ export class Funding {
   }
 
   /**
-   * Frees the coins of the transaction that was to fund a channel. If the store fails, they stay reserved until the next
-   * start.
+   * Releases the UTXOs reserved for a channel's funding transaction. On a database error, they stay reserved until the
+   * next start.
    */
   release(channelIndex: number): void {
     const { wallet } = this.#options;
@@ -130,8 +129,8 @@ export class Funding {
   }
 
   /**
-   * Frees coins after a restart. Attempts to open a channel and unfinished withdrawals do not survive a restart, so
-   * their coins are free again. A splice that is being signed goes on, and so does a dual funding.
+   * Releases stale UTXO reservations at startup. Unfinished v1 opens and withdrawals do not survive a restart. Splices
+   * that are being signed and dual-funded opens do survive, so they keep their reservations.
    */
   releaseAllBut(isLive: (channelIndex: number) => boolean): void {
     const signing = [...this.#options.channels.all()].filter(holdsCoins).map(({ index }) => spliceReference(index));
@@ -141,8 +140,8 @@ export class Funding {
   }
 
   /**
-   * Records our funding transaction in the wallet, whose coins it spends, and broadcasts it. Each block offers it to
-   * the chain again. One without witnesses is for an outside wallet to sign: see `OutsideFundings`.
+   * Records our funding transaction in the wallet and broadcasts it, now and with each block. An unsigned transaction
+   * is skipped, since an external wallet must sign it: see `OutsideFundings`.
    */
   broadcastFunding(raw: Uint8Array): void {
     const transaction = Transaction.fromBuffer(raw);
@@ -159,10 +158,10 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a mutual close or a commitment, and again with each block until one holds it. The wallet learns of it
-   * only from that block: a peer may have named any output as the funding, even one of this wallet.
+   * Broadcasts a mutual close or a commitment, now and with each block until it confirms. The wallet does not record it
+   * before then, since a peer can claim any outpoint as the funding output, even one of our UTXOs.
    *
-   * A zero-fee commitment is left to the sweeper, since no mempool takes it without the child that the sweeper makes.
+   * A zero-fee commitment is left to the sweeper, since mempools accept it only with the sweeper's CPFP transaction.
    */
   broadcastEnding(transaction: Transaction, isSplice = false): void {
     if (transaction.version === TRUC_VERSION) return;
@@ -171,8 +170,9 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a splice as an ending is broadcast. The wallet records only our own splice, and only if that spends no
-   * further coins of it. The peer may name any coin as its input, and the wallet would take that coin for spent.
+   * Broadcasts a splice until it confirms. The wallet records it only if we initiated it and it spends no wallet UTXOs
+   * beyond our contribution. The peer could list one of our UTXOs as its own input, which the wallet would then mark as
+   * spent.
    */
   broadcastSplice(
     transaction: Transaction,
@@ -184,12 +184,15 @@ export class Funding {
     this.broadcastEnding(transaction, true);
   }
 
-  /** Broadcasts a dual funding, which the wallet does not record. One without coins of ours raises no alarm. */
+  /**
+   * Broadcasts a dual-funded funding transaction without recording it in the wallet. It raises no alarm unless we
+   * contributed inputs.
+   */
   broadcastDualFunding(transaction: Transaction, { contribution }: Pick<Splice, 'contribution'>): void {
     this.broadcastEnding(transaction, contribution.inputs.length === 0);
   }
 
-  /** The chain has taken this ending. Earlier ones that spend the same funding are neither offered nor alarmed of. */
+  /** Stops the rebroadcasts and alarms of earlier transactions that conflict with this accepted transaction. */
   #forgetReplaced(taken: Transaction): void {
     const spent = new Set(taken.ins.map(outpointOf));
     const takenTxid = taken.getId();
@@ -200,21 +203,16 @@ export class Funding {
     }
   }
 
-  /**
-   * Broadcasts a transaction of the wallet, together with the waiting transactions that it spends. Throws the chain's
-   * error.
-   */
+  /** Broadcasts a wallet transaction together with its unconfirmed parents. Rejects with the chain backend's error. */
   async broadcast(transaction: Transaction): Promise<void> {
     await this.#submit(packageOf(transaction, this.#waiting()));
     void this.#unrelayed?.check(transaction.getId(), true);
   }
 
-  /**
-   * Offers every waiting transaction to the chain again. The mempool may have dropped it, or the chain was not
-   * reachable.
-   */
+  /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
-    // A transaction that was made since `watch` has waited from that height on, also if many blocks now come in a row.
+    // Date new transactions to the height of the last `watch` call, so that their age is right even if many blocks
+    // arrive at once.
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
@@ -233,14 +231,15 @@ export class Funding {
    * processed.
    */
   watch(height: number): void {
-    // A light node may never learn which of a channel's endings the mempools hold. The newest one stands for them all.
+    // A light node may never learn which of a channel's conflicting closes is in the mempools, so we track only the
+    // newest.
     const newest = new Map<string, Transaction>();
     const isOnSplice = ({ ins }: Transaction): boolean =>
       ins.some(({ hash }) => this.#endings.get(displayTxid(hash))?.isSplice);
     const payable = [...this.#endings.values()].flatMap(({ transaction, isPayable, isSplice }) =>
       isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
     );
-    // A force close waits as long as its channel does, whatever the chain says to a commitment that a splice competes with.
+    // Track every pending force close, even if its commitment was rejected because it conflicts with a splice.
     const closes = [...this.#options.channels.all()].flatMap(({ index, bump }) => (bump ? { index, ...bump } : []));
     for (const transaction of [...payable, ...closes.map(({ commitment }) => commitment)])
       newest.set(transaction.ins.map(outpointOf).join(), transaction);
@@ -254,8 +253,8 @@ export class Funding {
   }
 
   /**
-   * All our transactions that no block holds yet. They belong together: a child of the wallet may pay for a mutual
-   * close, and a commitment may spend a funding that waits as well.
+   * Returns all our unconfirmed transactions. Channel and wallet transactions share one list because they can form
+   * packages: a mutual close with its CPFP transaction, or a funding transaction with its commitment.
    */
   #waiting(): Transaction[] {
     const endings = [...this.#endings.values()].map(({ transaction }) => transaction);
@@ -268,7 +267,7 @@ export class Funding {
     return only === undefined || more.length > 0 ? chain.submitPackage(transactions) : chain.broadcast(only);
   }
 
-  /** Only the first refusal is a warning: a refused transaction is mostly refused again with each block. */
+  /** Only the first rejection is logged as a warning, since it usually repeats with each block. */
   #offer(transactions: readonly Transaction[], level: 'warn' | 'debug', onTaken = (): void => {}): void {
     const { logger } = this.#options;
     const txids = transactions.map((transaction) => transaction.getId());
@@ -282,8 +281,8 @@ export class Funding {
         const isRefusal = error instanceof BroadcastRejectedError;
         if (isRefusal && paysTooLittle(error.reason)) this.#keep(txids);
         else if (isRefusal) this.#doubt(error.txid);
-        // A refusal is the chain's answer and not a fault of ours: if both peers broadcast their commitment, one of
-        // them loses.
+        // A rejection is not a bug, so log no stack. For example, if both peers broadcast their commitments, one is
+        // rejected.
         const why = isRefusal || error instanceof ChainUnavailableError ? { reason: error.message } : { err: error };
         logger[level](
           { txid: txids.at(-1), ...why },
@@ -294,8 +293,8 @@ export class Funding {
   }
 
   /**
-   * A light chain refuses nothing, so only the channels tell whether an ending spends a funding that exists. An ending
-   * that is not relayed raises no alarm here, since it may have lost against the peer's.
+   * Handles a broadcast in light mode, which reports no rejections. We infer from the channels whether a close spends a
+   * real funding output. An unrelayed close raises no alarm here, since it may just conflict with the peer's close.
    */
   #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch): void {
     const fundings = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>

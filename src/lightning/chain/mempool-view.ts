@@ -10,7 +10,7 @@ import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 
-/** Returns the outputs of a channel whose spends matter before a block holds them. */
+/** Returns the channel's outputs whose spends we must watch for in the mempool. */
 export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {
   const htlcs = data.outputs.filter(isOpenOffer).flatMap(({ outpoint }) => outpoint ?? []);
   const fundings = awaitsCommitment ? [data, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []) : [];
@@ -22,15 +22,15 @@ export function likelyInMempool({ awaitsCommitment, rivalTxids, data }: LiveChan
   return awaitsCommitment ? [...rivalTxids, ...splicesOf(data).map(({ funding }) => displayTxid(funding.txid))] : [];
 }
 
-/** The mempool holds this attempt of a splice, which has this weight with its witnesses. */
+/** A splice attempt in the mempool, and its weight including witnesses. */
 export interface WaitingSplice {
   readonly splice: Splice;
   readonly weight: number;
 }
 
 /**
- * What the backend's mempool showed of the channels that end on chain, at one moment. A light chain may show several
- * spends of one output, and any of them may be made up.
+ * A snapshot of the mempool transactions that concern closing channels. In light mode it may contain several spends of
+ * one output, and any of them may be forged.
  */
 export class MempoolView {
   readonly #spends = new Map<string, { readonly transaction: Transaction; readonly witness: Uint8Array[] }[]>();
@@ -44,7 +44,7 @@ export class MempoolView {
     }
   }
 
-  /** Asks the backend who spends these outputs. Rejects as the chain does. */
+  /** Queries the mempool for spends of these outputs. Rejects with the chain backend's error. */
   static async of(
     chain: Pick<Chain, 'mempoolSpends'>,
     outpoints: readonly Outpoint[],
@@ -54,7 +54,10 @@ export class MempoolView {
     return new MempoolView(await chain.mempoolSpends(named, likely));
   }
 
-  /** Returns the transactions that would end the channel on its funding, or on a pending splice. */
+  /**
+   * Returns the mempool transactions that would close the channel by spending its funding output, or the output of
+   * `splice`.
+   */
   endings({ data }: LiveChannel, splice?: Splice): Transaction[] {
     return this.spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
   }
@@ -72,7 +75,10 @@ export class MempoolView {
     return (funding && this.#spends.get(outpointKey(funding)))?.map(({ transaction }) => transaction) ?? [];
   }
 
-  /** Returns the HTLCs that we offered and that the peer claims in the mempool, each with the preimage that it shows. */
+  /**
+   * Returns the HTLCs that we offered and that the peer claims in the mempool, each with the preimage that the claim
+   * reveals.
+   */
   peerClaims({ data }: LiveChannel): { key: string; row: OutputRow; paymentPreimage: Uint8Array }[] {
     return data.outputs.filter(isOpenOffer).flatMap((row) => {
       const key = row.outpoint === undefined ? '' : outpointKey(row.outpoint);

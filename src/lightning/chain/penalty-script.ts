@@ -3,16 +3,18 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { coldScriptOf } from './cold-payouts.ts';
 
-/** The fixed fee of a smaller penalty is worked out for the wallet's scripts, and might leave dust on a longer one. */
+/**
+ * A presigned penalty below this amount is not sent to cold storage. Its fixed fee assumes a wallet script, and with a
+ * longer script its output might be dust.
+ */
 const LEAST_COLD_SAT = 10_000n;
 
 /**
- * Returns the script to which the node and its towers pay the penalties of a channel. `presignedSat` is the amount of a
- * penalty that is signed ahead.
+ * Returns the script to which the node and its watchtowers pay a channel's penalties. `presignedSat` is the amount of a
+ * presigned penalty.
  *
- * Without cold storage it is the address that the channel took for its mutual close: a restore from the seed finds it,
- * and it links no two channels. The owner may have named an address elsewhere for that close, and a penalty still
- * belongs in the wallet.
+ * Without cold storage we use the channel's shutdown script, which a restore from the seed finds, and which does not
+ * link channels to each other. If the owner chose an external shutdown script, the penalty goes to the wallet instead.
  */
 export function penaltyScript(
   wallet: Pick<Wallet, 'owns' | 'payoutScript' | 'cold'>,

@@ -1,7 +1,8 @@
 /**
- * A *reclaim transaction* spends one of our UTXOs in a stalled dual funding back to the wallet, which voids all attempts
- * (BOLT 2, "Liquidity griefing"). It has to outbid the attempt in the mempool and all its descendants (BIP 125, rules 3
- * and 4). The peer chooses these, so the fee rises in steps until the mempool accepts it, within a budget.
+ * A *reclaim transaction* spends one of our UTXOs in a stalled dual-funded open back to the wallet, which invalidates
+ * all attempts (BOLT 2, "Liquidity griefing"). It has to outbid the attempt in the mempool and all its descendants (BIP
+ * 125, rules 3 and 4). The peer controls those descendants, so we raise the fee in steps, within a budget, until the
+ * mempool accepts the replacement.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
@@ -20,9 +21,12 @@ const MIN_DAILY_BUDGET_SAT = 2_000n;
 const RECLAIM_WEIGHT = 440;
 
 /**
- * Returns the most that a reclaim transaction pays above the estimate: 1% of our contribution at once, or for each day of
- * waiting 0.1% of the locked UTXOs and at least 2,000 sat, up to a tenth of them. A peer pays nothing for a pin that is
- * replaced, so it has to wait for a large fee of ours, and risks meanwhile that its pin confirms.
+ * Returns a reclaim transaction's budget for outbidding conflicts, which is the larger of:
+ * - 1% of our contribution;
+ * - 0.1% of the locked UTXOs (at least 2,000 sat) per day waited, capped at 10% of those UTXOs.
+ *
+ * The budget grows slowly because a replaced pin costs the peer nothing. To make us pay a large fee, the peer must keep
+ * its pin in the mempool for days, and risk that it confirms.
  */
 export function outbiddingBudgetSat({ amountSat, inputs }: Contribution, waitedBlocks: number): Sat {
   const lockedSat = totalSat(inputs);
@@ -40,8 +44,8 @@ export interface Reclaim {
 }
 
 /**
- * Cuts the estimate and the budget to what our largest UTXO can pay, and to half of all locked ones. Otherwise a fee spike
- * would burn small UTXOs, or leave them without a reclaim transaction.
+ * Caps the estimated fee and the budget at the spendable value of our largest input, and at half of all our inputs.
+ * Otherwise a fee spike would burn small UTXOs, or make them impossible to reclaim.
  */
 export function reclaimFees(
   contribution: Contribution,
@@ -56,7 +60,7 @@ export function reclaimFees(
   };
 }
 
-/** Returns a reclaim transaction that outbids this fee, as far as the budget allows. The wallet has recorded it. */
+/** Builds and records a reclaim transaction that outbids `rivalFeeSat`, as far as the budget allows. */
 export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim, rivalFeeSat?: Sat): Transaction {
   const leastFeeSat = (weight: number): Sat =>
     rivalFeeSat === undefined ? 0n : minOf(rivalFeeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW), budgetSat);
@@ -67,8 +71,9 @@ export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim
 }
 
 /**
- * Replaces an unconfirmed reclaim transaction if the estimate has risen, or if it `isPinned`. A refused replacement costs
- * nothing and is forgotten. So the fee ends at most about half above what is needed, and stays low if no step is enough.
+ * Fee-bumps a reclaim transaction by RBF if the estimate has risen or `isPinned` is set. Each step adds about 50%,
+ * which bounds the overpayment. Rejected attempts cost nothing and are discarded, so the fee is unchanged if none is
+ * accepted.
  */
 export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPinned: boolean): Promise<void> {
   const { wallet, funding, utxo, feeratePerKw, budgetSat } = reclaim;
@@ -77,7 +82,7 @@ export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPin
   const maxSat = maxOf(feeFor(weight, feeratePerKw), isPinned ? budgetSat : 0n);
   const stepSat = feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   let feeSat = feeOf(waiting);
-  // A block or the owner may act between two steps.
+  // Check again at each step, since the transaction may have confirmed or the owner may have spent its output.
   while (feeSat + stepSat <= maxSat && wallet.expects(txid) && !wallet.isBuiltOn(txid)) {
     const next = recordReclaim({ ...reclaim, budgetSat: maxSat }, (feeSat * 3n) / 2n);
     try {

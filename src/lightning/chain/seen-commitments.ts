@@ -29,8 +29,9 @@ export function zeroFeeFundings({ data }: LiveChannel): Outpoint[] {
 }
 
 /**
- * Stores the peers' zero-fee commitments that the mempool has shown, if our balance can pay for them. A node without
- * UTXOs has no other way to the chain, and cannot sign such a commitment again once a full mempool has evicted it.
+ * Stores the peers' zero-fee commitments seen in the mempool, if we can fee-bump them from our balance output. For a
+ * node without UTXOs, this is the only way to force close. We cannot recreate such a commitment after its eviction,
+ * since it needs the peer's signature.
  */
 export class SeenCommitments {
   readonly #database: Database;
@@ -40,7 +41,7 @@ export class SeenCommitments {
     this.#database = database;
   }
 
-  /** Stores what the mempool shows of these channels, and forgets the commitments of all others. */
+  /** Stores these channels' commitments that are in the mempool, and deletes the commitments of all other channels. */
   update(channels: readonly LiveChannel[], mempool: MempoolView): void {
     const rows = this.#database.all<{ funding: string; txid: string }>(
       'SELECT funding, txid FROM seen_commitments ORDER BY funding',

@@ -18,7 +18,10 @@ import type { PeerManager } from '../peers/peer-manager.ts';
 import { nameOf } from './endings.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
-/** Signing takes moments. This leaves time for a pause to end and for the peer to connect again, more than once. */
+/**
+ * Signing normally takes moments. This timeout allows for quiescence to end and for the peer to reconnect several
+ * times.
+ */
 export const SIGNING_PATIENCE_MS = 5 * 60_000;
 
 export interface SpliceAlarmsOptions {
@@ -31,14 +34,17 @@ export interface SpliceAlarmsOptions {
 }
 
 /**
- * Raises an alarm for a splice that stays unsigned, and for one that no block takes. The second counts even if the chain
- * refuses the splice, since it keeps the channel from a cooperative close all the same.
+ * Raises alarms for splices that stay unsigned or unconfirmed. A splice that the mempool rejects also raises the alarm,
+ * since it still blocks a cooperative close.
  */
 export class SpliceAlarms {
   readonly #options: SpliceAlarmsOptions;
-  /** Each channel that a splice keeps from payments has a timer, by its index. The entry stays when the timer has run. */
+  /**
+   * A timer for each channel whose payments a splice blocks, keyed by channel index. The entry stays after the timer
+   * fires.
+   */
   readonly #timers = new Map<number, () => void>();
-  /** These attempts wait for a block, by the index of their channel. */
+  /** The unconfirmed splice attempts, keyed by channel index. */
   readonly #waiting = new Map<number, { readonly txid: Txid; readonly sinceHeight: number }>();
 
   constructor(options: SpliceAlarmsOptions) {
@@ -116,7 +122,9 @@ function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet'])
     : `${unsigned}, and the wallet has used its coins since; if the peer has signed, only a force close ends this`;
 }
 
-/** A channel that has failed waits for its commitment instead, which has an alarm of its own. */
+/**
+ * Returns the channel's unconfirmed splice. Ignores a failed channel, whose unconfirmed commitment has its own alarm.
+ */
 function waitingSplice(channel: LiveChannel): Splice | undefined {
   const splice = leadingSplice(channel.data);
   if (splice === undefined || splice.confirmation !== undefined || isSigningSplice(channel)) return undefined;

@@ -1,4 +1,4 @@
-/** These functions say what blocks mean for the splices of a channel. `ChainFeed` gives their events to the channel. */
+/** Derives a channel's splice events from blocks. `ChainFeed` dispatches the events to the channel. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
@@ -14,8 +14,9 @@ import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 
 /**
- * Returns the outputs whose spend concerns the channel: its funding, and that of each pending attempt. The former
- * fundings and the other attempts to open the channel count too while a reorg has removed the present funding.
+ * Returns the outputs to watch for spends: the funding output, and the output of each pending attempt. While the
+ * current funding transaction is reorged out, this includes earlier funding outputs and the other attempts of a
+ * dual-funded open.
  */
 export function fundingsToWatch(data: ChannelData): Funding[] {
   const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
@@ -23,20 +24,20 @@ export function fundingsToWatch(data: ChannelData): Funding[] {
   return [data, ...formers, ...attempts].flatMap(({ funding }) => funding ?? []);
 }
 
-/** Tells whether a transaction that spends one of these outputs is a splice that the channel knows. */
+/** Returns true if a spend of a funding output is a splice that the channel already knows. */
 export function isOwnSplice(data: ChannelData, transaction: Transaction): boolean {
   const txid = transaction.getHash();
   return fundingsToWatch(data).some((funding) => equals(funding.txid, txid)) || isFoundSplice(data, txid);
 }
 
-/** Returns the event for any other spend of the funding, if it looks like a splice. */
+/** Returns the event for an unknown spend of the funding output, if that spend looks like a splice. */
 export function spliceFound(data: ChannelData, transaction: Transaction, blockHeight: number): SpliceFound | undefined {
   const outputIndexes = outputsToFollow(data, transaction);
   if (outputIndexes.length === 0) return undefined;
   return { type: 'spliceFound', transaction: transaction.toBuffer(), blockHeight, outputIndexes, depth: 1 };
 }
 
-/** Returns the events for the found splices that a reorg removes with the block of this height, the last one first. */
+/** Returns the events that undo the discovered splices at or above a disconnected block, latest first. */
 export const foundSplicesRemoved = ({ foundSplices = [] }: ChannelData, height: number): SpliceFound[] =>
   foundSplices
     .filter(({ blockHeight }) => blockHeight >= height)
@@ -53,7 +54,7 @@ export function spliceConfirmed(
   return splice && { type: 'spliceDepth', txid: splice.funding.txid, depth: 1, ...place };
 }
 
-/** Returns the event for a pending splice in a block, once the best block has this height. */
+/** Returns the depth event of a confirmed pending splice, given the height of the chain tip. */
 export function spliceAt(data: ChannelData, height: number): SpliceDepth | undefined {
   const splice = confirmedSplice(data);
   if (splice?.confirmation === undefined) return undefined;
@@ -65,18 +66,18 @@ export function spliceAt(data: ChannelData, height: number): SpliceDepth | undef
   return { type: 'spliceDepth', txid: splice.funding.txid, depth, blockHeight, transactionIndex };
 }
 
-/** Returns the coins that either side has brought into a splice. */
+/** Returns the UTXOs that either side contributed to a splice. */
 export const coinsIn = (data: ChannelData, { transaction }: Splice): Funding[] =>
   Transaction.fromBuffer(transaction)
     .ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }))
     .filter((coin) => !isSameOutpoint(coin, data.funding));
 
-/** Returns the events for the rivals of pending splices, once the best block has this height. */
+/** Returns the depth events of the confirmed double spends of pending splices, given the height of the chain tip. */
 export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): RivalDepth[] =>
   attemptsOf(data).flatMap(({ funding: { txid }, rival }) => {
     if (rival === undefined) return [];
     const { blockHeight, isDeep } = rival;
     const depth = Math.max(0, height - blockHeight + 1);
-    // A block that is read a second time must not be taken for a reorg.
+    // A block that is read a second time must not be mistaken for a reorg.
     return isReorg || (!isDeep && depth > 1) ? { type: 'rivalDepth', txid, depth, blockHeight } : [];
   });

@@ -14,9 +14,12 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { nameOf } from './endings.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
-/** A funding may take this many blocks to reach the mempool of our backend. Its opener may broadcast it late. */
+/** The grace period, in blocks, for a funding transaction to reach our mempool. The opener may broadcast it late. */
 const RELAY_BLOCKS = 3;
-/** A light node sees no mempool, so it trusts the peer's funding for this many blocks and then waits for a block. */
+/**
+ * A light node has no mempool. It trusts a peer's funding transaction for this many blocks, and then requires a
+ * confirmation.
+ */
 const LIGHT_TRUST_BLOCKS = 12;
 
 export interface TrustedFundingsOptions {
@@ -30,9 +33,9 @@ export interface TrustedFundingsOptions {
 }
 
 /**
- * Watches the fundings of zero-conf channels until a block holds them, tells each channel whether its funding can still
- * confirm, and raises the alarms. The opener's wallet sees when the funding's coins are spent otherwise. The accepter
- * does not know these coins: it sees only that the mempool lacks the funding.
+ * Watches the unconfirmed funding transactions of zero-conf channels, notifies each channel whether its transaction can
+ * still confirm, and raises alarms. As opener, we detect a double spend through the wallet. As accepter, we do not know
+ * the inputs, and can only see that the transaction is missing from the mempool.
  */
 export class TrustedFundings {
   readonly #options: TrustedFundingsOptions;
@@ -52,7 +55,10 @@ export class TrustedFundings {
     await Promise.all(waiting);
   }
 
-  /** Tells whether the mempool lacked the funding after the last block, also if its opener still has time to broadcast it. */
+  /**
+   * Returns true if the funding transaction was missing from the mempool at the last block, even within the grace
+   * period.
+   */
   isAbsent(channel: LiveChannel): boolean {
     return !channel.isConfirmed && this.#absent.has(channel);
   }
@@ -89,7 +95,7 @@ export class TrustedFundings {
       submit(index, { type: isFinal ? 'fundingDoubleSpent' : 'fundingMissing' });
       return;
     }
-    // The wallet raises this alarm for a funding of its own.
+    // For our own funding transactions, `UnconfirmedWatch` raises this alarm.
     if (!data.isOpener && waited >= PATIENCE_BLOCKS) {
       const message = `channel ${nameOf(channel)}: no block has taken the peer's funding for ${waited} blocks`;
       const advice = 'ask the peer to raise the fee of its funding transaction, or wait until feerates fall';
@@ -103,18 +109,21 @@ export class TrustedFundings {
     const isThere = await hasFunding(chain, channel);
     if (isThere) this.#absent.delete(channel);
     else this.#absent.add(channel);
-    // The output of a channel that ends is also gone if the mempool holds the transaction that spends it.
+    // The funding output of a closing channel also looks missing when a mempool transaction spends it.
     const mayBeSpent = isEndingOnChain(channel.lifecycle);
     if (isThere) submit(index, { type: 'fundingSeen' });
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
   }
 }
 
-/** Tells whether this node loses money when it gives the channel up. Only a peer's zero-conf channel can have some. */
+/**
+ * Returns true if abandoning the channel loses our funds. This can happen only in a zero-conf channel that the peer
+ * opened.
+ */
 export const losesBalance = (data: ChannelData): data is ChannelData & { readonly funding: Funding } =>
   data.isZeroConf === true && data.localReady && !data.isOpener && data.funding !== undefined && data.toLocalMsat > 0n;
 
-/** Tells whether a block or the mempool has the channel's funding output, with its amount and script. */
+/** Returns true if the funding output exists, confirmed or in the mempool, with the expected amount and script. */
 export async function hasFunding(chain: Pick<Chain, 'unspentOutput'>, { data }: LiveChannel): Promise<boolean> {
   if (data.funding === undefined) return false;
   const output = await chain.unspentOutput(displayTxid(data.funding.txid), data.funding.outputIndex);

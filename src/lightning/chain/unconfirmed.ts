@@ -4,7 +4,7 @@ import { SHARED_ANCHOR_SCRIPT } from '../../../machines/commitment/scripts.ts';
 import { firstOf } from '../../bitcoin/chain/packages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 
-/** Six hours. A transaction with an estimated feerate is in a block long before that. */
+/** Six hours. A transaction that pays the estimated feerate confirms long before that. */
 export const PATIENCE_BLOCKS = 36;
 
 /** Waiting cannot help a zero-fee commitment, which no node relays by itself at any feerate. */
@@ -14,8 +14,8 @@ const ZERO_FEE_ADVICE =
 const isZeroFee = ({ outs }: Transaction): boolean => outs.some(({ script }) => equals(script, SHARED_ANCHOR_SCRIPT));
 
 /**
- * Raises an alarm for each transaction that no block takes, so that its owner learns of it while there is time to pay
- * more. The wait is counted from the first update that lists the transaction.
+ * Raises an alarm for each transaction that stays unconfirmed, so that the owner can fee-bump it in time. The wait is
+ * counted from the first update that lists the transaction.
  */
 export class UnconfirmedWatch {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -27,9 +27,9 @@ export class UnconfirmedWatch {
   }
 
   /**
-   * `waiting` are all transactions that no block up to `height` holds. Where some spend others, only the first one gets
-   * an alarm. `commitments` has the txid for which each force close waits, by channel. A splice that confirms changes
-   * that txid, but the wait goes on.
+   * `waiting` lists all transactions that are unconfirmed at `height`. In a chain of them, only the oldest ancestor
+   * gets an alarm. `commitments` maps each force-closing channel to its commitment's txid. That txid changes when a
+   * splice confirms, which does not restart the wait.
    */
   update(waiting: readonly Transaction[], height: number, commitments: ReadonlyMap<number, string> = new Map()): void {
     this.#closingSince = new Map(

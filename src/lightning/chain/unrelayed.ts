@@ -13,12 +13,12 @@ const ADVICE =
   'raise its fee with `runnel bumpfee <txid>`, or wait: it is offered again with each block; do not pay a second time, since it may still confirm';
 
 /**
- * Tells the owner of a light node about transactions that the Bitcoin network seems not to take. Nothing is given up
- * for that: a peer may hide a transaction, and send it to a miner later.
+ * Warns the owner of a light node about transactions that do not seem to propagate. Such a transaction is never
+ * abandoned, since a peer may hide it and send it to a miner later.
  */
 export class UnrelayedWatch {
   readonly #options: UnrelayedWatchOptions;
-  /** How often in a row no other peer had each waiting transaction. */
+  /** The number of consecutive failed propagation checks for each unconfirmed transaction. */
   readonly #misses = new Map<DisplayTxid, number>();
   readonly #asked = new Set<DisplayTxid>();
 
@@ -27,12 +27,12 @@ export class UnrelayedWatch {
   }
 
   /**
-   * Asks for the fate of a transaction that was just announced, and resolves with whether it is known to be relayed. A
-   * first miss is logged, and one after the next offer raises an alarm if `isAlarming`.
+   * Checks whether a transaction that was just announced propagates, and resolves with true if it does. The first
+   * failure is logged. A repeated failure raises an alarm if `isAlarming` is set.
    */
   async check(txid: DisplayTxid, isAlarming: boolean): Promise<boolean> {
     const { light, alarms, logger } = this.#options;
-    // A single peer has got the transaction from this node, so nobody is left to ask.
+    // The check needs a second peer, since the first received the transaction directly from us.
     if (this.#asked.has(txid) || light.peers().length < 2) return false;
     this.#asked.add(txid);
     this.#misses.set(txid, this.#misses.get(txid) ?? 0);
@@ -48,7 +48,7 @@ export class UnrelayedWatch {
     return isRelayed;
   }
 
-  /** Forgets the transactions that wait no longer. */
+  /** Forgets the transactions that are no longer pending. */
   keepOnly(waiting: ReadonlySet<DisplayTxid>): void {
     for (const txid of this.#misses.keys()) {
       if (waiting.has(txid)) continue;

@@ -30,14 +30,17 @@ interface Parts {
   readonly discovery: Discovery | undefined;
 }
 
-/** On some systems timers run on during a sleep. The chart's timers run in such steps, so a sleep takes at most one. */
+/**
+ * On some systems, time spent in system sleep counts towards timers. So the statechart's timers run in steps of this
+ * length, and a sleep uses up at most one step.
+ */
 const STEP_MS = 5_000;
-/** A call that waits for the chain looks this often. */
+/** The polling interval of `awaitChain`. */
 const CALL_LOOK_MS = 250;
 
 /**
- * Runs the chart that brings a node back after a start or a sleep. Each question to it first looks at the clock, so
- * that nothing acts on the state from before a sleep which no timer has noticed yet.
+ * Runs the statechart that resynchronises the node after a start or a system sleep. Every query first checks the clock
+ * for a sleep that no timer has detected yet, so that no caller acts on stale state.
  */
 export class Waking {
   readonly #options: Options;
@@ -74,15 +77,15 @@ export class Waking {
   }
 
   /**
-   * Returns the height from which something new counts its blocks, such as a blinded path or a stream channel. Throws
-   * `chain_old` if there may be later blocks, so it must be called before anything is made.
+   * Returns the height on which to base a new expiry, such as that of a blinded path or a stream channel. Throws
+   * `chain_old` if the node may be behind the chain, so call it before creating anything.
    */
   currentHeight(): number {
     if (!this.isChainOld) return this.#parts.feed.height;
     throw new RunnelError('chain_old', 'this node lacks the latest blocks, so it cannot tell when this would expire');
   }
 
-  /** Resolves with true once a node that has woken knows the height. Resolves with false if that takes too long. */
+  /** After a system sleep, resolves with true once the node has caught up with the chain, or with false on timeout. */
   async awaitChain(): Promise<boolean> {
     for (let waitedMs = 0; this.isChainOld; waitedMs += CALL_LOOK_MS) {
       const { status, value } = this.#actor.getSnapshot();
@@ -93,7 +96,7 @@ export class Waking {
     return true;
   }
 
-  /** Whether the node has woken, and is still waiting for the first peer of its channels. */
+  /** True if the node has woken from a system sleep and no channel peer has reconnected yet. */
   get awaitsPeers(): boolean {
     const { cause, phase } = this.#state();
     if (cause === 'start' || phase === 'awake') return false;
@@ -108,13 +111,13 @@ export class Waking {
     if (channel === undefined || channel.hasBeenOnline || channel.lifecycle !== 'normal') return false;
     const { cause, phase } = this.#state();
     if (cause !== 'start' || !['reading', 'meeting'].includes(phase) || !channel.isFunded) return false;
-    // Channels are restored before their peers are dialled, so a peer need not be sought yet.
+    // Do not require that the peer is being dialled, since channels are restored before dialling starts.
     return !this.#parts.peers.list().some(({ nodeId, isApart }) => isApart && nodeId === channel.nodeId);
   }
 
   /**
-   * Whether a block counts as one that the node has missed: see `BlockConnected.wasMissed`. After a sleep the backend
-   * may get such blocks late, since it lost its network too.
+   * True while new blocks count as missed: see `BlockConnected.wasMissed`. After a system sleep such blocks may arrive
+   * late, since the backend was offline too.
    */
   get postponesDeadlines(): boolean {
     const { cause, phase } = this.#state();
@@ -125,7 +128,8 @@ export class Waking {
   caughtUp(): void {
     if (this.#actor.getSnapshot().value.phase !== 'awake')
       this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue: this.#isOverdue });
-    // If the backend's answer is from before a sleep, this takes the chart back before anybody can act on it.
+    // The backend's response may predate a system sleep. In that case this check resets the statechart before any
+    // caller acts.
     this.#watch.check();
   }
 
@@ -164,7 +168,7 @@ export class Waking {
       case 'dialPeers':
         peers.resume();
         discovery?.resume();
-        // Payments may wait for a channel that is online already. Any turn continues them.
+        // Payments may be waiting for a channel that is already online. An empty turn resumes them.
         if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
         return;
       case 'awaitChannels':
@@ -186,7 +190,7 @@ export class Waking {
   #setTimer(timer: WakingTimer, leftMs: number): void {
     const cancel = this.#options.clock.setTimer(Math.min(leftMs, STEP_MS), () => {
       this.#watch.check();
-      // A sleep that has only now been noticed may have ended the state that set the timer.
+      // The check above may have detected a sleep, and so exited the state that set this timer.
       if (this.#timers.get(timer) !== cancel) return;
       if (leftMs > STEP_MS) return this.#setTimer(timer, leftMs - STEP_MS);
       // The backend may have caught up with many blocks that the node has not read yet.

@@ -18,11 +18,11 @@ export interface WatchedScriptsOptions {
 }
 
 /**
- * Makes the function that lists the node's output scripts for `Chain.follow`. A filter has the scripts that a block pays
- * to and those that it spends from (BIP 158, "Contents"), so one script finds both the making and the spend of an
- * output. The node's own transactions and their rivals spend these outputs too.
+ * Makes the function that lists the node's output scripts for `Chain.follow`. A filter has the scripts that a block
+ * pays to and those that it spends from (BIP 158, "Contents"), so one script finds both the creation and the spend of
+ * an output. This also covers our own transactions and their double spends.
  *
- * The list follows from the present state alone, and spent outputs stay in it. So it is right after a reorg as well.
+ * The list depends only on the current state and includes spent outputs, so it stays correct after a reorg.
  */
 export function watchedScripts({
   wallet,
@@ -40,7 +40,10 @@ export function watchedScripts({
     );
 }
 
-/** Returns the scripts of all outputs for which `BlockWatch` looks: the fundings, and those of the channel's ending. */
+/**
+ * Returns the scripts of all outputs that `BlockWatch` looks for: funding outputs, and the outputs of the channel's
+ * close.
+ */
 function scriptsOfChannel(data: ChannelData): Uint8Array[] {
   const { local, remote, outputs, confirmation, splices = [], formerFundings = [] } = data;
   if (remote === undefined) return [];
@@ -56,13 +59,15 @@ function scriptsOfChannel(data: ChannelData): Uint8Array[] {
   ];
 }
 
-/** Returns the scripts of a stream channel's output, and of the output that pays the rest back. */
+/**
+ * Returns the scripts of a stream channel's funding output, and of the output that returns unspent funds to the payer.
+ */
 export const scriptsOfStream = (terms: StreamTerms): Uint8Array[] => [
   p2wsh(streamScript(terms)),
   p2wsh(returnScript(terms.refundKey)),
 ];
 
-/** Keeps the result for each immutable object, since the scripts are listed for each of thousands of blocks. */
+/** Caches the result for each immutable object, since the scripts are listed for each of thousands of blocks. */
 function remembered<Key extends object>(scriptsOf: (key: Key) => Uint8Array[]): (key: Key) => Uint8Array[] {
   const known = new WeakMap<Key, Uint8Array[]>();
   return (key) => {

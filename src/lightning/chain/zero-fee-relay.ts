@@ -6,12 +6,15 @@ export type RelayOptions = Pick<LightningOptions, 'relaysZeroFee'> & {
 };
 
 /**
- * Tells whether the chain backend takes a commitment without a fee together with its child. A light node cannot rely on
- * that: it knows neither the rules of its Bitcoin peers nor their answers.
+ * Returns true if the chain backend accepts a zero-fee commitment in a package with its CPFP transaction. This is false
+ * for a light node, which knows neither its Bitcoin peers' relay policy nor their rejections.
  */
 export const relaysZeroFee = (options: RelayOptions): boolean =>
   options.chain.light === undefined && (options.relaysZeroFee?.() ?? true);
 
-/** Tells whether the node can get this channel's commitment to the miners. It may have had another backend before. */
+/**
+ * Returns true if the backend can relay this channel's commitment. The backend may have changed since the channel
+ * opened.
+ */
 export const canRelayCommitment = (options: RelayOptions, channel: Typed): boolean =>
   formatRulesOf(channel).hasFeerate || relaysZeroFee(options);

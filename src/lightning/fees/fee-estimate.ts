@@ -15,8 +15,8 @@ export interface FeeEstimateOptions {
 }
 
 /**
- * Keeps the estimate by which channels bound the fees of their commitments. Each channel gets it as an event, so that
- * its journal replays without a chain.
+ * Tracks the fee estimate from which channels derive their limits on the commitment feerate. Each channel gets it as an
+ * event, so that its journal replays without a chain backend.
  */
 export class FeeEstimate {
   readonly #options: FeeEstimateOptions;
@@ -33,7 +33,7 @@ export class FeeEstimate {
     return this.#feeratePerKw;
   }
 
-  /** Asks the chain again. Peers can cause this, so only one question is open at a time. */
+  /** Fetches a new estimate. Peers can trigger this, so at most one request is in flight. */
   refresh(): void {
     this.#isDue = true;
     if (!this.#isAsking) void this.#ask();
@@ -58,7 +58,8 @@ export class FeeEstimate {
     if (!formatRulesOf(data).hasFeerate) return;
     const feeratePerKw = this.#feeratePerKw;
     const [known, next] = [estimateOf(data), nextEstimate(data, feeratePerKw)];
-    // A peer that is away may repeat an update_fee from the time of the higher estimate.
+    // Do not lower the estimate while the peer is offline. It may retransmit an update_fee based on the higher
+    // estimate.
     if (!isForceable(lifecycle) || isNear(next, known) || (next < known && value.connection !== 'online')) return;
     this.#options.submit(index, { type: 'feeEstimate', feeratePerKw });
   }

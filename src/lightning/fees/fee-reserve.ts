@@ -34,27 +34,30 @@ import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
 import { htlcKey } from '../payments/htlc-key.ts';
 import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
 
-/** By default a node accepts HTLCs of this sum that its wallet could not enforce against a dishonest peer. */
+/** The default limit on the total of HTLCs that the wallet could not enforce against a dishonest peer. */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
-/** The reserve is made for a multiple of the estimate for this many blocks, and for 10 sat per virtual byte at least. */
+/** The reserve is sized for a multiple of the fee estimate for this confirmation target, and for at least 10 sat/vB. */
 const TARGET_BLOCKS = 6;
 const LEAST_FEERATE_PER_KW = 2_500;
 
-/** The alarm about a refused HTLC stays for a day, unless a deposit ends it. */
+/** The alarm about a rejected HTLC stays for a day, unless a deposit clears it. */
 const REFUSAL_BLOCKS = 144;
 
-/** No commitment has a smaller output (BOLT 3, "Dust Limits"), so less needs no UTXO. */
+/** An HTLC below this amount is always trimmed (BOLT 3, "Dust Limits"), so it needs no reserve. */
 const LEAST_OUTPUT_MSAT: Msat = 354_000n;
 
-/** A channel that does not exist yet may be as expensive as this one. */
+/** The worst-case assumption for a channel that does not exist yet. */
 const UNKNOWN_CHANNEL: ChannelOutputs = {
   channelIndex: -1,
   format: 'anchors',
   outputs: { now: 1, max: FORMATS.anchors.maxAcceptedHtlcs },
 };
 
-/** An invoice is tried alone in so many channels, since each try divides the wallet among all of them. */
+/**
+ * The maximum number of channels checked individually for an invoice. Each check recomputes the reserve of all
+ * channels.
+ */
 const MAX_TRIED_CHANNELS = 16;
 
 type Need = Pick<Enforcement, 'neededSat' | 'singlesSat'>;
@@ -69,17 +72,21 @@ export interface FeeReserveOptions {
 }
 
 /**
- * Knows what the wallet must keep for force closes, and which HTLCs it could enforce: see `enforcement`. With anchors a
- * commitment pays little and an HTLC transaction nothing (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). A node
- * without UTXOs therefore loses each HTLC that its peer does not settle.
+ * Computes the wallet's reserve for force closes, and which HTLCs the wallet could enforce: see `enforcement`. With
+ * anchors, a commitment pays a low fee and an HTLC transaction pays none
+ * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). A node without UTXOs therefore loses each HTLC that its peer
+ * does not settle.
  */
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
   #feeratePerKw = LEAST_FEERATE_PER_KW;
   #wasShort = false;
-  /** These channels were not backed when the node accepted its latest HTLC. A restart orders all channels anew. */
+  /**
+   * These channels were not backed when the node accepted its latest HTLC. The set is not stored, so a restart resets
+   * the ranking.
+   */
   #unbacked: ReadonlySet<number> | undefined;
-  /** The latest refused HTLC needed this much. */
+  /** The reserve that the most recently rejected HTLC would have needed. */
   #refusal: (Need & { blocksLeft: number }) | undefined;
 
   constructor(options: FeeReserveOptions) {
@@ -95,10 +102,11 @@ export class FeeReserve {
   }
 
   /**
-   * Returns what the wallet keeps back: a fixed amount for each channel, or what the HTLCs in flight need if that is more.
-   * Two kinds of channels need nothing: a stranger's attempt to open one, which binds nobody yet, and one that was restored
-   * from a backup, since we have no commitment of it whose fee we could raise. Nor does a dual funding
-   * without a block, if its own change is enough: that confirms together with the channel.
+   * Returns the fee reserve: a fixed amount per channel, or the cost of enforcing the HTLCs in flight if that is
+   * higher. These channels need no reserve:
+   * - An inbound channel that is still being negotiated, since neither side is committed yet.
+   * - A channel restored from a backup, since we have no commitment to fee-bump.
+   * - An unconfirmed dual-funded channel whose change covers its reserve, since the change confirms with the channel.
    */
   neededSat(): Sat {
     const binding = [...this.#options.channels.all()].filter(
@@ -116,37 +124,40 @@ export class FeeReserve {
     return false;
   }
 
-  /** Says what these HTLCs need of the wallet; by default those in flight. */
+  /** Computes the funds needed to enforce these HTLCs, which default to the HTLCs in flight. */
   enforcement(accepted?: readonly AcceptedHtlc[], heldSat?: HeldSat): Enforcement {
     return this.#enforcement(this.#atStake(accepted), { last: this.#unbacked, heldSat });
   }
 
   /**
-   * Divides the wallet anew among these HTLCs, which include one that the node is about to accept. With `countsChange`,
-   * the wallet's unconfirmed change counts too. That is right for a channel on our own unconfirmed funding transaction,
-   * whose change confirms before any commitment can.
+   * Recomputes the allocation of the wallet for these HTLCs, which include one that the node is about to accept. With
+   * `countsChange`, the wallet's unconfirmed change counts too. That is right for a channel on our own unconfirmed
+   * funding transaction, whose change confirms before any commitment can.
    */
   proposal(accepted: readonly AcceptedHtlc[], countsChange: boolean): Enforcement {
     return this.#enforcement(this.#atStake(accepted), { countsChange });
   }
 
-  /** Must be called when the node accepts an HTLC above the dust limit, with its proposal unless the wallet `backsAll`. */
+  /**
+   * Must be called when the node accepts a non-dust HTLC. Pass the result of `proposal`, or undefined if `backsAll` was
+   * true.
+   */
   adopt(proposal: Enforcement | undefined): void {
     this.#unbacked =
       proposal && new Set([...proposal.shares].flatMap(([index, { isBacked }]) => (isBacked ? [] : index)));
   }
 
   /**
-   * Tells whether the wallet backs all HTLCs in the channels, and these forwards that are about to be offered. That is an
-   * upper bound of what `enforcement` counts, and needs no look at single HTLCs.
+   * Returns true if the wallet backs all HTLCs in the channels, plus the forwards in `unoffered`. This is a fast and
+   * conservative form of `enforcement`, which uses per-channel totals instead of individual HTLCs.
    */
   backsAll(unoffered: readonly OutgoingHtlc[]): boolean {
     return this.#enforcement(allHtlcs(this.#options.channels, unoffered)).unbackedMsat === 0n;
   }
 
   /**
-   * Returns why the node must not take an HTLC that leads from `before` to `after`. It pays for a forward before it is
-   * paid, so it forwards only if the wallet could at least pay for the closes of honest peers.
+   * Returns the reason to reject an HTLC that would change the allocation from `before` to `after`, if any. A forward
+   * puts our own funds at risk, so it also requires that the wallet can at least pay for unpadded force closes.
    */
   fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
     const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
@@ -156,17 +167,17 @@ export class FeeReserve {
     return `${this.#shortage(after)}${more}${remedy}`;
   }
 
-  /** Must be called when the node refuses an HTLC for a `fault`. The next block raises an alarm. */
+  /** Must be called when the node rejects an HTLC because of `fault`. An alarm is then raised at the next block. */
   refused({ neededSat, singlesSat }: Enforcement): void {
     this.#refusal = { neededSat, singlesSat, blocksLeft: REFUSAL_BLOCKS };
   }
 
-  /** Returns how many UTXOs can pay for a commitment of any of the node's channels. */
+  /** Returns the maximum number of fee inputs that works for the commitments of all channels. */
   maxFeeInputs(): number {
     return maxFeeInputs(Array.from(this.#options.channels.all(), ({ data }) => formatOf(data)));
   }
 
-  /** Returns the amount of the accepted HTLCs that only a transaction could enforce. */
+  /** Returns the total of the accepted HTLCs that we may have to enforce on chain. */
   inFlightSat(): Sat {
     return toSatFloor(sumOf(this.#atStake().map(({ amountMsat }) => amountMsat)));
   }
@@ -180,9 +191,9 @@ export class FeeReserve {
   }
 
   /**
-   * Tells whether the wallet could pay for the force close of one more zero-fee channel, beside the HTLCs in flight and
-   * the zero-fee channels that the node has or is accepting. A node without channels has not asked for the reserve's
-   * estimate, so the caller passes one that it knows.
+   * Returns true if the wallet could pay for the force close of one more zero-fee channel, on top of the HTLCs in
+   * flight and all existing or pending zero-fee channels. The caller passes a fee estimate, since this class fetches
+   * none while the node has no channels.
    */
   couldCloseAnotherZeroFee(estimatePerKw: number): boolean {
     const { channels, wallet } = this.#options;
@@ -195,11 +206,14 @@ export class FeeReserve {
     return feeSat + this.enforcement().neededSat <= availableSat;
   }
 
-  /** Returns the largest further payment up to `wantedMsat` that the wallet could enforce, or the node takes unbacked. */
+  /**
+   * Returns the largest additional payment, up to `wantedMsat`, that is either backed or within the limit for unbacked
+   * HTLCs.
+   */
   receivableMsat(wantedMsat: Msat): Msat {
     if (wantedMsat < LEAST_OUTPUT_MSAT) return wantedMsat;
     const [htlcs, allowedMsat] = [this.#atStake(), toMsat(this.maxUnbackedSat)];
-    // The fee for one more claim can cost all other HTLCs their backing, so only this much is certain to be taken.
+    // The fee for one more claim can leave all other HTLCs unbacked, so only this amount is certain to be accepted.
     const certainMsat = maxOf(allowedMsat - sumOf(htlcs.map(({ amountMsat }) => amountMsat)), 0n);
     if (wantedMsat <= certainMsat) return wantedMsat;
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
@@ -211,15 +225,16 @@ export class FeeReserve {
   }
 
   /**
-   * Tells whether the node would refuse a payment of which each channel can carry this part. Each part is tried alone, and
-   * the largest ones together if the payment needs several (MPP).
+   * Returns true if the reserve might make us reject an incoming payment. `parts` gives the amount that each channel
+   * can carry. We check each part alone, and the largest parts together if the payment needs several (MPP).
    */
   refusesAny(parts: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[], totalMsat: Msat): boolean {
     const outputs = parts.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
     if (outputs.length === 0) return false;
     const htlcs = this.#atStake();
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
-    // Among channels of one kind that have nothing at stake, the largest part stands for all.
+    // Channels with the same format and HTLC limit, and nothing at stake, are equivalent. Check only the one with the
+    // largest part.
     const [idle, busy, together] = [new Map<string, HtlcAtStake>(), [] as HtlcAtStake[], [] as HtlcAtStake[]];
     let leftMsat = totalMsat;
     for (const { channel, amountMsat } of outputs.sort((a, b) => Number(b.amountMsat - a.amountMsat))) {
@@ -232,12 +247,12 @@ export class FeeReserve {
     }
     const refuses = (...more: HtlcAtStake[]): boolean =>
       this.fault(() => before, this.#enforcement([...htlcs, ...more]), false) !== undefined;
-    // The first HTLC of a channel needs far more of the reserve than a further one.
+    // Check idle channels first, since a channel's first HTLC needs far more reserve than later HTLCs.
     const alone = [...idle.values(), ...busy].slice(0, MAX_TRIED_CHANNELS);
     return (together.length > 1 && refuses(...together)) || (refuses(...alone) && alone.some((htlc) => refuses(htlc)));
   }
 
-  /** Says what the wallet must have, so that the node takes a further payment of this amount. */
+  /** Describes the funds that the wallet needs in order to accept an additional payment of this amount. */
   neededFor(amountMsat: Msat): string {
     const { neededSat, singlesSat } = this.#withPayment(amountMsat).reduce((a, b) =>
       b.neededSat < a.neededSat ? b : a,
@@ -245,7 +260,7 @@ export class FeeReserve {
     return `${neededSat} sat in confirmed UTXOs${singlesSat.length > 0 ? ` (${sumOf(singlesSat)} sat in a single one)` : ''}`;
   }
 
-  /** Returns how much more the wallet must keep, so that the node forwards these accepted HTLCs over a new channel. */
+  /** Returns the additional reserve needed to forward these accepted HTLCs over a new channel. */
   newChannelSat(incoming: readonly HtlcLocation[]): Sat {
     const keys = new Set(incoming.map(htlcKey));
     const accepted = this.#options.accepted();
@@ -258,16 +273,17 @@ export class FeeReserve {
     return maxOf(neededSat - this.neededSat(), 0n);
   }
 
-  /** Takes the chain's present estimate, and raises or clears the alarm about a short reserve. */
+  /** Refreshes the fee estimate, and raises or clears the alarm `fee_reserve_low`. */
   async update(): Promise<void> {
     const { chain, channels, alarms, wallet } = this.#options;
     if (this.neededSat() > 0n) {
-      // While the chain has no estimate, the last one counts.
+      // If the backend has no estimate, keep the previous value.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
       this.#feeratePerKw = Math.max(LEAST_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
-    // An ordinary payment is in flight for a moment only. One that is seen at two blocks in a row may need a claim.
+    // An ordinary payment resolves in moments. A shortfall at two consecutive blocks suggests an HTLC that may go on
+    // chain.
     const isShort = !this.#isMet(this.enforcement());
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
@@ -278,7 +294,7 @@ export class FeeReserve {
       const message = `the node has refused an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal)}`;
       return alarms.raise('fee_reserve_low', 'wallet', { message, isMild: true });
     }
-    // Others expect a node with public channels to forward, which it cannot without coins.
+    // The alarm is serious for a node with public channels, which is expected to forward and needs UTXOs to do so.
     const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
     const effect = isMild
       ? `the node takes at most ${this.maxUnbackedSat} sat at a time, and could lose a payment that stays in flight`
@@ -326,7 +342,10 @@ export class FeeReserve {
     });
   }
 
-  /** Tries a further payment in the channels that suit it best: the one with the most at stake, and the cheapest. */
+  /**
+   * Simulates an additional payment in the two most favourable channels: the one with the most at stake, and the
+   * cheapest to enforce.
+   */
   #withPayment(amountMsat: Msat, htlcs: readonly HtlcAtStake[] = this.#atStake()): Enforcement[] {
     const [busiest] = this.#enforcement(htlcs).shares.keys();
     const open = [...this.#options.channels.all()]

@@ -20,8 +20,8 @@ import {
 } from './feerates.ts';
 
 /**
- * Six hours, after which a feerate that the peer refused is proposed again. Some peers answer each proposal by closing
- * the connection, and with it all channels on it.
+ * A feerate that the peer rejected is proposed again only after six hours. Some peers disconnect at each such proposal,
+ * which interrupts all channels with that peer.
  */
 const PATIENCE_BLOCKS = 36;
 
@@ -33,14 +33,14 @@ export interface FeeUpdaterOptions {
 }
 
 /**
- * Proposes the chain's present feerates for the commitments and the mutual close of each channel that this node opened,
- * since the opener pays these fees, and for a simple close that this node asked for. If a peer refuses one, its owner
- * gets an alarm and the proposal is repeated later.
+ * Keeps the feerates that we pay in line with the fee estimates. This covers the commitments and the mutual close of
+ * each channel that we opened, and any simple close that we requested. If a peer rejects a feerate, we raise an alarm
+ * and propose it again later.
  */
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
   readonly #alarms: RoundAlarms;
-  /** The height at which each refusal began. */
+  /** The height since which each feerate proposal has been rejected. */
   readonly #refusedSince = new Map<string, number>();
 
   constructor(options: FeeUpdaterOptions) {
@@ -48,7 +48,9 @@ export class FeeUpdater {
     this.#alarms = new RoundAlarms(options.alarms);
   }
 
-  /** Must be called with each block. Without an estimate the feerates stay, unless the mempool's floor passes them. */
+  /**
+   * Must be called with each block. Without an estimate, the feerates change only if the mempool minimum exceeds them.
+   */
   async update(height: number): Promise<void> {
     const { chain, channels } = this.#options;
     const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && isForceable(lifecycle));
@@ -67,7 +69,8 @@ export class FeeUpdater {
   }
 
   #updateCommitment(channel: LiveChannel, todays: number, height: number): void {
-    // The channel still has the estimate of the block before, and so may the peer.
+    // Cap the proposal, since the channel's limits, and possibly the peer's, still reflect the previous block's
+    // estimate.
     const wanted = Math.min(todays, Math.max(highestProposal(channel.data), channel.data.feeratePerKw));
     const {
       index,
@@ -110,7 +113,7 @@ export class FeeUpdater {
     this.#options.dispatcher.submit({ to: 'channel', channelIndex, event: { type, feeratePerKw } });
   }
 
-  /** Whether a refused feerate must wait: it is proposed once in `PATIENCE_BLOCKS`. */
+  /** Returns true if it is too early to propose a rejected feerate again. We retry once every `PATIENCE_BLOCKS`. */
   #isPutOff(key: string, isRefused: boolean, height: number): boolean {
     const since = this.#refusedSince.get(key) ?? height;
     const isOver = height - since >= PATIENCE_BLOCKS;

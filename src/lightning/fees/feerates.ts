@@ -9,25 +9,25 @@ import { FeeEstimateUnavailableError } from '../../bitcoin/chain/errors.ts';
 export type FeeChain = Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
 
 /**
- * A commitment with anchors only has to reach the mempool in time, since its child pays for the block: BOLT 2,
- * "Updating Fees: update_fee".
+ * A commitment with anchors only has to reach the mempool in time, since CPFP pays for its confirmation:
+ * BOLT 2, "Updating Fees: update_fee".
  */
 export const COMMITMENT_TARGET_BLOCKS = 12;
 /**
- * Core Lightning's commitments follow its estimate for so many blocks. The other implementations choose less, unless
- * their mempool's floor is higher.
+ * The confirmation target that Core Lightning uses for commitment feerates. Other implementations choose lower
+ * feerates, unless their mempool minimum is higher.
  */
 const BOUND_TARGET_BLOCKS = 100;
 /**
- * A proposed feerate stays until the estimate has moved by more than `isNear` allows. The mempool's floor may rise by
- * as much in the meantime.
+ * The margin above the mempool minimum. We update a feerate only when it is no longer `isNear` the estimate, and the
+ * minimum may rise just as much in the meantime.
  */
 const FLOOR_MARGIN = 1.25;
 
 /** The number of blocks within which a mutual close should confirm. */
 export const CLOSING_TARGET_BLOCKS = 6;
 
-/** A feerate must differ by so many percent before it is proposed to a peer. */
+/** A new feerate is proposed only if it differs from the current feerate by at least this percentage. */
 const THRESHOLD_PERCENT = 20;
 
 export const isNear = (feeratePerKw: number, other: number): boolean =>
@@ -44,36 +44,36 @@ export async function estimateFor(chain: FeeChain, targetBlocks: number): Promis
 }
 
 /**
- * The estimate by which channels bound the fees of their commitments. A node without one cannot tell a calm day from a
- * busy one, so it assumes the usual feerate.
+ * Returns the estimate from which channels derive their limits on the commitment feerate. Without an estimate, the
+ * state of the fee market is unknown, so we assume `USUAL_FEERATE_PER_KW`.
  */
 export const boundingEstimate = async (chain: FeeChain): Promise<number> =>
   (await estimateFor(chain, BOUND_TARGET_BLOCKS)) ?? Math.max(USUAL_FEERATE_PER_KW, await chain.floorFeeratePerKw());
 
 /**
- * The feerate for commitments of channels that this node opens. It only has to get a commitment into the mempool: if
- * one is broadcast, the child that spends its anchor pays for the block. A higher feerate would lock more of the
- * opener's balance, and some peers refuse it.
+ * The feerate for commitments of channels that this node opens. It only has to get a commitment into the mempool, since
+ * CPFP on the anchor pays for confirmation. A higher feerate would lock more of the opener's balance, and some peers
+ * reject it.
  */
 export const commitmentFeerateAt = (estimate: number, floor: number): number =>
   Math.max(Math.min(estimate, USUAL_FEERATE_PER_KW), Math.ceil(floor * FLOOR_MARGIN));
 
-/** The feerate for the first commitment. `otherwise` stands in for an estimate that the chain does not have. */
+/** Returns the feerate for the first commitment. `otherwise` is the fallback if the backend has no estimate. */
 export const commitmentFeerate = async (chain: FeeChain, otherwise = USUAL_FEERATE_PER_KW): Promise<number> =>
   commitmentFeerateAt(
     (await estimateFor(chain, COMMITMENT_TARGET_BLOCKS)) ?? otherwise,
     await chain.floorFeeratePerKw(),
   );
 
-/** The feerate for a mutual close whose owner names none. Where the peer pays for it, no estimate is needed. */
+/** Returns the default feerate for a mutual close. If the peer pays the fee, no estimate is needed. */
 export const closingFeerate = async (chain: Pick<Chain, 'feeratePerKw'>, data: ChannelData): Promise<number> =>
   data.isOpener || hasNegotiated(data, 'option_simple_close')
     ? chain.feeratePerKw(CLOSING_TARGET_BLOCKS)
     : data.closing.feeratePerKw;
 
 /**
- * The highest feerate that this node offers for a mutual close by itself, since a peer may begin one in a spike. Above
- * the usual feerate the fee takes at most half of our balance.
+ * Returns the maximum feerate that we offer automatically for a mutual close, since a peer may start a close during a
+ * fee spike. Above `USUAL_FEERATE_PER_KW`, the fee is capped at half of our balance.
  */
 export function highestClosingFeerate({ toLocalMsat, localShutdownScript, remoteShutdownScript }: ChannelData): number {
   const weight = closingFee(1_000, [localShutdownScript, remoteShutdownScript ?? localShutdownScript]);

@@ -1,4 +1,4 @@
-/** Describes the node's channels and HTLCs as `enforcement` takes them. */
+/** Converts the node's channels and HTLCs into the input of `enforcement`. */
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import { takesUpdates } from '../../../machines/channel/lifecycle.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
@@ -12,7 +12,7 @@ import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
 
 type Direction = 'offered' | 'received';
 
-/** Only our own commitment needs the wallet for its HTLC transactions, so our dust limit decides. */
+/** Uses our dust limit, since only the HTLC transactions of our own commitment need wallet funds. */
 export const hasOutput = ({ data }: LiveChannel, amountMsat: Msat): boolean =>
   amountMsat >= toMsat(data.local.dustLimitSatoshis);
 
@@ -27,7 +27,10 @@ export function countOutputs({ data, htlcs }: LiveChannel): Record<Direction, nu
   return all;
 }
 
-/** Returns the HTLC outputs that a channel has, and the most that the peer can give it. `numAdded` are about to be offered. */
+/**
+ * Returns a channel's number of HTLC outputs, now and after maximum padding by the peer. `numAdded` is the number of
+ * HTLCs that we are about to offer.
+ */
 export function channelOutputs(channel: LiveChannel, numAdded: number = 0): ChannelOutputs {
   const { data, index: channelIndex, lifecycle } = channel;
   const format = formatOf(data);
@@ -66,7 +69,7 @@ export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: re
     .filter((htlc) => htlc.channels.length > 0);
 }
 
-/** Takes all HTLC outputs of each channel as one amount at stake, together with the forwards that it is about to offer. */
+/** Sums up each channel's HTLC outputs into one amount at stake, including the forwards that we are about to offer. */
 export function allHtlcs(channels: Pick<ChannelManager, 'all' | 'get'>, asked: readonly OutgoingHtlc[]): HtlcAtStake[] {
   const unoffered = unofferedByChannel(channels, asked);
   const all: HtlcAtStake[] = [];

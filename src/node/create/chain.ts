@@ -25,7 +25,7 @@ import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve, type FeeReserveOptions } from '../../lightning/fees/fee-reserve.ts';
 import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
 
-/** Makes the parts that work with the chain. When `stopping` is aborted, no call waits for the chain any longer. */
+/** Creates the on-chain components. Aborting `stopping` cancels all calls that are waiting for the chain backend. */
 export function createChain(
   options: NodeOptions,
   earlier: Pick<CoreParts, 'channels' | 'streams' | 'dispatcher' | 'moneyFeed' | 'slots'> &

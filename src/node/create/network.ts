@@ -54,7 +54,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const chosenPeers = new Set<NodeId>(store.named());
   const isKept = (nodeId: NodeId): boolean => {
     if (!peers.isWanted(nodeId)) return false;
-    // A peer that is wanted and has no channel is paid through a stream channel.
+    // If we maintain a connection to a peer without a Lightning channel, we are paying it through a stream channel.
     const theirs = channels.ofPeer(nodeId);
     return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
   };
@@ -68,7 +68,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     logger,
     store,
-    // The chain backend tells its version only after the node is made.
+    // This is a getter because the features depend on the chain backend's version, which is known only later.
     get features() {
       return asChosen(initFeatures, options);
     },
@@ -194,7 +194,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   };
 }
 
-/** Anybody can open a channel for nothing, by naming a funding that does not exist. */
+/** A channel alone proves no stake, since anybody can open one for free with a funding outpoint that does not exist. */
 const hasStake = (data: ChannelData): boolean =>
   hasOwnFunds(data) || data.isZeroConf === true || data.shortChannelId !== undefined;
 

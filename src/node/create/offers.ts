@@ -5,7 +5,7 @@ import { Dialler } from '../../lightning/onion-messages/dialler.ts';
 import { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import { Surroundings } from '../../lightning/onion-messages/surroundings.ts';
 
-/** Makes the part for offers and payouts (BOLT 12). */
+/** Creates the component for BOLT 12 offers and refunds (payouts). */
 export function createOffers(
   options: NodeOptions,
   { payments, rates, messenger, channels }: Pick<CoreParts, 'payments' | 'rates' | 'messenger' | 'channels'>,
@@ -39,7 +39,7 @@ export function createMessenger(
     network,
     gossip: gossip.store,
     hasChannel: (nodeId) => channels.ofPeer(nodeId).some(({ isFunded }) => isFunded),
-    // The real id of an unannounced channel names no peer here: a sender could find out by it who has that channel.
+    // Do not resolve the real SCID of an unannounced channel, or a sender could probe for the channel's owners.
     peerOfChannel: (scid) =>
       [...channels.all()].find(
         ({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid),

@@ -19,7 +19,7 @@ type Earlier = ChannelParts &
     readonly orders: () => Orders;
   };
 
-/** These migrations read tables of both channels and payments, so they run after those parts have made theirs. */
+/** These migrations read the tables of both channels and payments, so they run after both have been migrated. */
 export const booksMigrations: readonly Migration[] = [
   {
     name: 'channels of the invoices that were paid before',
@@ -42,11 +42,11 @@ export const booksMigrations: readonly Migration[] = [
 const currencyOf = (chainName: string): Currency =>
   chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
 
-/** Tells whether an open invoice was made for an app or a stranger, so that the owner does not see its warning. */
+/** Returns true if an open invoice was requested by an app or a third party. The owner does not see its warnings. */
 const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
   status === 'open' && (isTemporary || tokenId !== undefined);
 
-/** Makes the part that pays, gets paid and forwards. */
+/** Creates the component that sends, receives and forwards payments. */
 export function createPayments(options: NodeOptions, earlier: Earlier): PaymentHub {
   const { nodeId, dispatcher, tokens, streams, moneyFeed, slots, orders, risk, channels, policies } = earlier;
   const { feed, alarms, wallet, router, peers, gossip, updates, announcements, waking } = earlier;

@@ -24,7 +24,7 @@ import { StreamReports } from '../../lightning/streams/stream-reports.ts';
 import { StreamStore } from '../../lightning/streams/stream-store.ts';
 import { Streams } from '../../lightning/streams/streams.ts';
 
-/** Loads the stream channels from disk. `feeSatOf` is first called for a block. */
+/** Loads the stream channels from disk. `feeSatOf` is not called until the first block is processed. */
 export function loadStreams(options: NodeOptions, feeSatOf: Costs['feeSatOf']): StreamRows {
   const { database, chainName, channelPolicy, streamMargins, logger, clock } = options;
   const streamStore = new StreamStore(database);

@@ -3,7 +3,7 @@ import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import type { CoverOptions } from '../../lightning/towers/cover-options.ts';
 import { Towers } from '../../lightning/towers/towers.ts';
 
-/** Makes the links to the towers that watch for this node. */
+/** Creates the clients for this node's watchtowers. */
 export function createTowers(
   options: NodeOptions,
   { dispatcher, channels, alarms, wallet, feed }: ChannelParts & ChainParts & Pick<CoreParts, 'dispatcher'>,

@@ -3,16 +3,21 @@ import type { Gate } from '../../common/runtime/gate.ts';
 import type { Network, NetworkHandlers } from '../../lightning/network/network.ts';
 import { overriding } from './overriding.ts';
 
-/** A peer's next message waits while this many bytes for it are held, so that its pings cannot fill the memory. */
+/**
+ * We stop reading from a peer while the gate holds this many bytes for it, so that its pings cannot exhaust our memory.
+ */
 const MAX_HELD_BYTES = 1_024 * 1_024;
 
 const ignore = (): void => {};
 
-/** Returns the network with the gate before all that it sends. */
+/** Wraps the network so that everything it sends passes through the gate. */
 export function gatedNetwork(network: Network, gate: Gate): Network {
   const links = new Map<NodeId, { heldBytes: number }>();
 
-  /** What was meant for a link must not leave over the next one, which begins with `init` and `channel_reestablish`. */
+  /**
+   * Output queued for one connection must not be sent on the next, which must begin with `init` and
+   * `channel_reestablish`.
+   */
   const onLink = (nodeId: NodeId, bytes: number, output: () => void): void => {
     const link = links.get(nodeId);
     if (link === undefined) return;

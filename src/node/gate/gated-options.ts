@@ -1,4 +1,4 @@
-/** Puts the gate before each way on which something leaves a node. The API's answers pass it in `gatedApi`. */
+/** Routes all outputs of a node through the gate. `gatedApi` does this for API responses. */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { NodeApi } from '../../api/contract.ts';
 import type { NodeOptions } from '../../api/core-parts.ts';
@@ -25,7 +25,7 @@ export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withh
   };
 }
 
-/** Returns the API with each answer held at the gate. A refusal waits too, since it may tell of a commit. */
+/** Wraps the API so that each response waits at the gate. Errors wait too, since they may also reveal a commit. */
 export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
   const methods = Object.entries(api) as [string, (...input: unknown[]) => Promise<unknown>][];
   const gated = methods.map(([name, method]) => [
@@ -38,13 +38,13 @@ export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
       }
     },
   ]);
-  // The operator must be able to see why the gate holds.
+  // `getinfo` bypasses the gate, so that the operator can see why the gate is blocked.
   return { ...(Object.fromEntries(gated) as NodeApi), getinfo: api.getinfo };
 }
 
 /**
- * An acknowledgement that arrives during a turn is read only after it, and the peer would be idle meanwhile. So a turn
- * waits for one that is about to come, and takes more events for it.
+ * Delays each turn briefly until the previous commit is acknowledged. An acknowledgement that arrived during the turn
+ * would be processed only afterwards, leaving the peer idle. The delay also lets the turn batch more events.
  */
 function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): NodeOptions['schedule'] {
   return (run) => {
@@ -54,7 +54,7 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
   };
 }
 
-/** To its callers, a transaction that may not leave is one that did not reach the chain: they offer it again later. */
+/** Reports a withheld or dropped broadcast as an unavailable backend, so that callers retry it later. */
 function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
   const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {
     if (transactions.some(isWithheld))
@@ -74,7 +74,8 @@ function gatedTowers(transport: TowerTransport, gate: Gate): TowerTransport {
   const gated =
     (take: ConnectionTaker): ConnectionTaker =>
     (connection) => {
-      // The caller hears nothing more after its `close`, although that may still wait behind messages.
+      // Deliver no callbacks after the caller's `close`, even while the close is still queued behind messages at the
+      // gate.
       let isClosed = false;
       const handlers = take({
         send: (messages) => gate.after(() => connection.send(messages)),

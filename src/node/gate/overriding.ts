@@ -1,4 +1,4 @@
-/** Returns an object that is `target` in all but these methods. */
+/** Returns a proxy of `target` with the given methods overridden. */
 export function overriding<T extends object>(target: T, methods: Partial<T>): T {
   return new Proxy(target, {
     get(_, key): unknown {
@@ -6,7 +6,8 @@ export function overriding<T extends object>(target: T, methods: Partial<T>): T 
       const value: unknown = Reflect.get(target, key);
       return typeof value === 'function' ? value.bind(target) : value;
     },
-    // An override calls the target's method, so a wrapper of the override must not take that method's place.
+    // Assigning to an overridden method replaces the override. Writing to the target instead could cause infinite
+    // recursion, since the override calls the target's method.
     set: (_, key, value) => Reflect.set(Object.hasOwn(methods, key) ? methods : target, key, value),
   });
 }
